@@ -33,7 +33,7 @@ export const activity = defineCommand({
     since: timeArgument()
       .default('24h')
       .meta({ title: 'Since', description: 'How far back to list, such as 12h, 7 days or 2026-12-01 (UTC)' }),
-    by: z.string().max(100).optional().meta({ title: 'By', description: 'only what this person did' }),
+    by: z.string().max(100).optional().meta({ title: 'By', description: 'Only list changes by this user' }),
   }),
   positional: [],
   async handler(context, { since, by }) {
@@ -115,7 +115,7 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
 }
 
 function unreadableLines(paths: number, why: string | undefined): readonly string[] {
-  return paths === 0 ? [] : [`${count(paths, 'path')} could not be read, and may have more: ${why}.`];
+  return paths === 0 ? [] : [`This list may be incomplete. Couldn’t read ${count(paths, 'path')}: ${why}.`];
 }
 
 function coverageLines(

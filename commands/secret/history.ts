@@ -13,7 +13,7 @@ import { readVerifiedVersion, readVersionRecords } from '../../src/secrets/versi
 
 export const history = defineCommand({
   name: 'secret history',
-  notDone: (target) => `The history of ${target} can’t be shown`,
+  notDone: (target) => `Couldn’t show the history of ${target}`,
   summary: 'Show who changed a secret, and when',
   details:
     'For versions written outside Chatelaine, the author is known only if the server records it. HashiCorp Vault 2 does; OpenBao doesn’t.',
@@ -83,7 +83,7 @@ function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
       { time: createdTime },
       ...authorParts(records.get(version), createdBy),
       ...(state === 'live' ? [] : [`, ${state}`]),
-      ...(version === proven ? [', used everywhere'] : []),
+      ...(version === proven ? [', verified'] : []),
     ]);
 }
 
@@ -91,6 +91,6 @@ function authorParts(record: VersionRecord | undefined, createdBy: string | unde
   const vaultUser = createdBy && ` by the Vault user ${quoted(createdBy)}`;
   if (record === undefined) return [vaultUser ?? ', author unknown'];
   const { actor, operation } = record;
-  const who = actor === '?' ? [vaultUser ?? ', perhaps somebody else’s'] : [' by ', ...mentionActor(actor)];
+  const who = actor === '?' ? [vaultUser ?? ', author uncertain'] : [' by ', ...mentionActor(actor)];
   return [...who, ` (request ${operation})`];
 }

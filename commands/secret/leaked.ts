@@ -11,10 +11,11 @@ import { previewOrStartBatch } from '../../src/rotation/start-batch.ts';
 export const leaked = defineCommand({
   name: 'secret leaked',
   notDone: () => 'No leaked value was replaced',
-  summary: 'After a leak: replace everything that others may know, and make the old values worthless',
+  summary: 'Replace leaked values and delete their old versions',
   details:
-    'First shows what can be replaced at once, and what needs a person. A scope is a namespace (media), a secret, a path, ' +
-    'a workload, a pattern (media/*), or a person (@U024BE7LH): then everything that their grants reach.',
+    'Shows a preview of what Chatelaine can replace, what needs manual action, and what it can’t fix. ' +
+    'A scope is a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a user (@U024BE7LH). ' +
+    'A user selects everything that their grants cover.',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,
@@ -25,23 +26,23 @@ export const leaked = defineCommand({
     scopes: z.array(FreezeScope).min(1).max(20).meta({
       title: 'Scope',
       acceptsSeveral: true,
-      description: 'namespaces, secrets, paths, workloads, patterns or people',
+      description: 'Namespaces, secrets, Vault paths, workloads, patterns or users',
     }),
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
-      description: 'only Vault has the values of which that is not known yet',
+      description: 'Treat keys that have no location yet as stored only in Vault',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({
       title: 'Before',
-      description: 'only values older than this, to go on with what was stopped',
+      description: 'Only replace values older than this, to continue a stopped run',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
     confirm: z
       .boolean()
       .optional()
-      .meta({ title: 'Confirm', description: 'begin, without a preview', isAskedLater: true }),
+      .meta({ title: 'Confirm', description: 'Start without a preview', isAskedLater: true }),
   }),
   positional: ['scopes'],
   handler: (context, args) => previewOrStartBatch(context, { ...args, isLeak: true }),

@@ -24,39 +24,42 @@ const args = z.object({
   kind: z
     .enum(valueKinds)
     .optional()
-    .meta({ title: 'Kind', description: 'what to generate; otherwise the form it had' }),
+    .meta({ title: 'Kind', description: 'Kind of value to generate (default: the current kind)' }),
   length: z
     .int()
     .min(1)
     .max(1024)
     .optional()
-    .meta({ title: 'Length', description: 'characters of the new value' }),
-  alphabet: z.enum(alphabets).optional().meta({ title: 'Alphabet', description: 'characters of a password' }),
+    .meta({ title: 'Length', description: 'Number of characters (default: the current length)' }),
+  alphabet: z
+    .enum(alphabets)
+    .optional()
+    .meta({ title: 'Alphabet', description: 'Character set for a password' }),
   restart: z.boolean().optional().meta({
     title: 'Restart',
-    description: 'restart all workloads, or none; otherwise those that would not see the new value',
+    description: 'Restart all workloads or none (default: only those that need it)',
   }),
   overlap: z.boolean().optional().meta({
     title: 'Overlap',
-    description: 'for a database login: apps go over to a second user, and the old one works until then',
+    description: 'Switch the apps to a second database user, and keep the current one valid',
     isAskedLater: true,
   }),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
-    description: 'where else the property lives, where that is not known yet; it is remembered',
+    description: 'Where else the value is stored, for keys that have no location yet (saved with the secret)',
     isAskedLater: true,
   }),
   path: pathArgument(),
   before: timeArgument().optional().meta({
     title: 'Before',
-    description: 'of several secrets only those whose values are older',
+    description: 'Only rotate values older than this (bulk rotation only)',
     isAskedLater: true,
   }),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'begin with several secrets, without a preview',
+    description: 'Start a bulk rotation without a preview',
     isAskedLater: true,
   }),
 });
@@ -66,9 +69,9 @@ export const rotate = defineCommand({
   name: 'secret rotate',
   aliases: ['renew'],
   notDone: (target) => `${target} was not rotated`,
-  summary: 'Generate new values, and prove that the cluster uses them',
+  summary: 'Rotate a secret and restart its workloads',
   details:
-    'First shows who will be touched, then does it. Siblings of the properties are neither read nor changed. A certificate is issued again by cert-manager, and proven by its next revision.',
+    'Generates new values, syncs them, and verifies that the workloads use them. The other keys of the secret are not read or changed. For a certificate, cert-manager issues a new one.',
   examples: [
     'secret rotate media/jellyfin api-key',
     'secret rotate jellyfin --kind hex --length 64 --reason "laptop lost"',

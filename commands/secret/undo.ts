@@ -1,12 +1,17 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
+import type { Answer } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { Wording } from '../../src/core/message.ts';
 import { commandExample, say, suggest } from '../../src/core/message.ts';
+import type { VaultPath } from '../../src/core/names.ts';
+import { PropertyName } from '../../src/core/names.ts';
 import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
+import { requestCancellation } from '../../src/engine/cancellation.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
@@ -14,6 +19,7 @@ import { undeleteCommand } from '../../src/ports/vault.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
 import { restoreCommand } from '../../src/secrets/command-by-hand.ts';
+import { mayHaveLeaked } from '../../src/secrets/leaked-versions.ts';
 import { planSet } from '../../src/secrets/plan-set.ts';
 import { readPreviousVerifiedVersion, readVerifiedVersion } from '../../src/secrets/version-metadata.ts';
 import { byHand } from './set.ts';
@@ -22,9 +28,11 @@ import { byHand } from './set.ts';
 export const undo = defineCommand({
   name: 'secret undo',
   notDone: (target) => `${target} was not rolled back`,
-  summary: 'Roll back to the last verified version',
+  summary: 'Roll back to an earlier version',
   details:
-    'Chatelaine can’t read values, so it shows a rollback command to run with your own Vault login, and then delivers the restored version. All keys at the path are rolled back. With dual login, it switches workloads back to the previous database user, and you don’t need to run anything.',
+    'Chatelaine can’t read values, so it shows a rollback command for you to run with your own Vault login. ' +
+    'The command restores every key of the path. Chatelaine then delivers the new version. ' +
+    'For a dual login, it switches the apps back to the previous database user, and you run no command.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,
@@ -43,52 +51,121 @@ export const undo = defineCommand({
     reason: reasonArgument(),
     regenerate: regenerateArgument(),
     path: pathArgument(),
+    cancel: z
+      .string()
+      .regex(/^[0-9a-f]{8}$/, 'is not a request ID')
+      .optional()
+      .meta({
+        title: 'Cancel',
+        description: 'Request ID of a waiting rollback to cancel',
+        isAskedLater: true,
+      }),
   }),
   positional: ['target'],
-  async handler(context, { target, version, overlap, reason, regenerate, path: chosen }) {
-    const { secrets, vault, call } = context;
-    // An undo writes no first values, so it needs no approval.
-    const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
-    if (chosen === undefined && overlap !== true) assertPathIsClear(secrets.identify(target, 'set'), version);
-    const secret = await findSecretToChange(context, {
-      target,
-      permission: 'set',
+  handler: (context, { cancel, ...request }) =>
+    cancel === undefined ? startUndo(context, request) : cancelUndo(context, request.target, cancel),
+});
+
+interface UndoRequest {
+  readonly target: string;
+  readonly version?: number;
+  readonly overlap?: boolean;
+  readonly reason?: string;
+  readonly regenerate?: boolean;
+  readonly path?: VaultPath;
+}
+
+async function startUndo(context: CommandContext, request: UndoRequest): Promise<Answer> {
+  const { target, version, overlap, reason, regenerate, path: chosen } = request;
+  const { secrets, vault } = context;
+  // An undo writes no first values, so it needs no approval.
+  const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
+  if (chosen === undefined && overlap !== true) assertPathIsClear(secrets.identify(target, 'set'), version);
+  const secret = await findSecretToChange(context, {
+    target,
+    permission: 'set',
+    properties: [],
+    path: chosen,
+  });
+  const { paths, target: reader } = secret;
+  if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
+    if (version !== undefined) throw loginHasNoVersionsError(secret.name);
+    return startRotation(planning, {
+      secret,
       properties: [],
-      path: chosen,
-    });
-    const { paths, target: reader } = secret;
-    if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
-      if (version !== undefined) throw loginHasNoVersionsError(secret.name);
-      return startRotation(planning, {
-        secret,
-        properties: [],
-        overlap: true,
-        mode: 'needed',
-        reason,
-        regenerate,
-        isUndo: true,
-      });
-    }
-    if (reader.dualLogin !== undefined && (version ?? chosen) === undefined)
-      throw ambiguousUndoError(secret.name);
-    const path = singlePath(secret, vault.mount);
-    const [metadata, properties] = await Promise.all([
-      vault.metadata(path, call),
-      vault.properties(path, call),
-    ]);
-    const restores = findVersion(secret.name, `${vault.mount}/${path}`, metadata, version);
-    const state = await planSet(planning, {
-      target: secret.name,
-      properties,
+      overlap: true,
       mode: 'needed',
       reason,
       regenerate,
-      path,
-      isRestore: true,
+      isUndo: true,
     });
-    return byHand(context, state, { restores, command: restoreCommand(state, restores) });
-  },
-});
+  }
+  if (reader.dualLogin !== undefined && (version ?? chosen) === undefined)
+    throw ambiguousUndoError(secret.name);
+  const path = singlePath(secret, vault.mount);
+  const { restores, properties, warnings } = await findRestore(context, secret.name, path, version);
+  const state = await planSet(planning, {
+    target: secret.name,
+    properties,
+    mode: 'needed',
+    reason,
+    regenerate,
+    path,
+    isRestore: true,
+  });
+  return byHand(
+    context,
+    { ...state, warnings: [...warnings, ...state.warnings] },
+    { restores, command: restoreCommand(state, restores) },
+  );
+}
+
+interface Restore {
+  readonly restores: number;
+  /** The keys of both versions, because a rollback also brings back the keys that a later version dropped. */
+  readonly properties: readonly PropertyName[];
+  readonly warnings: readonly string[];
+}
+
+async function findRestore(
+  { vault, call }: CommandContext,
+  target: string,
+  path: VaultPath,
+  version: number | undefined,
+): Promise<Restore> {
+  const [metadata, current] = await Promise.all([vault.metadata(path, call), vault.properties(path, call)]);
+  const restores = findVersion(target, `${vault.mount}/${path}`, metadata, version);
+  const restored = (await vault.versionKeys(path, restores, call)).flatMap(
+    ([name]) => PropertyName.safeParse(name).data ?? [],
+  );
+  const removed = current.filter((name) => !restored.includes(name));
+  const removal = `v${restores} doesn’t have ${removed.join(', ')}, which the rollback removes.`;
+  return {
+    restores,
+    properties: [...new Set([...current, ...restored])].toSorted(),
+    warnings: [...leakWarnings(metadata.custom, restores), ...(removed.length === 0 ? [] : [removal])],
+  };
+}
+
+function leakWarnings(custom: SecretMetadata['custom'], version: number): readonly string[] {
+  return mayHaveLeaked(custom, version)
+    ? [`Warning: v${version} was reported as leaked. Restoring it puts the leaked values back into use.`]
+    : [];
+}
+
+async function cancelUndo(context: CommandContext, typed: string, requestId: string): Promise<Answer> {
+  const target = context.secrets.identify(typed, 'set').name;
+  if (!(await requestCancellation(context, requestId, target)))
+    throw undoError(
+      target,
+      `request ${requestId} is no longer waiting`,
+      say`Check the secret with ${suggest(`/secret status ${target}`)}.`,
+    );
+  const lines = [
+    'Its message will update in a few seconds. If the new version is already in Vault, it is still delivered.',
+  ];
+  return { card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines } };
+}
 
 /** An undo restores a whole path, so only the user can choose among several. */
 function assertPathIsClear(secret: Secret, version: number | undefined): void {
@@ -99,20 +176,20 @@ function assertPathIsClear(secret: Secret, version: number | undefined): void {
 }
 
 function loginHasNoVersionsError(target: string): ChatelaineError {
-  return noVersionError(
+  return undoError(
     target,
     'a database login has no versions',
-    say`Without \`--version\`, apps get the user back that they had before: ${suggest(`/secret undo ${target} --overlap`)}.`,
+    say`To switch back to the previous database user, run ${suggest(`/secret undo ${target} --overlap`)}.`,
   );
 }
 
 function ambiguousUndoError(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'ambiguous-secret',
-    doing: `going back with ${target}`,
-    wrong: 'it has values and a database login',
+    doing: `rolling back ${target}`,
+    wrong: 'it has both values in Vault and a database login',
     state: 'Nothing changed.',
-    next: say`Say which: ${suggest(`/secret undo ${target} --overlap`)} for the login, or \`--version N\` for the values.`,
+    next: say`To roll back the login, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the values, add \`--version N\`.`,
   });
 }
 
@@ -129,19 +206,23 @@ function findVersion(
   const version = wanted ?? known;
   const found = earlier.find((each) => each.version === version);
   if (found?.state === 'live') return found.version;
-  const history = say`See what there is with ${suggest(`/secret history ${target}`)}.`;
+  const history = say`To list the versions, run ${suggest(`/secret history ${target}`)}.`;
   if (found !== undefined) {
-    const undelete = `Somebody who may can bring it back first: \`${undeleteCommand(where, found.version)}\`.`;
+    // Earlier releases deleted leaked versions without marking them.
+    const [warning = 'If it was deleted after a leak, don’t restore it.'] = leakWarnings(
+      custom,
+      found.version,
+    );
+    const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: \`${undeleteCommand(where, found.version)}\`.`;
     const next = found.state === 'deleted' ? undelete : history;
-    throw noVersionError(target, `v${found.version} of ${where} was ${found.state}`, next);
+    throw undoError(target, `v${found.version} of ${where} was ${found.state}`, next);
   }
-  if (version !== undefined)
-    throw noVersionError(target, `Vault has no v${version} of ${where} before the current one`, history);
-  const next = say`Name one: ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
-  throw noVersionError(target, 'it isn’t known which earlier version ran everywhere', next);
+  if (version !== undefined) throw undoError(target, `${where} has no earlier version v${version}`, history);
+  const next = say`Specify a version: ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
+  throw undoError(target, 'no earlier version is recorded as verified', next);
 }
 
-function noVersionError(target: string, wrong: string, next: Wording): ChatelaineError {
-  const doing = `going back with ${target}`;
+function undoError(target: string, wrong: string, next: Wording): ChatelaineError {
+  const doing = `rolling back ${target}`;
   return new ChatelaineError({ code: 'bad-argument', doing, wrong, state: 'Nothing changed.', next });
 }

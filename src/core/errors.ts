@@ -20,6 +20,7 @@ export const errorCodes = [
   'already-at-work',
   'frozen',
   'asked-too-long-ago',
+  'cancelled',
   // Vault
   'vault-unreachable',
   'vault-no-answer',

@@ -87,7 +87,7 @@ export function whyNotResumable(
     : 'holds an operation whose state this release can’t read';
 }
 
-export interface OperationEnd {
+export interface OperationEnd extends Pick<OperationStatus, 'maySee'> {
   readonly card: Card;
   readonly actor: Actor;
   readonly requestId: string;
@@ -120,6 +120,8 @@ export interface StepContext<State> extends Context {
    * found by its name. Throws only the call's abort reason.
    */
   reply(card: Card, name: string): Promise<void>;
+  /** Whether someone has asked to cancel this operation for `subject` (cancellation.ts). Throws Kubernetes errors. */
+  isCancelled(subject: string): Promise<boolean>;
   /** Returns the operation's call with a deadline. */
   within(milliseconds: number): Call;
 }
@@ -189,6 +191,7 @@ export interface OperationStep<State> {
 
 export interface OperationStatus {
   readonly phase: 'working' | 'ended';
+  readonly requestId?: string;
   /** The time since the request. */
   readonly tookMs: number;
   /** How many times another pod has taken over. */

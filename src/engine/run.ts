@@ -14,6 +14,7 @@ import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { OperationSurface } from '../ports/surface.ts';
+import { cancellationId } from './cancellation.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-entry.ts';
 import { readJournalState } from './journal-entry.ts';
@@ -263,7 +264,8 @@ class OperationRun {
   /** Safe to repeat, because an existing reply is found by its name. */
   async #replyAtEnd(card: Card): Promise<void> {
     const { actor, requestId } = this.#journal.entry;
-    const replies = this.#operation.repliesAtEnd?.(this.#state, { card, actor, requestId }) ?? [];
+    const maySee = visibleNamespaces(this.#options.permissions, actor);
+    const replies = this.#operation.repliesAtEnd?.(this.#state, { card, actor, requestId, maySee }) ?? [];
     for (const [index, each] of replies.entries())
       await this.#reply(each, index === 0 ? 'has ended' : `has ended, ${index + 1}`);
   }
@@ -322,6 +324,9 @@ class OperationRun {
         this.#showProgress();
       },
       reply: (card, name) => this.#firstCard.then(() => this.#reply(card, name)),
+      isCancelled: async (subject) =>
+        (await readJournalState(this.#options.records, cancellationId(this.#id, subject), this.#call)) ===
+        'closed',
       within: (milliseconds) => ({
         ...this.#call,
         signal: withDeadline(this.#call.signal, milliseconds, `${this.#operation.kind} ${this.#id}`).signal,
@@ -410,6 +415,7 @@ class OperationRun {
       tookMs: entry.tookMs ?? Math.round(this.#options.clock.monotonic() - this.#startedAt),
       takenOver: entry.takenOver,
       maySee: visibleNamespaces(this.#options.permissions, entry.actor),
+      requestId: entry.requestId,
       fault,
     };
     const card = this.#operation.card(state, status);

@@ -5,8 +5,11 @@ import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
 import { quoteWord } from '../core/sanitize.ts';
 import { count, plural } from '../core/text.ts';
+import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import { finalItems, findStoppedItem } from './batch-progress.ts';
+import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
+import { batchInventory } from './batch-inventory.ts';
+import { finalItems, findStoppedItem, visibleBatch } from './batch-progress.ts';
 import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { BatchState, isRoleItem, isScheduled, ManualStep } from './batch-state.ts';
 
@@ -26,11 +29,12 @@ function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: re
 /** The buttons repeat `before`, because without it they would rotate more than the preview lists. */
 export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: string): Card {
   const limit = before === undefined ? [] : ['--before', before];
-  const { scope, isLeak, rotations, left } = state;
+  const { scope, isLeak, rotations } = state;
+  const open = openLines(state.left, state);
   const confirmUnknown: Action[] = hasUnknownLocation
     ? [
         {
-          label: 'Only Vault has the others',
+          label: 'Mark the rest as Vault-only',
           command: commandFor({ ...state, location: 'vault-only' }, ...limit),
         },
       ]
@@ -40,8 +44,8 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   if (values === 0) {
     return {
       state: 'info',
-      title: `No value in ${scope} can be replaced by one command`,
-      lines: left.length === 0 ? ['Vault has none there.'] : manualStepLines(left),
+      title: `Nothing in ${scope} can be rotated automatically`,
+      lines: open.length === 0 ? ['No value in this scope needs rotating.'] : open,
       actions: confirmUnknown,
     };
   }
@@ -49,10 +53,13 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
     state: 'info',
     title: `Rotate ${count(values, 'value')} in ${scope}? Nothing has changed yet`,
     lines: [
-      `${listSome(names)}, one after the other; apps restart where they have to.${isLeak ? ' Each old value is deleted once nothing needs it.' : ''}`,
-      ...manualStepLines(left),
+      `Rotates these one at a time: ${listSome(names)}.`,
+      isLeak
+        ? 'Their workloads will restart. Old versions will be deleted once nothing needs them.'
+        : 'Workloads will restart if they need to.',
+      ...open,
     ],
-    details: names,
+    details: [...names, ...(isLeak ? [leakCoverage] : [])],
     actions: [
       {
         label: `Rotate ${count(values, 'value')}`,
@@ -81,26 +88,61 @@ export function describeItem(rotation: ItemRotation): string {
   return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
 }
 
-const maxManualStepLines = 8;
+export const leakCoverage =
+  'Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.';
 
-function manualStepLines(left: readonly ManualStep[]): readonly Text[] {
-  if (left.length === 0) return [];
-  const more = left.length - maxManualStepLines;
+const maxListedLines = 8;
+
+/** The two groups of unfinished work: what a person can finish with the bot, and what the bot can't change. */
+export function openGroups(
+  manual: readonly ManualStep[],
+  { others = [] }: Pick<BatchState, 'others'>,
+): readonly { readonly heading: string; readonly items: readonly ManualStep[] }[] {
+  const unfixable = others.map((each) => ({ what: otherHolder(each).name, next: each.why }));
   return [
-    `${left.length === 1 ? 'One needs' : `${left.length} others need`} a person first:`,
-    ...left
-      .slice(0, maxManualStepLines)
+    { heading: 'Needs manual action', items: manual },
+    { heading: 'Can’t be fixed from here', items: unfixable },
+  ].filter(({ items }) => items.length > 0);
+}
+
+function openLines(manual: readonly ManualStep[], state: BatchState): readonly Text[] {
+  return openGroups(manual, state).flatMap(({ heading, items }) => [`${heading}:`, ...bulletLines(items)]);
+}
+
+function bulletLines(items: readonly ManualStep[]): readonly Text[] {
+  const more = items.length - maxListedLines;
+  return [
+    ...items
+      .slice(0, maxListedLines)
       .map(({ what, next }) => formatWords(`• ${what}: ${next}`, storedMentions(next))),
     ...(more > 0 ? [`… and ${more} more.`] : []),
   ];
 }
 
-function titleOf(scope: string, isLeak: boolean, rotated: number, all: number): string {
-  const values = `${isLeak ? 'old ' : ''}${plural(all, 'value', 'values')} in ${scope}`;
-  const done = isLeak ? 'worthless' : 'rotated';
-  if (rotated === 0) return `No ${isLeak ? 'old ' : ''}value in ${scope} is ${done} yet`;
-  if (rotated < all) return `${rotated} of ${all} ${values} ${plural(rotated, 'is', 'are')} ${done}`;
-  return all === 1 ? `The ${values} is ${done}` : `All ${all} ${values} are ${done}`;
+function leakTitle(scope: string, rotated: number, open: number): string {
+  if (rotated === 0) return `No leaked value in ${scope} is fully replaced yet`;
+  const replaced = `Replaced ${count(rotated, 'leaked value')} in ${scope}`;
+  return open === 0
+    ? replaced
+    : `${replaced}; ${count(open, 'item')} still ${plural(open, 'needs', 'need')} attention`;
+}
+
+function rotationTitle(state: BatchState, items: readonly ItemRotation[]): string {
+  const valuesIn = (wanted: ItemRotation['state']): number =>
+    countValues(items.filter((each) => each.state === wanted));
+  const [unverified, all] = [valuesIn('unproven'), countValues(items) + state.left.length];
+  const written = valuesIn('rotated') + unverified;
+  const values = isScheduled(state) ? count(all, 'due value') : `${count(all, 'value')} in ${state.scope}`;
+  if (unverified > 0) return `Rotated ${written} of ${values}, but couldn’t verify ${unverified}`;
+  return written === all ? `Rotated ${values}` : `Rotated ${written} of ${values}`;
+}
+
+/** A KV item of a leak is only `rotated` once Vault's metadata shows that no old version is readable. */
+export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
+  if (!isLeak || !rotations.some((each) => each.state === 'rotated' && !isRoleItem(each))) return [];
+  return [
+    'Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.',
+  ];
 }
 
 const stepStates: Record<ItemRotation['state'], StepState> = {
@@ -110,7 +152,9 @@ const stepStates: Record<ItemRotation['state'], StepState> = {
   failed: 'failed',
 };
 
-export function batchCard(state: BatchState, { phase, fault }: OperationStatus): Card {
+export function batchCard(fullState: BatchState, status: OperationStatus): Card {
+  const { phase, fault } = status;
+  const state = visibleBatch(fullState, status);
   const { scope, isLeak, current } = state;
   const rotations = phase === 'working' ? state.rotations : finalItems(state);
   const next = rotations.find((each) => each.state === 'waiting');
@@ -124,24 +168,28 @@ export function batchCard(state: BatchState, { phase, fault }: OperationStatus):
   });
   const done = rotations.filter((each) => each.state === 'rotated');
   if (phase === 'working') {
-    const title = `Rotating ${scope}: ${done.length} of ${count(rotations.length, 'secret')} done`;
+    const title = `Rotating ${isScheduled(state) ? 'due secrets' : scope}: ${done.length} of ${count(rotations.length, 'secret')} done`;
     return { state: 'working', title, steps };
   }
-  const [rotated, all] = [countValues(done), countValues(rotations) + state.left.length];
-  const unverified = countValues(rotations.filter((each) => each.state === 'unproven'));
-  const isComplete = rotated === all;
+  const verdict = verdictOf(batchInventory(fullState));
+  const notes = done.flatMap((each) => (each.why === undefined ? [] : { what: each.target, next: each.why }));
   const canContinue =
     !isScheduled(state) && rotations.some((each) => each.state === 'waiting' || each.state === 'failed');
   return {
-    state: isComplete ? 'success' : rotated === 0 ? 'failure' : 'warning',
-    title:
-      isLeak || unverified === 0
-        ? titleOf(scope, isLeak, rotated, all)
-        : `Rotated ${rotated + unverified} of ${count(all, 'value')} in ${scope}, but couldn’t verify ${unverified}`,
-    lines: [...stopLines(state, fault), ...manualStepLines(remainingManualSteps(state))],
+    state: cardStateOf(verdict, done.length === 0 ? 'failure' : 'warning'),
+    title: isLeak
+      ? leakTitle(scope, countValues(done), verdict.open.length)
+      : rotationTitle(state, rotations),
+    lines: [
+      ...stopLines(state, fault),
+      ...deletionLines(state),
+      ...bulletLines(notes),
+      ...openLines(remainingManualSteps(state), state),
+      ...(isLeak ? [leakCoverage] : []),
+    ],
     steps,
     actions: canContinue
-      ? [{ label: 'Go on', command: commandFor(state, '--before', state.since, '--confirm') }]
+      ? [{ label: 'Continue', command: commandFor(state, '--before', state.since, '--confirm') }]
       : [],
   };
 }
@@ -171,7 +219,7 @@ export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): 
   return [
     {
       state: 'failure',
-      title: `Stopped rotating ${state.scope}: ${stopped.target} needs attention`,
+      title: `Scheduled rotation stopped: ${stopped.target} needs attention`,
       lines: [[...mentions, ...formatWords(stopped.why ?? '')]],
     },
   ];
@@ -180,7 +228,7 @@ export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): 
 export function remainingManualSteps(batch: BatchState): readonly ManualStep[] {
   const unfinished = finalItems(batch).filter(({ state }) => state === 'unproven' || state === 'failed');
   return [
-    ...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })),
+    ...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'Couldn’t verify the new value.' })),
     ...batch.left,
   ];
 }

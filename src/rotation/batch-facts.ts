@@ -11,7 +11,14 @@ const batchStates = {
   failed: 'failed',
 } as const;
 
-export function batchFacts({ scope, isLeak, left, rotations, current }: BatchState): ResultFacts {
+export function batchFacts({
+  scope,
+  isLeak,
+  left,
+  others = [],
+  rotations,
+  current,
+}: BatchState): ResultFacts {
   const interrupted = current === undefined ? undefined : rotations.find(({ state }) => state === 'waiting');
   const stoppedState = hasFailedDelivery({ current }) ? ('unverified' as const) : ('interrupted' as const);
   const items = rotations.map((each) => ({
@@ -21,5 +28,5 @@ export function batchFacts({ scope, isLeak, left, rotations, current }: BatchSta
     state: each === interrupted ? stoppedState : batchStates[each.state],
     version: each === interrupted ? writtenVersion({ current }) : each.version,
   }));
-  return { batch: { scopes: scope.split(', '), isLeak, manualCount: left.length, items } };
+  return { batch: { scopes: scope.split(', '), isLeak, manualCount: left.length + others.length, items } };
 }

@@ -63,7 +63,7 @@ export async function planItem(
       doing: `rotating ${target}`,
       wrong: `Vault no longer has all of ${properties.join(', ')}`,
       state: 'Nothing changed.',
-      next: say`See what it has with ${suggest(`/secret status ${target}`)}.`,
+      next: say`To list its keys, run ${suggest(`/secret status ${target}`)}.`,
     });
   };
   return kindFor(request, batchKinds).plan({ ...context, assertApproved }, request);

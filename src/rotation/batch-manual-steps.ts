@@ -18,12 +18,14 @@ import { ManualStep } from './batch-state.ts';
  */
 export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const roles = all.flatMap(({ secret }) =>
-    (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
+    (secret.dynamicRoles ?? []).map((role) => ({ name: formatObjectName(secret), role: role.name })),
   );
-  return [...new Map(roles)].map(([name, role]) => ({
-    what: `the database user of ${name}`,
-    next: `Have Vault make another one: ${commandExample(`/secret rotate ${name} ${role}`)}. The old one lives on; the details of that card say how to end it.`,
-  }));
+  return [...new Map(roles.map((each) => [`${each.name} ${each.role}`, each])).values()].map(
+    ({ name, role }) => ({
+      what: `the dynamic credentials ${role} of ${name}`,
+      next: `Get new ones with ${commandExample(`/secret rotate ${name} ${role}`)}. The old ones stay valid until they expire or a Vault admin revokes their lease.`,
+    }),
+  );
 }
 
 /** An ExternalSecret that uses `find` names no path, so only External Secrets knows what it reads. */
@@ -33,7 +35,7 @@ export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly Ma
     .map(({ secret }) => formatObjectName(secret));
   return [...new Set(names)].map((what) => ({
     what,
-    next: 'It reads what a search finds. Name the paths of that in Vault.',
+    next: 'It uses `dataFrom.find`, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.',
   }));
 }
 
@@ -61,6 +63,16 @@ export function stepsForDroppedKeys(
   return [{ what: target, next }];
 }
 
+/** A path that is gone from Vault still has its values in every Secret that was synced from it. */
+export function stepsForMissingPath(
+  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
+  { path, target }: PlannedPath,
+): readonly ManualStep[] {
+  if (secretSync.readersOf(path).every(({ refreshTime }) => refreshTime === undefined)) return [];
+  const next = `${vault.mount}/${path} no longer exists in Vault, but the Secret may still have its old values. Enter new ones with ${commandExample(`/secret set ${target}`)}.`;
+  return [{ what: target, next }];
+}
+
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
 export function explainFailure({ call }: Pick<RequestContext, 'call'>, error: unknown): string {
   const isOutage: boolean = isTransient(error);
@@ -76,13 +88,13 @@ export function adviceForLocation(
 ): string {
   switch (location) {
     case 'shared':
-      return `Change it in the database or API first, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
+      return `Change it in the database or API first, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'external':
-      return `Get a new one from whoever issued it, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
+      return `Get a new value from its issuer, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'vault-only':
-      return 'It is half of a key pair: make a new pair under another name, and have both sides use it.';
+      return 'It is half of a key pair. Create a new pair under another name, and switch both sides to it.';
     default:
-      return `Say whether only apps have it: ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
+      return `If it is stored only in Vault, confirm that with ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
   }
 }
 

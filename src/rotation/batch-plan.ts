@@ -6,6 +6,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { toMessage } from '../core/message.ts';
 import { PropertyName } from '../core/names.ts';
 import { count } from '../core/text.ts';
+import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { existingKeys } from '../secrets/existing-keys.ts';
@@ -22,12 +23,15 @@ import {
   stepsForDroppedKeys,
   stepsForDynamicRoles,
   stepsForFindQueries,
+  stepsForMissingPath,
 } from './batch-manual-steps.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
-import { selectSecrets, targetsByPath, targetsByRole } from './batch-selection.ts';
+import { countHiddenSecrets, selectSecrets, targetsByPath, targetsByRole } from './batch-selection.ts';
 import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { ManualStep, maxPaths } from './batch-state.ts';
 import { findReplaceable } from './kv-eligibility.ts';
+import type { UnmanagedValues } from './leak-scope.ts';
+import { findUnmanagedValues } from './leak-scope.ts';
 
 export interface BatchRequest extends BatchOptions {
   readonly scopes: readonly FreezeScope[];
@@ -43,7 +47,8 @@ const maxConcurrentPlans = 8;
 /** Decides what happens to each value in the scopes. Changes nothing. */
 export async function planBatch(context: RequestContext, request: BatchRequest): Promise<BatchPlan> {
   const { scopes, isLeak, reason, location, before } = request;
-  const selected = selectSecrets(context, scopes);
+  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
+  const selected = selectSecrets(context, scopes, unmanaged?.matched);
   const targets = targetsByPath(selected);
   const roles = targetsByRole(selected);
   const scope = scopes.join(', ');
@@ -52,9 +57,9 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     throw new ChatelaineError({
       code: 'limit-reached',
       doing: `rotating ${scope}`,
-      wrong: `it has ${size} paths, and ${maxPaths} can be done at once`,
+      wrong: `the scope has ${size} paths, and a batch can have at most ${maxPaths}`,
       state: 'Nothing changed.',
-      next: 'Name a smaller part, such as one namespace.',
+      next: 'Use a smaller scope, such as one namespace.',
     });
   }
   const limit = pLimit(maxConcurrentPlans);
@@ -62,6 +67,8 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     ...[...targets].map(([path, target]) => limit(() => planPath(context, request, { path, target }))),
     ...roles.map((planned) => limit(() => planRole(context, request, planned))),
   ]);
+  const others =
+    unmanaged === undefined ? [] : listOthers(unmanaged, countHiddenSecrets(context, scopes, selected));
   const state = {
     scope,
     isLeak,
@@ -75,12 +82,28 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
       ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
       ...stepsForDynamicRoles(selected),
       ...stepsForFindQueries(selected),
+      ...(unmanaged?.left ?? []),
     ],
+    ...(others.length > 0 && { others }),
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
   };
   const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
   return { state, hasUnknownLocation };
+}
+
+/** Limits the list to a size that fits in a journal, and adds the number of objects that the actor may not see. */
+function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHolder[] {
+  const counted = (amount: number, why: string): readonly OtherHolder[] =>
+    amount > 0 ? [{ kind: '', name: count(amount, 'more object'), state: 'unverifiable', why }] : [];
+  return [
+    ...unmanaged.others.slice(0, maxPaths),
+    ...counted(unmanaged.others.length - maxPaths, 'Use a smaller scope to see the full list.'),
+    ...counted(
+      unmanaged.hidden + hiddenSecrets,
+      'Your grants don’t cover the whole scope. Ask an admin to run the same command.',
+    ),
+  ];
 }
 
 interface ItemPlan {
@@ -165,7 +188,7 @@ async function planPath(
     const isRetry = since !== undefined && isWrittenSince(metadata, since);
     return { left, isRetry, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
-    if (isKnownError(error, 'vault-missing')) return { left: [] };
+    if (isKnownError(error, 'vault-missing')) return { left: stepsForMissingPath(context, { path, target }) };
     return { left: [{ what: target, next: explainFailure(context, error) }] };
   }
 }

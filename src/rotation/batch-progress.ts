@@ -2,10 +2,11 @@
 
 import { z } from 'zod';
 import { commandExample } from '../core/message.ts';
-import { nameOrCount } from '../core/text.ts';
+import { describeLockOut } from '../delivery/login-cards.ts';
 import { findProblem } from '../delivery/problem-cards.ts';
-import type { DeliveryState } from '../delivery/state.ts';
-import { deliveryFields, formatWorkload } from '../delivery/state.ts';
+import { deliveryFields } from '../delivery/state.ts';
+import { visibilityFor, visibleState } from '../delivery/visible-state.ts';
+import type { OperationStatus } from '../engine/operation.ts';
 import type { BatchState, ItemRotation } from './batch-state.ts';
 import { isRoleItem } from './batch-state.ts';
 import { kindOfBatchState } from './kinds.ts';
@@ -14,7 +15,7 @@ import { StaticRoleState } from './static-role.ts';
 
 type Current = NonNullable<BatchState['current']>;
 
-const Delivery = z.object(deliveryFields);
+export const Delivery = z.object(deliveryFields);
 
 /** Whether the running rotation has changed something, or may have. */
 export function hasWritten({ current }: Pick<BatchState, 'current'>): boolean {
@@ -28,6 +29,16 @@ export function hasFailedDelivery({ current }: Pick<BatchState, 'current'>): boo
   return [...readers, ...databaseUsers, ...consumers].some(
     ({ state }) => state === 'failed' || state === 'late',
   );
+}
+
+/** Removes the objects that the requester may not see from the running rotation, so that no message names them. */
+export function visibleBatch(state: BatchState, viewer: Pick<OperationStatus, 'maySee'>): BatchState {
+  if (state.current === undefined) return state;
+  const delivery = Delivery.extend({ target: z.string() }).parse(state.current);
+  return {
+    ...state,
+    current: { ...state.current, ...visibleState(delivery, visibilityFor(delivery, viewer)) },
+  };
 }
 
 /** The KV version that the running rotation wrote, if it is known. */
@@ -46,7 +57,7 @@ export function findStoppedItem(state: BatchState): ItemRotation | undefined {
   const sentences = [
     describeWrite(current),
     problem && `${problem.title}. ${problem.why}`.trim(),
-    describeLockOut(current, delivery),
+    describeLockOut(delivery, StaticRoleState.safeParse(current).success),
     problem && `Once the cause is fixed, run ${commandExample(`/secret sync ${item.target}`)}.`,
     isLeak && !isRoleItem(item) && 'The old versions may still be readable.',
   ];
@@ -72,16 +83,4 @@ function describeWrite(current: Current): string {
   const role = StaticRoleState.safeParse(current).data;
   if (role === undefined) return 'Started switching to the other database user.';
   return `Vault ${role.rotation.state === 'done' ? 'set' : 'may have set'} a new password for ${role.user}.`;
-}
-
-/** A database rejects the old password as soon as it has the new one. A dual login keeps both users valid. */
-function describeLockOut(current: Current, { databaseUsers, consumers }: DeliveryState): string | undefined {
-  const changesDatabase = databaseUsers.length > 0 || StaticRoleState.safeParse(current).success;
-  const atRisk = consumers.filter((each) =>
-    each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
-  );
-  if (!changesDatabase || atRisk.length === 0) return undefined;
-  // The database's own problem already says who can log in.
-  if (databaseUsers.some(({ state }) => state === 'failed' || state === 'late')) return undefined;
-  return `${nameOrCount(atRisk.map(formatWorkload), 'workload')} may be locked out of the database now.`;
 }

@@ -2,6 +2,7 @@
 
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
+import type { Actor } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
@@ -23,45 +24,80 @@ function selectWholeSecret(secret: SyncedSecret): SelectedSecret {
   return { secret, paths: pathsOf(secret), roles: secret.staticRoles ?? [] };
 }
 
+/** Returns the user that a scope names, or undefined for any other scope. */
+export function userOfScope(scope: FreezeScope): Actor | undefined {
+  const id = /^@?([UW][A-Z0-9]{7,20})$/.exec(scope)?.[1];
+  return id === undefined ? undefined : { id, name: id, surface: 'slack' };
+}
+
 /**
- * Finds the secrets in the scopes. A scope is a namespace, secret, path or workload, a pattern for these, or a user.
- * A user selects everything that their grants cover.
+ * Finds the secrets in the scopes that the actor may see. Throws no-such-secret for a scope that selects none, unless
+ * it is in `mayBeEmpty`.
  */
 export function selectSecrets(
   context: RequestContext,
   scopes: readonly FreezeScope[],
+  mayBeEmpty: ReadonlySet<FreezeScope> = new Set(),
 ): readonly SelectedSecret[] {
-  const { secrets, secretSync, workloads, permissions, vault } = context;
-  const all = secrets.all();
   return scopes.flatMap((scope) => {
-    const person = /^@?([UW][A-Z0-9]{7,20})$/.exec(scope)?.[1];
-    if (person !== undefined) {
-      const actor = { id: person, name: person, surface: 'slack' } as const;
-      const visibleToUser = new Set(
-        secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount }).all(),
-      );
-      return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
-    }
-    const pattern = compilePattern(scope);
-    const found = all.flatMap((secret): readonly SelectedSecret[] => {
-      const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
-      const names = [secret.namespace, formatObjectName(secret), ...users];
-      const everything = selectWholeSecret(secret);
-      if (names.some((name) => pattern.test(name))) return [everything];
-      const paths = everything.paths.filter(
-        (path) => pattern.test(path) || pattern.test(`${vault.mount}/${path}`),
-      );
-      const roles = everything.roles.filter((role) => pattern.test(credentialsPath(role)));
-      return paths.length + roles.length === 0 ? [] : [{ secret, paths, roles }];
-    });
-    if (found.length > 0) return found;
+    const found = selectAmong(context, context.secrets.all(), scope);
+    if (found.length > 0 || mayBeEmpty.has(scope) || userOfScope(scope) !== undefined) return found;
     throw new ChatelaineError({
       code: 'no-such-secret',
       doing: `looking for ${scope}`,
-      wrong: `no secret that you can see is in ${scope}`,
+      wrong: `no secret that you can see matches ${scope}`,
       state: 'Nothing changed.',
-      next: say`Name a namespace, a secret, a path in Vault or a pattern such as \`media/*\`. See what there is with ${suggest('/secret list')}.`,
+      next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
     });
+  });
+}
+
+/** Counts the secrets in the scopes that the actor may not see, except those that rotating `selected` covers. */
+export function countHiddenSecrets(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+  selected: readonly SelectedSecret[],
+): number {
+  const valuesOf = ({ paths, roles }: SelectedSecret): readonly string[] => [
+    ...paths,
+    ...roles.map(credentialsPath),
+  ];
+  const covered = new Set(selected.flatMap(valuesOf));
+  const visible = new Set(context.secrets.all());
+  const hidden = context.secretSync.externalSecrets().filter((each) => !visible.has(each));
+  const uncovered = scopes
+    .flatMap((scope) => selectAmong(context, hidden, scope))
+    .filter((each) => valuesOf(each).length === 0 || valuesOf(each).some((value) => !covered.has(value)));
+  return new Set(uncovered.map(({ secret }) => secret)).size;
+}
+
+/**
+ * A scope is a namespace, secret, path or workload, a pattern for these, or a user. A user selects everything that
+ * their grants cover.
+ */
+function selectAmong(
+  { secretSync, workloads, permissions, vault }: RequestContext,
+  all: readonly SyncedSecret[],
+  scope: FreezeScope,
+): readonly SelectedSecret[] {
+  const actor = userOfScope(scope);
+  if (actor !== undefined) {
+    const visibleToUser = new Set(
+      secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount }).all(),
+    );
+    return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
+  }
+  const pattern = compilePattern(scope);
+  return all.flatMap((secret): readonly SelectedSecret[] => {
+    const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
+    const names = [secret.namespace, formatObjectName(secret), ...users];
+    const everything = selectWholeSecret(secret);
+    if (names.some((name) => pattern.test(name))) return [everything];
+    const paths = everything.paths.filter(
+      (path) => pattern.test(path) || pattern.test(`${vault.mount}/${path}`),
+    );
+    const roles = everything.roles.filter((role) => pattern.test(credentialsPath(role)));
+    return paths.length + roles.length === 0 ? [] : [{ secret, paths, roles }];
   });
 }
 

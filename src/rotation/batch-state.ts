@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
+import { OtherHolder } from '../delivery/state.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { batchKinds } from './kinds.ts';
@@ -49,6 +50,11 @@ export const BatchState = z.strictObject({
   location: z.enum(['vault-only']).optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
   left: z.array(ManualStep),
+  /**
+   * The leaked values that no command can replace. Absent if there are none, because earlier releases reject a
+   * journal that has this field.
+   */
+  others: z.array(OtherHolder).optional(),
   /** The state of the rotation that is running. */
   current: z.union(batchKinds.map(({ operation }) => operation.state)).optional(),
   /**

@@ -1,22 +1,27 @@
 /** The operation that runs a batch of rotations, one after the other. */
 
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import type { DailyHours } from '../core/time.ts';
 import { isWithin } from '../core/time.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
+import { leakedVersionsPatch } from '../secrets/leaked-versions.ts';
 import { batchCard, scheduleAlertCards } from './batch-cards.ts';
 import { batchFacts } from './batch-facts.ts';
 import { findEarlierResult, planItem } from './batch-item.ts';
 import { explainFailure } from './batch-manual-steps.ts';
-import { hasFailedDelivery, hasWritten, writtenVersion } from './batch-progress.ts';
+import { Delivery, hasFailedDelivery, hasWritten, visibleBatch, writtenVersion } from './batch-progress.ts';
 import type { ItemRotation } from './batch-state.ts';
 import { BatchState, isScheduled } from './batch-state.ts';
 import type { BatchResult } from './kind-definition.ts';
+import { withNotes } from './kind-definition.ts';
 import { kindOfBatchState, rotationLocks } from './kinds.ts';
+import { KvRotationState } from './kv.ts';
+import { findUnrestartedWorkloads } from './leak-holders.ts';
 import { leakReportCards } from './leak-report.ts';
 
 /** The settings for scheduled batches. They come from the configuration, so a pod that takes over has them too. */
@@ -52,8 +57,8 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
       current === undefined && rotations.every(({ state }) => state === 'waiting'),
     repliesAtEnd: (state, end) =>
       state.isLeak
-        ? leakReportCards(state, end)
-        : scheduleAlertCards(state, [end.actor, ...(schedule?.mention ?? [])]),
+        ? leakReportCards(visibleBatch(state, end), end)
+        : scheduleAlertCards(visibleBatch(state, end), [end.actor, ...(schedule?.mention ?? [])]),
     steps: [{ name: 'rotate', run: (context) => rotateAll(context, schedule) }],
   });
 }
@@ -104,7 +109,7 @@ async function rotateItem(
 ): Promise<BatchResult> {
   const batch = context.state;
   if (batch.current === undefined) {
-    const planning = { ...context, settings: batch.settings, secrets: secretsOfActor(context) };
+    const planning = planContextOf(context);
     const earlier = await findEarlierResult(planning, item, batch);
     if (earlier !== undefined) return earlier;
     await context.save({ current: await planItem(planning, item, batch) });
@@ -112,21 +117,49 @@ async function rotateItem(
   const inner = contextOfCurrent(context, index);
   const kind = kindOfBatchState(inner.state);
   await context.lock(rotationLocks(context.vault, item.target, kind.locks(inner.state)));
+  const unmarked = batch.isLeak ? await markLeakedVersions(context) : undefined;
   for (const step of kind.operation.steps) await step.run(inner);
-  const result = await kind.finishInBatch(inner, batch.isLeak);
-  if (result !== 'repeat') return result;
+  const planning = planContextOf(context);
+  if (batch.isLeak) await addUnrestartedWorkloads(inner, planning);
+  const result = await kind.finishInBatch(inner, batch.isLeak, planning);
+  if (result !== 'repeat') return withNotes(result, unmarked);
   await context.save({ current: undefined });
   return rotateItem(context, item, index);
 }
 
-function secretsOfActor({
-  actor,
-  secretSync,
-  workloads,
-  permissions,
+/** Lets a later undo warn about these versions. Returns a note if that fails, because the rotation must go on. */
+async function markLeakedVersions({
+  state,
   vault,
-}: StepContext<BatchState>): Secrets {
-  return secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
+  call,
+}: StepContext<BatchState>): Promise<string | undefined> {
+  const rotation = KvRotationState.safeParse(state.current).data;
+  if (rotation === undefined) return undefined;
+  try {
+    await vault.annotate(rotation.path, leakedVersionsPatch(rotation.before), call);
+    return undefined;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return `Couldn’t mark the old versions as leaked in the metadata: ${error.wrong}.`;
+  }
+}
+
+/** Adds the workloads that may still have the leaked value to the running rotation, so that its verdict counts them. */
+async function addUnrestartedWorkloads(
+  context: StepContext<Record<string, unknown>>,
+  planning: PlanContext,
+): Promise<void> {
+  const delivery = Delivery.parse(context.state);
+  const kv = KvRotationState.safeParse(context.state).data;
+  const write = kv && { path: kv.path, keys: kv.properties.map(({ name }) => name) };
+  const found = await findUnrestartedWorkloads(planning, delivery, write);
+  if (found.length > 0) context.show({ others: [...(delivery.others ?? []), ...found] });
+}
+
+function planContextOf(context: StepContext<BatchState>): PlanContext {
+  const { actor, secretSync, workloads, permissions, vault, state } = context;
+  const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
+  return { ...context, settings: state.settings, secrets };
 }
 
 /**

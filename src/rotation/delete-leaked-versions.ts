@@ -5,42 +5,63 @@ import { isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
+import { namespaceOf } from '../core/names.ts';
 import { oneLine } from '../core/sanitize.ts';
 import { plural } from '../core/text.ts';
-import type { RequestContext } from '../engine/operation.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import type { KeyPath } from '../ports/vault.ts';
+import type { Visibility } from '../verdict/inventory-cards.ts';
+import { isVisible } from '../verdict/inventory-cards.ts';
+import { findOtherHoldersOfPath } from './leak-holders.ts';
 import type { KeepReason, Retention, RetentionFacts } from './version-retention.ts';
 import { decideRetention } from './version-retention.ts';
-
-type Context = Pick<RequestContext, 'vault' | 'cluster' | 'secretSync' | 'call'>;
 
 /**
  * Soft-deletes the versions, so a Vault admin can restore them. Returns why a leaked value is still readable,
  * or undefined if no old version is left. Safe to repeat.
  */
 export async function deleteLeakedVersions(
-  context: Context,
-  rotation: Pick<RetentionFacts, 'path' | 'written' | 'rotated' | 'verified'>,
+  context: PlanContext,
+  rotation: Pick<RetentionFacts, 'path' | 'written' | 'rotated' | 'verified' | 'restarted'>,
+  canSee: Visibility,
 ): Promise<string | undefined> {
-  const { vault, cluster, secretSync, call } = context;
+  const { vault, cluster, secretSync, workloads, call } = context;
   const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
-  // Listing the keys is slow, at one request per version. Read the metadata and the ExternalSecrets afterwards, so
-  // that they are current when deciding what to delete.
+  // Listing the keys is slow, at one request per version. Read everything else afterwards, so
+  // that it is current when deciding what to delete.
+  const others = await findOtherHoldersOfPath(context, path);
   const metadata = await vault.metadata(path, call);
   const readers = secretSync.readersOf(path);
   const otherReaders = secretSync.possibleReadersOf(path, 'other-stores');
   const isClusterVisible = cluster.health().ready;
-  const facts = { ...rotation, keys, metadata, readers, otherReaders, isClusterVisible };
+  const consumers = readers.flatMap((reader) =>
+    workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
+  );
+  const facts = { ...rotation, consumers, others, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention(facts);
-  if (deletable.length > 0) await vault.deleteVersions(path, deletable, call);
-  return kept.length === 0 ? undefined : describeKept(`${vault.mount}/${path}`, kept);
+  const open = [...kept, ...(await deleteAndConfirm(context, path, deletable))];
+  return open.length === 0 ? undefined : describeKept(`${vault.mount}/${path}`, open, canSee);
+}
+
+/** Vault accepts a request that deletes nothing, so only its metadata shows the result. Returns the versions left. */
+async function deleteAndConfirm(
+  { vault, call }: PlanContext,
+  path: VaultPath,
+  deletable: readonly number[],
+): Promise<Retention['kept']> {
+  if (deletable.length === 0) return [];
+  await vault.deleteVersions(path, deletable, call);
+  const { versions } = await vault.metadata(path, call);
+  return versions
+    .filter(({ version, state }) => state === 'live' && deletable.includes(version))
+    .map(({ version }) => ({ version, reason: { code: 'not-deleted' } }));
 }
 
 const maxConcurrentRequests = 8;
 
 async function listKeysByVersion(
-  { vault, call }: Context,
+  { vault, call }: PlanContext,
   path: VaultPath,
 ): Promise<ReadonlyMap<number, readonly KeyPath[]>> {
   const { versions } = await vault.metadata(path, call);
@@ -61,8 +82,8 @@ const maxReasons = 3;
 
 const maxVersionsNamed = 5;
 
-function describeKept(where: string, kept: Retention['kept']): string {
-  const groups = [...Map.groupBy(kept, ({ reason }) => describeReason(reason))];
+function describeKept(where: string, kept: Retention['kept'], canSee: Visibility): string {
+  const groups = [...Map.groupBy(kept, ({ reason }) => describeReason(reason, canSee))];
   const named = groups.slice(0, maxReasons).map(([reason, group]) => {
     const names = group.slice(-maxVersionsNamed).map(({ version }) => `v${version}`);
     const more = group.length - names.length;
@@ -78,11 +99,24 @@ const reasonsWithoutReader = {
   'no-readers': 'nothing in this cluster reads the secret, so something outside it may.',
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
   'keys-unknown': 'Vault didn’t list the keys, so Chatelaine can’t tell whether they are in use.',
+  'not-deleted': 'Vault accepted the deletion, but didn’t carry it out. Delete it in Vault.',
 } as const;
 
-function describeReason(reason: KeepReason): string {
+function describeReason(reason: KeepReason, canSee: Visibility): string {
+  if (reason.code === 'other-holder') {
+    const { name, why = '' } = reason.holder;
+    return isVisible(reason.holder, canSee) ? `${name} may have values from it. ${why}`.trim() : hiddenReason;
+  }
   if (!('reader' in reason)) return reasonsWithoutReader[reason.code];
+  return canSee(namespaceOf(reason.reader)) ? describeReaderReason(reason) : hiddenReason;
+}
+
+const hiddenReason = 'something in a namespace that you can’t see may need it. Ask an admin to check.';
+
+function describeReaderReason(reason: Extract<KeepReason, { readonly reader: string }>): string {
   switch (reason.code) {
+    case 'not-restarted':
+      return `${reason.workload} may still run with values from it. Run ${commandExample(`/secret sync ${reason.reader} --restart`)}.`;
     case 'other-store':
       return `${reason.reader} may read it through another store.`;
     case 'pinned':

@@ -156,7 +156,7 @@ export const dualLoginRotation = defineRotation({
   plan: planSwitch,
   locks: ({ role, old }) => [credentialsPath(role), credentialsPath(old.role)],
   // No app uses the old login any more, so the batch can now rotate its password as a static role.
-  finishInBatch: async ({ state }) => unverifiedResult(state, 'password') ?? 'repeat',
+  finishInBatch: async (context) => unverifiedResult(context, 'password') ?? 'repeat',
   operation: {
     kind: 'switch-login',
     state: DualLoginState,

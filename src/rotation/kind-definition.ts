@@ -3,15 +3,22 @@
 import type { z } from 'zod';
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
+import { deliveryInventory } from '../delivery/inventory.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import { findProblem } from '../delivery/problem-cards.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import type { DeliveryState } from '../delivery/state.ts';
+import type { TargetedDelivery } from '../delivery/state.ts';
+import { visibilityFor, visibleState } from '../delivery/visible-state.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
+import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import type { Alphabet, ValueKind } from '../secrets/generate.ts';
 import type { RotationLocation } from '../secrets/locations.ts';
 import type { VersionContext } from '../secrets/plan-write.ts';
+import type { Visibility } from '../verdict/inventory-cards.ts';
+import { hiddenHolderLines } from '../verdict/inventory-cards.ts';
+import { isSuccess } from '../verdict/verdict.ts';
 
 /** A request to rotate one secret, from a command, a batch or the schedule. */
 export interface RotationRequest {
@@ -55,7 +62,11 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
    * Runs after the operation's steps in a batch. 'repeat' makes the batch plan the same item again. Batches
    * and the schedule don't use a kind that lacks this method.
    */
-  finishInBatch?(context: StepContext<z.infer<Schema>>, isLeak: boolean): Promise<BatchResult | 'repeat'>;
+  finishInBatch?(
+    context: StepContext<z.infer<Schema>>,
+    isLeak: boolean,
+    planning: PlanContext,
+  ): Promise<BatchResult | 'repeat'>;
 }
 
 export interface RotationKind<Schema extends z.ZodObject = z.ZodObject> extends RotationDefinition<Schema> {
@@ -79,10 +90,39 @@ export interface BatchResult {
   readonly at?: string;
 }
 
-/** The result for a delivery that has a problem; undefined if it has none. `noun` is `value` or `password`. */
-export function unverifiedResult(delivery: DeliveryState, noun: string): BatchResult | undefined {
-  const problem = findProblem(delivery, noun);
-  return problem && { state: 'unproven', why: `${problem.title}. ${problem.why}`.trim() };
+/** Appends sentences to the result's explanation. */
+export function withNotes(
+  result: BatchResult,
+  ...notes: readonly (string | false | undefined)[]
+): BatchResult {
+  const why = [result.why, ...notes].filter(Boolean).join(' ');
+  return why === '' ? result : { ...result, why };
+}
+
+/** Whether the requester may see the objects in a namespace. */
+export function requesterVisibility({
+  state,
+  permissions,
+  actor,
+}: StepContext<TargetedDelivery>): Visibility {
+  return visibilityFor(state, { maySee: visibleNamespaces(permissions, actor) });
+}
+
+/** The result for a delivery whose verdict is not a success; undefined if it is. `noun` is `value` or `password`. */
+export function unverifiedResult(
+  context: StepContext<TargetedDelivery>,
+  noun: string,
+): BatchResult | undefined {
+  const inventory = deliveryInventory(context.state);
+  if (isSuccess(inventory)) return undefined;
+  const canSee = requesterVisibility(context);
+  const problem = findProblem(visibleState(context.state, canSee), noun);
+  const sentences = [
+    `${problem?.title ?? `Couldn’t verify the new ${noun} everywhere`}.`,
+    problem?.why,
+    ...hiddenHolderLines(inventory, canSee),
+  ];
+  return { state: 'unproven', why: sentences.filter(Boolean).join(' ') };
 }
 
 /**
@@ -102,8 +142,8 @@ export function assertNoValueOptions(
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: `rotating ${secret.name}`,
-    wrong: `Vault itself makes this password, so ${unusable.join(', ')} can’t be chosen here`,
+    wrong: `Vault generates this password, so you can’t specify ${unusable.join(', ')}`,
     state: 'Nothing changed.',
-    next: 'Its form is a setting of Vault’s database engine: the connection’s `password_policy`.',
+    next: 'To change its format, set `password_policy` on the database connection in Vault.',
   });
 }

@@ -6,6 +6,8 @@ import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
 import { timeToVerifyMs } from '../delivery/inventory.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
+import { formatWorkload } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
@@ -23,7 +25,7 @@ import { touchedByVersion, versionFacts, versionFields } from '../secrets/versio
 import { versionSteps, writeVersion } from '../secrets/version-steps.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
 import type { BatchResult, RecipeOptions, RotationRequest } from './kind-definition.ts';
-import { defineRotation, unverifiedResult } from './kind-definition.ts';
+import { defineRotation, requesterVisibility, unverifiedResult, withNotes } from './kind-definition.ts';
 import {
   assertNotInKeyPair,
   assertRotatable,
@@ -156,17 +158,36 @@ function recipeFor(
   });
 }
 
-/** After a leak, deletes the old versions as soon as the new version is verified everywhere. */
-async function finishInBatch(context: StepContext<KvRotationState>, isLeak: boolean): Promise<BatchResult> {
-  const { path, properties, readers, write } = context.state;
-  const unverified = unverifiedResult(context.state, 'value');
-  if (unverified !== undefined) return unverified;
-  if (write.state !== 'written' || write.version === undefined)
-    return { state: 'unproven', why: 'someone else may have written the new value' };
-  const rotated = properties.map(({ name }) => name);
-  const why = isLeak
-    ? await deleteLeakedVersions(context, { path, rotated, written: write.version, verified: readers })
+/** After a leak, deletes the old versions if the verdict is a success. */
+async function finishInBatch(
+  context: StepContext<KvRotationState>,
+  isLeak: boolean,
+  planning: PlanContext,
+): Promise<BatchResult> {
+  const { path, properties, readers, consumers, write, unrecorded } = context.state;
+  const unsaved =
+    unrecorded &&
+    `Couldn’t save the metadata, so the history and the rotation date may be wrong: ${unrecorded}.`;
+  const unverified = unverifiedResult(context, 'value');
+  if (unverified !== undefined || write.state !== 'written' || write.version === undefined) {
+    const why =
+      unverified?.why ?? 'Vault’s response was lost, so someone else may have written the new version.';
+    return withNotes({ state: 'unproven' }, why, isLeak && 'The old versions are still readable.', unsaved);
+  }
+  const rotation = {
+    path,
+    rotated: properties.map(({ name }) => name),
+    written: write.version,
+    verified: readers,
+    restarted: consumers.filter(({ state }) => state === 'ready').map(formatWorkload),
+  };
+  const kept = isLeak
+    ? await deleteLeakedVersions(planning, rotation, requesterVisibility(context))
     : undefined;
-  const result: BatchResult = why === undefined ? { state: 'rotated' } : { state: 'unproven', why };
-  return { ...result, version: write.version, at: new Date(context.clock.now()).toISOString() };
+  const at = new Date(context.clock.now()).toISOString();
+  return withNotes(
+    { state: kept === undefined ? 'rotated' : 'unproven', version: write.version, at },
+    kept,
+    unsaved,
+  );
 }

@@ -3,7 +3,13 @@
 import type { Card } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import type { OperationEnd } from '../engine/operation.ts';
-import { describeItem, remainingManualSteps } from './batch-cards.ts';
+import {
+  deletionLines,
+  describeItem,
+  leakCoverage,
+  openGroups,
+  remainingManualSteps,
+} from './batch-cards.ts';
 import { finalItems } from './batch-progress.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
@@ -18,20 +24,29 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
   const { scope, since, reason } = state;
   const rotations = finalItems(state);
   const waiting = rotations.filter((each) => each.state === 'waiting');
-  const open = [
+  const manual = [
     ...remainingManualSteps(state),
-    ...waiting.map((each) => ({ what: describeItem(each), next: 'not started' })),
+    ...waiting.map((each) => ({ what: describeItem(each), next: 'Not started.' })),
   ];
+  const open = openGroups(manual, state);
   const lines = [
-    `Begun ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${quoted(reason)}`}`,
+    `Started ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${quoted(reason)}`}`,
     ...rotations
       .filter((each) => each.state === 'rotated')
       .map((each) => {
-        const replaced = isRoleItem(each) ? 'replaced' : `replaced by v${each.version}`;
-        return `• ${describeItem(each)}: ${replaced}, the old ones worthless since ${formatUtc(each.at ?? since)}`;
+        const at = formatUtc(each.at ?? since);
+        const result = isRoleItem(each)
+          ? `Replaced at ${at}. The old password no longer works.`
+          : `Replaced by v${each.version}. Old versions deleted as of ${at}.`;
+        return `• ${describeItem(each)}: ${[result, each.why].filter(Boolean).join(' ')}`;
       }),
-    open.length === 0 ? 'Nothing is left to do.' : 'Left to do:',
-    ...open.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
+    ...deletionLines(state),
+    ...(open.length === 0 ? ['Chatelaine found nothing else to replace.'] : []),
+    ...open.flatMap(({ heading, items }) => [
+      `${heading}:`,
+      ...items.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
+    ]),
+    leakCoverage,
   ];
   const parts: string[][] = [[]];
   let length = 0;
@@ -46,7 +61,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
   return parts.map((part, index) => ({
     state: 'info',
     title: [
-      `Report of the leak in ${scope}${parts.length === 1 ? '' : `, part ${index + 1} of ${parts.length}`}, for `,
+      `Leak report for ${scope}${parts.length === 1 ? '' : `, part ${index + 1} of ${parts.length}`}, requested by `,
       { person: actor },
     ],
     lines: part,

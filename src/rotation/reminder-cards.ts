@@ -22,10 +22,10 @@ export function reminderCard({ overdue, unreadable }: RotationReport, now: numbe
         : `${overdue.length} secrets are overdue for rotation`,
     lines: [
       `${overdue.length === 1 ? 'Its value is' : 'Their values are'} older than the policy allows.`,
-      ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read, and may hold more.`] : []),
+      ...(unreadable > 0 ? [`This list may be incomplete. Couldn’t read ${count(unreadable, 'path')}.`] : []),
     ],
     table: {
-      columns: ['Secret', 'Property', 'Overdue'],
+      columns: ['Secret', 'Key', 'Overdue'],
       rows: overdue
         .slice(0, maxRows)
         .map((each) => [overdueName(each), each.property ?? 'all', describeAge(now - Date.parse(each.due))]),
@@ -43,7 +43,7 @@ export function reminderCard({ overdue, unreadable }: RotationReport, now: numbe
     ],
     details: [
       ...(more > 0 ? [['And ', `${more} more: `, { command: '/secret list --overdue' }]] : []),
-      'This list comes once a week.',
+      'This list is posted once a week.',
       [
         'To change a policy: ',
         { command: '/secret policy NAME --every 90d' },

@@ -40,7 +40,7 @@ export const defaultCheckIntervalMs = 60_000;
  */
 export function remindOfOverdueRotations(options: ReminderOptions): Loop {
   return everyWhileLeading(options, {
-    name: 'the reminders of rotations',
+    name: 'rotation reminders',
     everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
     timeoutMs: reminderTimeoutMs,
     isLeader: () => options.role() === 'leader',

@@ -41,9 +41,22 @@ interface RotateContext extends RotationContext {
   formatCommand(args: RotateArguments): string;
 }
 
-export function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
-  const { confirm: _confirm, before: _before, ...forOne } = args;
-  return /[*,]/.test(args.target) ? rotateAsBatch(context, args) : rotateOne(context, forOne);
+export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
+  if (/[*,]/.test(args.target)) return rotateAsBatch(context, args);
+  const { confirm: _confirm, before, ...forOne } = args;
+  if (before !== undefined) throw beforeNeedsBatch(args.target);
+  return rotateOne(context, forOne);
+}
+
+/** Ignoring `--before` would rotate a value that the user meant to keep. */
+function beforeNeedsBatch(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: `rotating ${target}`,
+    wrong: '`--before` only applies to a bulk rotation',
+    state: 'Nothing changed.',
+    next: 'Remove `--before` to rotate this secret now, or specify a pattern such as `media/*`.',
+  });
 }
 
 async function rotateAsBatch(
@@ -132,10 +145,10 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     doing: `rotating ${target}`,
     wrong:
       unusable.length === 0
-        ? 'that names no secrets'
-        : `${unusable.join(', ')} can’t be said of several secrets at once`,
+        ? 'that is not a valid pattern or list of secrets'
+        : `${unusable.join(', ')} can’t be used in a bulk rotation`,
     state: 'Nothing changed.',
-    next: 'Several secrets are named as `media/*` or `media/sonarr,media/radarr`, and each value keeps its form.',
+    next: 'Specify only the secrets, such as `media/*` or `media/sonarr,media/radarr`. Each value keeps its current format.',
   });
 }
 

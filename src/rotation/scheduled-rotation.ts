@@ -62,7 +62,7 @@ export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
     return isWithin(now, hours) ? localTime(now, hours.zone).date : undefined;
   };
   return everyWhileLeading(options, {
-    name: 'the rotations that are due',
+    name: 'scheduled rotations',
     everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
     timeoutMs: 24 * 60 * 60_000,
     isLeader,

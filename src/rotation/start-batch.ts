@@ -23,7 +23,7 @@ export async function previewOrStartBatch(
   if (!confirm || state.rotations.length === 0) {
     const card = previewCard({ state, hasUnknownLocation }, before);
     // The user asked for a rotation that didn't happen, so a script must not see success.
-    const isRefused = confirm && state.left.length > 0;
+    const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);
     return {
       card: isRefused ? { ...card, state: 'warning' } : card,
       planned: { kind: batchType.kind, state },

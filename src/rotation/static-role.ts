@@ -98,8 +98,11 @@ export const staticRoleRotation = defineRotation({
   plan: planStaticRoleRotation,
   locks: ({ role }) => [credentialsPath(role)],
   // The database refuses the old password, so a leak leaves nothing to delete.
-  finishInBatch: async ({ state, clock }) =>
-    unverifiedResult(state, 'password') ?? { state: 'rotated', at: new Date(clock.now()).toISOString() },
+  finishInBatch: async (context) =>
+    unverifiedResult(context, 'password') ?? {
+      state: 'rotated',
+      at: new Date(context.clock.now()).toISOString(),
+    },
   operation: {
     kind: 'rotate-role',
     state: StaticRoleState,

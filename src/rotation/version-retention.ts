@@ -2,12 +2,20 @@
 
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
+import { otherHolder } from '../delivery/inventory.ts';
+import type { OtherHolder } from '../delivery/state.ts';
+import { formatWorkload } from '../delivery/state.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../ports/vault.ts';
+import { baseRestartMark, isBehind } from '../secrets/newest-value.ts';
+import { readVersionRecords } from '../secrets/version-metadata.ts';
+import type { Holder } from '../verdict/inventory.ts';
+import { verdictOf } from '../verdict/verdict.ts';
 
 export interface RetentionFacts {
   readonly path: VaultPath;
-  readonly metadata: Pick<SecretMetadata, 'currentVersion' | 'versions'>;
+  readonly metadata: Pick<SecretMetadata, 'currentVersion' | 'versions' | 'custom'>;
   /** The version that the rotation wrote. It differs from the previous version only in the `rotated` keys. */
   readonly written: number;
   readonly rotated: readonly string[];
@@ -18,12 +26,20 @@ export interface RetentionFacts {
   readonly readers: readonly SyncedSecret[];
   /** The readers that were verified to have the written version. */
   readonly verified: readonly ObjectName[];
+  /** The workloads of all readers, including those that use only keys that weren't rotated. */
+  readonly consumers: readonly Consumer[];
+  /** The workloads that were restarted with the written version, such as `Deployment media/jellyfin`. */
+  readonly restarted: readonly string[];
+  /** Everything else that has any key of the path, such as a copy of a Secret. */
+  readonly others: readonly OtherHolder[];
   /** ExternalSecrets that may read the path through a store that the bot can't identify. */
   readonly otherReaders: readonly ObjectName[];
 }
 
 export type KeepReason =
-  | { readonly code: 'cluster-not-visible' | 'no-readers' | 'superseded' | 'keys-unknown' }
+  | { readonly code: 'cluster-not-visible' | 'no-readers' | 'superseded' | 'keys-unknown' | 'not-deleted' }
+  | { readonly code: 'other-holder'; readonly holder: Holder }
+  | { readonly code: 'not-restarted'; readonly reader: string; readonly workload: string }
   | { readonly code: 'other-store' | 'pinned' | 'pin-unknown' | 'not-synced'; readonly reader: string }
   | { readonly code: 'key-in-use' | 'key-maybe-in-use'; readonly reader: string; readonly key: string };
 
@@ -36,7 +52,11 @@ export interface Retention {
 export function decideRetention(facts: RetentionFacts): Retention {
   const decisions = facts.metadata.versions
     .filter(({ version, state }) => version < facts.written && state === 'live')
-    .map(({ version }) => ({ version, reason: reasonToKeepAll(facts) ?? reasonToKeep(facts, version) }));
+    .map(({ version }) => {
+      const inventory = inventoryOfVersion(facts, version);
+      const { open } = verdictOf(inventory);
+      return { version, reason: inventory.find((each) => open.includes(each))?.reason };
+    });
   return {
     deletable: decisions.filter(({ reason }) => reason === undefined).map(({ version }) => version),
     kept: decisions.flatMap(({ version, reason }) => (reason === undefined ? [] : [{ version, reason }])),
@@ -52,13 +72,56 @@ function reasonToKeepAll(facts: RetentionFacts): KeepReason | undefined {
   return facts.readers.length === 0 ? { code: 'no-readers' } : undefined;
 }
 
-function reasonToKeep(facts: RetentionFacts, version: number): KeepReason | undefined {
+interface VersionHolder extends Holder {
+  readonly reason: KeepReason | undefined;
+}
+
+/** Lists everything that may hold any key of an old version, whether or not the rotation changed that key. */
+function inventoryOfVersion(facts: RetentionFacts, version: number): readonly VersionHolder[] {
+  const holder = (type: Holder['type'], name: string, reason: KeepReason | undefined): VersionHolder => ({
+    type,
+    name,
+    state: reason === undefined ? 'verified' : 'unverifiable',
+    reason,
+  });
   const [old, newest] = [facts.keys.get(version), facts.keys.get(facts.written)];
-  if (old === undefined || newest === undefined) return { code: 'keys-unknown' };
+  const ofPath = reasonToKeepAll(facts);
+  if (old === undefined || newest === undefined)
+    return [holder('other', facts.path, ofPath ?? { code: 'keys-unknown' })];
   const dropped = old.filter((key) => !newest.some((each) => key.every((name, at) => each[at] === name)));
-  return facts.readers
-    .map((reader) => reasonOfReader(facts, reader, { version, dropped }))
-    .find((reason) => reason !== undefined);
+  return [
+    holder('other', facts.path, ofPath),
+    ...facts.readers.map((each) =>
+      holder('external-secret', formatObjectName(each), reasonOfReader(facts, each, { version, dropped })),
+    ),
+    ...facts.consumers.map((each) =>
+      holder('workload', formatWorkload(each.workload), reasonOfWorkload(facts, each, version)),
+    ),
+    ...facts.others
+      .map(otherHolder)
+      .map((each): VersionHolder => ({ ...each, reason: { code: 'other-holder', holder: each } })),
+  ];
+}
+
+/**
+ * A workload that the rotation didn't restart may still run with a value that only this version has. That can't
+ * apply to the version just before the rotation, which differs only in the rotated keys.
+ */
+function reasonOfWorkload(
+  { restarted, written, metadata }: RetentionFacts,
+  consumer: Consumer,
+  version: number,
+): KeepReason | undefined {
+  const workload = formatWorkload(consumer.workload);
+  if (version === written - 1 || restarted.includes(workload)) return undefined;
+  const mark = baseRestartMark(consumer.workload);
+  const laterWrites = readVersionRecords(metadata.custom).filter((each) => each.version > version);
+  if (laterWrites.some(({ operation }) => operation === mark)) return undefined;
+  const writtenAt = metadata.versions.find((each) => each.version === version + 1)?.createdTime ?? '';
+  const next = { isReadBy: () => true, writtenAt, isWrittenByBot: false, isProven: false };
+  return isBehind(consumer, next, 'no') || isBehind(consumer, next, 'unknown')
+    ? { code: 'not-restarted', reader: formatObjectName(consumer.reader), workload }
+    : undefined;
 }
 
 interface OldVersion {

@@ -13,9 +13,11 @@ import { recordRolloutBaselines } from '../delivery/prepare-step.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation, lockWithRetry } from '../engine/operation.ts';
 import { commandByHand } from './command-by-hand.ts';
+import { compareRestored } from './compare-restored.ts';
 import { checkSet } from './plan-set.ts';
 import { setByHandCard } from './set-cards.ts';
 import { SetByHandState } from './set-state.ts';
+import { undoCard } from './undo-cards.ts';
 import { readVersionRecords } from './version-metadata.ts';
 import { describeSubject, touchedByVersion, versionFacts } from './version-state.ts';
 import { versionSteps } from './version-steps.ts';
@@ -34,7 +36,8 @@ const lockTimeoutMs = 15 * 60_000;
 export const setByHand = defineOperation({
   kind: 'set-by-hand',
   state: SetByHandState,
-  card: setByHandCard,
+  card: (state, status) =>
+    state.restores === undefined ? setByHandCard(state, status) : undoCard(state, state.restores, status),
   facts: versionFacts,
   check: checkSet,
   touches: touchedByVersion,
@@ -53,19 +56,46 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     await retryWhileUnavailable(context.clock, context.call, () => context.lock([]));
     const { before, path, lock: key, target, properties } = context.state;
     if (!(await awaitVersion(context))) throw nobodyWrote(context.state);
-    await lockWithRetry(context, { key, what: `delivering what was written of ${target}` }, lockTimeoutMs);
+    await lockWithRetry(context, { key, what: `delivering the new version of ${target}` }, lockTimeoutMs);
     const { currentVersion: version, custom } = await retryWhileUnavailable(context.clock, context.call, () =>
       context.vault.metadata(path, context.call),
     );
     const recorded = new Set(readVersionRecords(custom).map((record) => record.version));
     const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
-    if (!written.every((each) => recorded.has(each)))
-      return context.save({ write: { state: 'unknown', version } });
+    if (!written.every((each) => recorded.has(each))) return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
     const names = properties.map(({ name }) => name);
     const command = commandByHand({ ...context.state, before: version }, names);
     await context.save({ before: version, command });
   }
+}
+
+async function saveWrite(context: StepContext<SetByHandState>, version: number): Promise<void> {
+  const { restores, others = [] } = context.state;
+  const mismatch =
+    restores === undefined ? undefined : await compareRestored(context, { written: version, restores });
+  await context.save({
+    write: { state: 'unknown', version },
+    ...(mismatch && { others: [...others, mismatch] }),
+  });
+}
+
+/** Throws cancelled if someone pressed Cancel on an undo. If that can't be checked, the next poll tries again. */
+async function assertNotCancelled(context: StepContext<SetByHandState>): Promise<void> {
+  const { target, restores } = context.state;
+  if (restores === undefined) return;
+  const isCancelled = await context.isCancelled(target).catch((error: unknown) => {
+    if (!isRecoverable(error, context.call)) throw error;
+    return false;
+  });
+  if (!isCancelled) return;
+  throw new ChatelaineError({
+    code: 'cancelled',
+    doing: `rolling back ${target}`,
+    wrong: 'the request was cancelled',
+    state: 'Nothing changed.',
+    next: say`To start again, run ${suggest(`/secret undo ${target}`)}.`,
+  });
 }
 
 /**
@@ -75,9 +105,9 @@ function changedMeanwhile({ mount, path, target }: SetByHandState, version: numb
   return new ChatelaineError({
     code: 'vault-conflict',
     doing: `restoring ${target}`,
-    wrong: `${mount}/${path} got v${version} meanwhile, which going back would undo as well`,
+    wrong: `another operation wrote v${version} of ${mount}/${path} in the meantime, and a rollback would undo that too`,
     state: 'Nothing was restored.',
-    next: say`Look at what was changed with ${suggest(`/secret history ${target}`)}, then ask again: ${suggest(`/secret undo ${target}`)}.`,
+    next: say`Check what changed with ${suggest(`/secret history ${target}`)}, then run ${suggest(`/secret undo ${target}`)} again.`,
   });
 }
 
@@ -85,9 +115,9 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
   return new ChatelaineError({
     code: 'deadline-passed',
     doing: `waiting for a new version of ${mount}/${path}`,
-    wrong: `nobody wrote ${describeSubject({ ...state, target })}`,
-    state: `${before === 0 ? '' : `Vault had v${before} when last seen. `}Nothing changed.`,
-    next: say`Ask again when you have the value: ${suggest(`/secret set ${target}`)}`,
+    wrong: `nobody wrote ${describeSubject({ ...state, target })} in time`,
+    state: `${before === 0 ? '' : `At the last check, the newest version was v${before}. `}Nothing changed.`,
+    next: say`When you are ready, run ${suggest(`/secret ${state.restores === undefined ? 'set' : 'undo'} ${target}`)} again.`,
   });
 }
 
@@ -109,6 +139,7 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
     };
     const version = await currentVersion(context, path);
     if (version !== undefined && version > before) return true;
+    await assertNotCancelled(context);
     const { consumers, databaseUsers } = context.state;
     if (version !== undefined && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
       context.show(baselines);

@@ -1,4 +1,4 @@
-/** The cards of `/secret set` and `/secret undo`. */
+/** The cards of `/secret set`. */
 
 import type { Card, Step, Text } from '../core/card.ts';
 import { plural } from '../core/text.ts';
@@ -22,7 +22,7 @@ export function setCard(state: SetState, status: OperationStatus): Card {
  * progress.
  */
 export function setByHandCard(state: SetByHandState, status: OperationStatus): Card {
-  const { mount, path, before, write, restores } = state;
+  const { mount, path, before, write } = state;
   const where = `${mount}/${path}`;
   const waiting = write.version === undefined;
   const step: Step = waiting
@@ -35,16 +35,14 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
         text: `somebody wrote v${write.version} while this waited${before === 0 ? '' : `, was v${before}`}`,
       };
   return versionCard(state, status, {
-    ...(restores === undefined ? cardWords : restoreWords),
-    value: restores === undefined ? 'written by a person, with Vault’s own program' : `that of v${restores}`,
+    ...cardWords,
+    value: 'written by a person with the Vault CLI',
     write: step,
     isWriterKnown: true,
     lines: waiting
       ? [
           ['Type this where you are logged in to Vault: ', { code: state.command }],
-          restores === undefined
-            ? commandHelpLine(state.properties)
-            : `It brings back all of ${where} as it was in v${restores}.`,
+          commandHelpLine(state.properties),
           ['This waits until ', { time: state.until }, '; nothing is locked meanwhile.'],
           ...state.warnings,
         ]
@@ -59,5 +57,3 @@ function commandHelpLine(properties: readonly KeyChoice[]): Text {
     properties.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
   ];
 }
-
-const restoreWords = { doing: 'Restoring', done: 'restored', retryVerb: 'restore' };

@@ -152,7 +152,7 @@ describe('a hostile target', () => {
         { 'secret policy': ' api-key --location external', 'secret adopt': ' api-key' }[name] ?? '';
       const text = await refused(`/${name} ${target}${more}`);
       expect(text).toMatch(
-        /is not a valid name|There is no secret of that name|That names no secrets|is longer than 320 characters|was not run/,
+        /is not a valid name|There is no secret of that name|That is not a valid pattern|is longer than 320 characters|was not run/,
       );
       expect(text).toMatch(/Nothing changed\.|Nothing was read or changed\./);
       expect(text.length).toBeLessThan(900);
@@ -166,7 +166,7 @@ describe('a hostile target', () => {
     expect(card.state).toBe('info');
     expect(card.entry.ephemeral).toBe(true);
     expect(card.text).toContain('Rotate 4 values in media/∗? Nothing has changed yet');
-    expect(card.text).toContain('3 others need a person first:');
+    expect(card.text).toContain('Needs manual action:');
     expect(card.text).toContain('[Rotate 4 values]');
   });
 

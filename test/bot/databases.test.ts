@@ -462,13 +462,13 @@ describe('that Vault itself sets', () => {
     );
   });
 
-  test('is worthless after a leak, like any other value', async () => {
+  test('is replaced after a leak, like any other value', async () => {
     const old = linkdingPassword();
     expect((await ask(world, '/secret leaked home/linkding')).text).toContain(
       'Rotate 1 value in home/linkding? Nothing has changed yet',
     );
     const card = await ask(world, '/secret leaked home/linkding --confirm');
-    expect(card.text).toContain('✅ The old value in home/linkding is worthless');
+    expect(card.text).toContain('✅ Replaced 1 leaked value in home/linkding');
     expect(card.text).toContain('the database password of home/linkding');
     expect([linkdingLogsIn(), linkdingLogsIn(old)]).toEqual([true, false]);
   });

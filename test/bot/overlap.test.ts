@@ -208,6 +208,6 @@ test('after a leak apps go over to a new password, and the old one ends at once'
   const old = login();
   const before = restarts();
   const card = await ask(world, '/secret leaked home/wallabag --confirm');
-  expect(card.text).toContain('worthless');
+  expect(card.text).toContain('✅ Replaced');
   expect([logsIn(old), logsIn(login()), restarts()]).toEqual([false, true, before + 1]);
 });

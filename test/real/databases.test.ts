@@ -317,7 +317,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       );
       expect([await readLogin(), await logsIn(now)]).toEqual([now, true]);
 
-      expect(await say(`/secret leaked home/${twice} --confirm`)).toContain('worthless');
+      expect(await say(`/secret leaked home/${twice} --confirm`)).toContain('✅ Replaced');
       expect([await logsIn(now), await logsIn(await readLogin())]).toEqual([false, true]);
     });
 
@@ -333,7 +333,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         (await readSecretAsAdmin(cluster(), 'home', secret))['password'] ?? '';
       const old = await Promise.all(logins.map(([secret]) => read(secret)));
       const said = await say(`/secret leaked home/${leaked}-db home/${kept} --confirm`);
-      expect(said).toContain('✅ All 2 old values');
+      expect(said).toContain('✅ Replaced 2 leaked values');
       for (const [index, [secret, user]] of logins.entries()) {
         expect(await postgres().canLogIn(user, await read(secret)), said).toBe(true);
         expect(await postgres().canLogIn(user, old[index] ?? ''), said).toBe(false);

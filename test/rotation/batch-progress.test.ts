@@ -92,7 +92,7 @@ describe('scheduled rotation', () => {
     expect(await run(house)).toBe('stopped');
     expect(versionCounts(house)).toEqual([2, 1, 1]);
     expect(house.messages.at(-1).at(-1)).toMatchObject({
-      title: 'Rotated 1 of 3 values in what is due, but couldn’t verify 1',
+      title: 'Rotated 1 of 3 due values, but couldn’t verify 1',
       actions: [],
     });
     expect(repliesOf(house)).toContain(`@${admin.name} @${mediaPerson.name} Wrote v2 of kv/apps/a`);

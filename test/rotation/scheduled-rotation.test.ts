@@ -10,7 +10,7 @@ import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, openHouse, shownText } from '../support/house.ts';
 import { contentOf, putSigned, recordsIn, signedInFormat } from '../support/records.ts';
 
-test('what is due is rotated once, at night, one after the other', async () => {
+test('due secrets are rotated once, in sequence, during the window', async () => {
   const house = openHouse();
   const days = 24 * 60 * 60_000;
   const card = await house.ask('secret policy media/jellyfin every 30d --auto');
@@ -79,7 +79,7 @@ test('what is due is rotated once, at night, one after the other', async () => {
   await Promise.all(loops);
 });
 
-test('what is due is rotated as if its person had asked, a password in a database like any other', async () => {
+test('due values and database passwords are rotated as the user who scheduled them', async () => {
   const house = openHouse();
   const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
   house.cluster.add(externalSecret('home/linkding', [], { staticRoles: [role] }));
@@ -99,7 +99,7 @@ test('what is due is rotated as if its person had asked, a password in a databas
     locks: [],
   });
   await until('its end', () => house.messages.at(-1)?.at(-1)?.state === 'success');
-  expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('All 2 values in what is due are rotated');
+  expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('Rotated 2 due values');
   expect(house.vault.rotations.has('linkding')).toBe(true);
 });
 

@@ -4,7 +4,7 @@ import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { SecretVersion } from '../../src/ports/vault.ts';
 import type { RetentionFacts } from '../../src/rotation/version-retention.ts';
 import { decideRetention } from '../../src/rotation/version-retention.ts';
-import { externalSecret, objectName, reads } from '../support/fake-cluster.ts';
+import { externalSecret, objectName, reads, workload } from '../support/fake-cluster.ts';
 
 const path = VaultPath.parse('shop/web');
 const web = externalSecret('shop/web', ['shop/web#token']);
@@ -18,7 +18,10 @@ const currentKeys = [['token'], ['license'], ['smtp', 'user']];
 /** Someone dropped `salt` and `smtp.password` in v2. The bot rotated `token` in v3. */
 const facts: RetentionFacts = {
   path,
-  metadata: { currentVersion: 3, versions: [1, 2, 3].map(live) },
+  metadata: { currentVersion: 3, versions: [1, 2, 3].map(live), custom: {} },
+  consumers: [],
+  restarted: [],
+  others: [],
   written: 3,
   rotated: ['token'],
   keys: new Map([
@@ -103,10 +106,14 @@ const deleted = (version: number): SecretVersion => ({ ...live(version), state: 
 
 test.each<[string, Partial<RetentionFacts>]>([
   ['cluster-not-visible', { isClusterVisible: false }],
+  [
+    'other-holder',
+    { others: [{ kind: 'Secret', name: 'copy', state: 'unverifiable', why: 'It is a copy.' }] },
+  ],
   ['no-readers', { readers: [] }],
   ['other-store', { otherReaders: [objectName('shop/elsewhere')] }],
-  ['superseded', { metadata: { currentVersion: 4, versions: [1, 2, 3, 4].map(live) } }],
-  ['superseded', { metadata: { currentVersion: 3, versions: [live(1), live(2), deleted(3)] } }],
+  ['superseded', { metadata: { currentVersion: 4, versions: [1, 2, 3, 4].map(live), custom: {} } }],
+  ['superseded', { metadata: { currentVersion: 3, versions: [live(1), live(2), deleted(3)], custom: {} } }],
   ['keys-unknown', { keys: new Map([[3, currentKeys]]) }],
   ['keys-unknown', { keys: new Map([...facts.keys].slice(0, 2)) }],
 ])('keeps every old version: %s', (code, change) => {
@@ -114,6 +121,16 @@ test.each<[string, Partial<RetentionFacts>]>([
 });
 
 test('deletes only live versions older than the written one', () => {
-  const metadata = { currentVersion: 3, versions: [deleted(1), live(2), live(3)] };
+  const metadata = { currentVersion: 3, versions: [deleted(1), live(2), live(3)], custom: {} };
   expect(decideRetention({ ...facts, metadata })).toEqual({ deletable: [2], kept: [] });
+});
+
+test.each([
+  ['started before the next version was written', '2030-01-01T12:00:00Z', 'not-restarted'],
+  ['doesn’t report when it started', undefined, 'not-restarted'],
+  ['started long after the next version was written', '2030-01-02T12:00:00Z', 'delete'],
+])('a workload that uses a key that wasn’t rotated, and %s', (_when, rolledOutAt, expected) => {
+  const other = reader('shop/web#license');
+  const consumers = [{ reader: other, workload: workload('shop/other', { rolledOutAt }) }];
+  expect(outcome({ readers: [web, other], consumers })).toEqual([expected, 'delete']);
 });

@@ -277,7 +277,6 @@ const greenWithoutVerdict = [
   'commands/secret/thaw-cards.ts',
   'commands/secret/policy.ts',
   'commands/secret/policy-changes.ts',
-  'src/rotation/batch-cards.ts',
   'playground',
 ];
 

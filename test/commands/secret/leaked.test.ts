@@ -21,7 +21,7 @@ function versionsOf(house: House, path: string): readonly string[] {
 
 const role = { mount: 'database' as VaultMount, name: 'linkding' as RoleName };
 
-/** An app whose database password Vault itself sets. */
+/** Adds an app that uses a static role. */
 function addRole(house: House): House {
   house.cluster.add(externalSecret('media/linkding', [], { staticRoles: [role] }));
   house.cluster.run(workload('media/linkding'));
@@ -29,28 +29,30 @@ function addRole(house: House): House {
 }
 
 describe('secret leaked', () => {
-  test('first says what can be replaced, and what needs a person', async () => {
+  test('previews what it can replace, and what needs manual action', async () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "· Rotate 1 value in home, media/jellyfin? Nothing has changed yet
-        api-key of media/jellyfin, one after the other; apps restart where they have to. Each old value is deleted once nothing needs it.
-        5 others need a person first:
-        • db-password of home/paperless: Change it in the database or API first, then enter it: /secret set home/paperless db-password.
-        • secret-key of home/paperless: Say whether only apps have it: /secret policy home/paperless secret-key --location vault-only.
-        • smtp-password of home/paperless: Get a new one from whoever issued it, then enter it: /secret set home/paperless smtp-password.
-        • token of home/sonarr: Say whether only apps have it: /secret policy home/sonarr token --location vault-only.
-        • home/search: It reads what a search finds. Name the paths of that in Vault.
+        Rotates these one at a time: api-key of media/jellyfin.
+        Their workloads will restart. Old versions will be deleted once nothing needs them.
+        Needs manual action:
+        • db-password of home/paperless: Change it in the database or API first, then run /secret set home/paperless db-password.
+        • secret-key of home/paperless: If it is stored only in Vault, confirm that with /secret policy home/paperless secret-key --location vault-only.
+        • smtp-password of home/paperless: Get a new value from its issuer, then run /secret set home/paperless smtp-password.
+        • token of home/sonarr: If it is stored only in Vault, confirm that with /secret policy home/sonarr token --location vault-only.
+        • home/search: It uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         api-key of media/jellyfin
+        Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
-        Only Vault has the others: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
+        Mark the rest as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
     `);
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('says what to do about a password that a database would not take', async () => {
+  test('explains how to change a password that the database reads only at creation', async () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     for (const more of ['', ' --location vault-only']) {
@@ -60,21 +62,23 @@ describe('secret leaked', () => {
     }
   });
 
-  test('says that a user whom Vault made lives on until somebody ends it', async () => {
+  test('says that old dynamic credentials stay valid', async () => {
     const house = openHouse();
     const dynamicRoles = [{ mount: 'database' as VaultMount, name: 'reports' as RoleName }];
     house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles }));
     expect(shownText(await house.ask('secret leaked apps'))).toContain(
-      'the database user of apps/reports: Have Vault make another one: /secret rotate apps/reports reports. The old one lives on; the details of that card say how to end it.',
+      'the dynamic credentials reports of apps/reports: Get new ones with /secret rotate apps/reports reports. The old ones stay valid until they expire or a Vault admin revokes their lease.',
     );
   });
 
-  test('replaces what only Vault has, and deletes the old values once the new ones run', async () => {
+  test('replaces Vault-only values, and deletes the old versions after verifying the new one', async () => {
     const house = openHouse();
     const before = versionsOf(house, 'media/jellyfin').length;
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(shownText(card)).toMatchInlineSnapshot(`
-      "✓ The old value in media/jellyfin is worthless   asked by @robin
+      "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
+        Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
+        Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
         ✓ api-key of media/jellyfin
         Request ID
       "
@@ -82,21 +86,29 @@ describe('secret leaked', () => {
     expect(versionsOf(house, 'media/jellyfin')).toEqual([...Array(before).fill('deleted'), 'live']);
   });
 
-  test('ends with a report in the thread, to copy: versions, times, and who has to do what', async () => {
+  test('posts a report with versions, times and open tasks in the thread', async () => {
     const house = openHouse();
+    house.vault.put('media/radarr', { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 1);
+    house.cluster.add(externalSecret('media/radarr', ['media/radarr#token']));
     await house.ask('secret leaked media --confirm --reason laptop', mediaPerson);
     const report = [...house.replies.values()].map(wordsOf).join('\n');
     const lasting = report.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d/g, 'TIME').replace(/t [0-9a-f]{8}/, 't ID');
     expect(lasting).toMatchInlineSnapshot(`
-      "Report of the leak in media, for @kim
-      Begun TIME UTC, request ID. Reason: “laptop”
-      • api-key of media/jellyfin: replaced by v8, the old ones worthless since TIME UTC
-      Left to do:
-      • token of media/sonarr: Say whether only apps have it: /secret policy media/sonarr token --location vault-only. Ask @platform-admins (see grants[0] in the configuration)."
+      "Leak report for media, requested by @kim
+      Started TIME UTC, request ID. Reason: “laptop”
+      • token of media/radarr: Replaced by v2. Old versions deleted as of TIME UTC.
+      Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
+      Needs manual action:
+      • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use it in namespaces that you can’t see. Ask an admin to check them: 1 couldn’t be verified. The old versions are still readable.
+      • token of media/sonarr: If it is stored only in Vault, confirm that with /secret policy media/sonarr token --location vault-only. Ask @platform-admins (see grants[0] in the configuration).
+      • the private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
+      Can’t be fixed from here:
+      • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.
+      Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads."
     `);
   });
 
-  test('reports hundreds of secrets in several parts, and cuts none of them', async () => {
+  test('splits a long report into several messages without omitting a secret', async () => {
     const house = openHouse();
     const names = Array.from({ length: 120 }, (_, index) => `apps/service-with-a-long-name-${index}`);
     for (const name of names) {
@@ -120,13 +132,13 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card).toMatchObject({
       state: 'failure',
-      title: 'No old value in media/jellyfin is worthless yet',
+      title: 'No leaked value in media/jellyfin is fully replaced yet',
     });
     expect(shownText(card)).toContain('home/homarr still has the old value');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   });
 
-  test('stops where Vault is sealed, and can go on with the rest', async () => {
+  test('stops if Vault is sealed, and can be continued', async () => {
     const house = openHouse();
     await house.ask('secret policy media/sonarr token --location vault-only');
     house.vault.fails.set('patch', fault('vault-sealed'));
@@ -139,11 +151,11 @@ describe('secret leaked', () => {
     const ended = await house.ask(again?.command ?? '');
     expect(ended).toMatchObject({
       state: 'success',
-      title: 'All 2 old values in media/jellyfin, media/sonarr are worthless',
+      title: 'Replaced 2 leaked values in media/jellyfin, media/sonarr',
     });
   });
 
-  test('goes on with what was written and not delivered, and leaves alone what is done', async () => {
+  test('retries an undelivered value, and skips the finished ones', async () => {
     const house = openHouse();
     await house.ask('secret policy media/sonarr token --location vault-only');
     house.cluster.syncs.set('media/sonarr', {
@@ -162,7 +174,7 @@ describe('secret leaked', () => {
     expect(versionsOf(house, 'media/sonarr').filter((each) => each === 'live')).toHaveLength(1);
   });
 
-  test('keeps a version that is pinned, and names what a search finds', async () => {
+  test('keeps a pinned version, and names the ExternalSecrets that use find', async () => {
     const house = openHouse();
     house.vault.put(
       'media/pinned',
@@ -180,7 +192,7 @@ describe('secret leaked', () => {
     expect(text).toContain(
       'Kept v6 of kv/media/pinned, which is still readable: media/pinned pins that version',
     );
-    expect(text).toContain('media/found: It reads what a search finds');
+    expect(text).toContain('media/found: It uses dataFrom.find');
     expect(versionsOf(house, 'media/pinned')[5]).toBe('live');
   });
 
@@ -254,7 +266,7 @@ describe('secret leaked', () => {
     const house = openHouse();
     house.cluster.otherReaders.push(objectName('home/homarr'));
     const card = await house.ask('secret leaked media/jellyfin --confirm');
-    expect(shownText(card)).toContain('home/homarr may read it through another store');
+    expect(shownText(card)).toContain('home/homarr: It reads the same path through a SecretStore');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   });
 
@@ -278,7 +290,7 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/sonarr media/jellyfin --confirm');
     expect(card.state).toBe('warning');
     expect(shownText(card)).toMatch(/media\/sonarr: .terraform. writes kv\/media\/sonarr/);
-    expect(shownText(card)).toContain('license of media/sonarr: Get a new one');
+    expect(shownText(card)).toContain('license of media/sonarr: Get a new value');
     expect(versionsOf(house, 'media/sonarr')).toEqual(Array(7).fill('live'));
     expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
   });
@@ -299,14 +311,16 @@ describe('secret leaked', () => {
     expect(versionsOf(house, 'apps/c')).toEqual(['deleted', 'live']);
   });
 
-  describe('with a password that Vault itself sets in a database', () => {
+  describe('with a static role', () => {
     const withRole = (): House => addRole(openHouse());
 
-    test('has Vault set a new one in its turn, and restarts the app', async () => {
+    test('rotates its password and restarts the app', async () => {
       const house = withRole();
       const card = await house.ask('secret leaked media/jellyfin media/linkding --confirm');
       expect(shownText(card)).toMatchInlineSnapshot(`
-        "✓ All 2 old values in media/jellyfin, media/linkding are worthless   asked by @robin
+        "✓ Replaced 2 leaked values in media/jellyfin, media/linkding   asked by @robin
+          Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
+          Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
           ✓ api-key of media/jellyfin
           ✓ the database password of media/linkding
           Request ID
@@ -315,12 +329,10 @@ describe('secret leaked', () => {
       expect(house.vault.rotations.has('linkding')).toBe(true);
       expect(house.cluster.restarted).toContain('media/linkding');
       const report = [...house.replies.values()].map(wordsOf).join('\n');
-      expect(report).toContain(
-        'the database password of media/linkding: replaced, the old ones worthless since',
-      );
+      expect(report).toContain('the database password of media/linkding: Replaced at');
     });
 
-    test('is found by where Vault has it, and left to who may', async () => {
+    test('selects it by its Vault path, and requires permission for it', async () => {
       const house = withRole();
       const found = await house.ask('secret leaked database/static-creds/linkding');
       expect(shownText(found)).toContain('the database password of media/linkding');
@@ -329,14 +341,14 @@ describe('secret leaked', () => {
       expect(house.vault.rotations.size).toBe(0);
     });
 
-    test('goes on with one that was set and not delivered, and leaves alone what is done', async () => {
+    test('retries an undelivered password, and skips a finished one', async () => {
       const house = withRole();
       const since = new Date(Date.now() - 60_000).toISOString();
       house.cluster.syncs.set('media/linkding', { state: 'gone' });
       const half = await house.ask('secret leaked media/linkding --confirm');
       expect(half).toMatchObject({
         state: 'failure',
-        title: 'No old value in media/linkding is worthless yet',
+        title: 'No leaked value in media/linkding is fully replaced yet',
       });
       house.cluster.syncs.clear();
       const again = `secret leaked media/linkding --before ${since} --confirm`;
@@ -345,13 +357,11 @@ describe('secret leaked', () => {
       expect(house.vault.rotations.get('linkding')).not.toBe(first);
       const refreshTime = new Date(Date.now() + 1_000).toISOString();
       house.cluster.add(externalSecret('media/linkding', [], { staticRoles: [role], refreshTime }));
-      expect((await house.ask(again)).title).toBe(
-        'No value in media/linkding can be replaced by one command',
-      );
+      expect((await house.ask(again)).title).toBe('Nothing in media/linkding can be rotated automatically');
     });
   });
 
-  test('a reason adds nothing to the command of its buttons', async () => {
+  test('a reason can’t inject arguments into a button’s command', async () => {
     const house = openHouse();
     const request = {
       command: house.dispatcher.commands.find(({ name }) => name === 'secret leaked')!,
@@ -369,15 +379,15 @@ describe('secret leaked', () => {
     ]);
   });
 
-  test('reaches no further than whoever asks may', async () => {
+  test('selects only secrets that the user may see', async () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home', mediaPerson);
-    expect(wordsOf(card)).toContain('o secret that you can see is in home');
+    expect(wordsOf(card)).toContain('No secret that you can see matches home');
     expect(shownText(await house.ask('secret leaked @U0MEDIA'))).not.toContain('home/paperless');
   });
 });
 
-test('secret rotate takes patterns and lists', async () => {
+test('secret rotate accepts patterns and lists', async () => {
   const house = openHouse();
   const preview = await house.ask('secret rotate media/*');
   expect(house.vault.writes).toEqual([]);
@@ -385,8 +395,15 @@ test('secret rotate takes patterns and lists', async () => {
   expect(shownText(card)).toContain('✓ api-key of media/jellyfin');
   expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   expect(wordsOf(await house.ask('secret rotate media/*,home/* api-key'))).toContain(
-    'api-key can’t be said of several',
+    'api-key can’t be used in a bulk rotation',
   );
+});
+
+test('secret rotate refuses --before for a single secret', async () => {
+  const house = openHouse();
+  const card = await house.ask('secret rotate media/jellyfin --before 2020-01-01T00:00:00Z');
+  expect(wordsOf(card)).toContain('--before only applies to a bulk rotation');
+  expect(house.vault.writes).toEqual([]);
 });
 
 async function play(
@@ -408,7 +425,7 @@ async function play(
   return { house: a, calls: mortal.calls };
 }
 
-describe('a replica that dies over a leak', async () => {
+describe('a bot pod that dies during secret leaked', async () => {
   const { calls } = await play();
   const begun = calls.findIndex(({ name }) => name === 'leases create op');
   const points = calls.slice(begun).filter(({ name }) => !/^leases (get|list)/.test(name));

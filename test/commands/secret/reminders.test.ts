@@ -76,7 +76,7 @@ describe('secret history', () => {
     const card = await house.ask('secret history media/jellyfin');
     expect(card.title).toBe('v8 is the newest version of media/jellyfin');
     const [first, second] = (card.lines ?? []).map(plainText);
-    expect(first).toMatch(/^v8: 20\S+ by U0ADMIN \(request [0-9a-f]{8}\), used everywhere$/);
+    expect(first).toMatch(/^v8: 20\S+ by U0ADMIN \(request [0-9a-f]{8}\), verified$/);
     expect(second).toMatch(/^v7: 20\S+, author unknown$/);
     expect(wordsOf(card)).not.toContain('CANARY');
   });

@@ -1,0 +1,47 @@
+/** Checks whether the version that a person wrote can be the rollback that an undo asked for. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { isRecoverable } from '../core/interruption.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
+import type { OtherHolder } from '../delivery/state.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { SetByHandState } from './set-state.ts';
+
+const kind = 'Version';
+
+const listTimeoutMs = 20_000;
+
+/**
+ * Returns an entry that prevents success, unless both versions have the same keys. The bot can't read values, so the
+ * keys are all that it can compare.
+ */
+export async function compareRestored(
+  context: StepContext<SetByHandState>,
+  versions: { readonly written: number; readonly restores: number },
+): Promise<OtherHolder | undefined> {
+  const { written, restores } = versions;
+  const { mount, path } = context.state;
+  const call = context.within(listTimeoutMs);
+  const keysOf = async (version: number): Promise<ReadonlySet<string>> => {
+    const list = () => context.vault.versionKeys(path, version, call);
+    return new Set(
+      (await retryWhileUnavailable(context.clock, call, list)).map((key) => JSON.stringify(key)),
+    );
+  };
+  const entry = { kind, name: `${written} of ${mount}/${path}` };
+  try {
+    const [actual, expected] = await Promise.all([keysOf(written), keysOf(restores)]);
+    if (isDeepStrictEqual(actual, expected)) return undefined;
+    const why = `Its keys differ from those of v${restores}, so someone wrote something else. Check the secret’s history before you try again.`;
+    return { ...entry, state: 'stale', why };
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    const why = `Couldn’t compare its keys with those of v${restores}: ${error.wrong}.`;
+    return { ...entry, state: 'unverifiable', why };
+  }
+}
+
+/** Whether the written version is known to differ from the one that the undo asked for. */
+export function isOtherVersion({ others = [] }: Pick<SetByHandState, 'others'>): boolean {
+  return others.some((each) => each.kind === kind && each.state === 'stale');
+}

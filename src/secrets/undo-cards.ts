@@ -1,0 +1,73 @@
+/** The card of `/secret undo` for a KV path. */
+
+import type { Card, Step, Text } from '../core/card.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { isOtherVersion } from './compare-restored.ts';
+import type { SetByHandState } from './set-state.ts';
+import { versionCard } from './version-cards.ts';
+
+/** The bot can't read values, so the card says which version was delivered, but never that the old values are back. */
+export function undoCard(state: SetByHandState, restores: number, status: OperationStatus): Card {
+  const { target, write } = state;
+  if (status.fault?.code === 'cancelled') return cancelledCard(state);
+  const card = versionCard(state, status, {
+    doing: 'Rolling back',
+    done: 'changed',
+    retryVerb: 'restore',
+    value: `written by a person, who was asked to restore v${restores}`,
+    write: writeStep(state),
+    isWriterKnown: true,
+    lines: [
+      ...state.warnings,
+      ...(write.version === undefined ? instructions(state, restores) : limits(state, restores)),
+    ],
+  });
+  if (status.phase === 'working') {
+    const cancel = { label: 'Cancel', command: `secret undo ${target} --cancel ${status.requestId}` };
+    const canCancel = write.version === undefined && status.requestId !== undefined;
+    return { ...card, title: `Rolling back ${target} to v${restores}`, actions: canCancel ? [cancel] : [] };
+  }
+  if (write.version === undefined) return { ...card, title: `${target} was not rolled back` };
+  if (isOtherVersion(state)) {
+    const title = `v${write.version} of ${target} is not a rollback to v${restores}`;
+    return { ...card, title, actions: [{ label: 'Show history', command: `secret history ${target}` }] };
+  }
+  return card.state === 'success'
+    ? { ...card, title: `Delivered v${write.version} of ${target} for the rollback to v${restores}` }
+    : card;
+}
+
+function cancelledCard({ target }: SetByHandState): Card {
+  return {
+    state: 'info',
+    title: `Cancelled the rollback of ${target}`,
+    lines: [
+      [
+        'Chatelaine changed nothing. If you still run the rollback, deliver it with ',
+        { command: `/secret sync ${target}` },
+        '.',
+      ],
+    ],
+  };
+}
+
+function writeStep({ mount, path, before, write }: SetByHandState): Step {
+  return write.version === undefined
+    ? { state: 'working', text: `waiting for a new version of ${mount}/${path} (currently v${before})` }
+    : { state: 'done', text: `someone wrote v${write.version}, replacing v${before}` };
+}
+
+function instructions({ mount, path, command, until }: SetByHandState, restores: number): readonly Text[] {
+  return [
+    ['Run this command with your own Vault login: ', { code: command }],
+    `It restores every key of ${mount}/${path} to its value in v${restores}.`,
+    ['Chatelaine waits for the new version until ', { time: until }, '.'],
+  ];
+}
+
+function limits(state: SetByHandState, restores: number): readonly Text[] {
+  if (isOtherVersion(state)) return [];
+  return [
+    `Chatelaine can’t read values, so it can’t confirm that v${state.write.version} has those of v${restores}. The Vault audit log shows who wrote it.`,
+  ];
+}

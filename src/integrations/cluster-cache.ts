@@ -170,10 +170,10 @@ export class ClusterCache {
     );
     throw new ChatelaineError({
       code: 'cache-not-ready',
-      doing: 'looking at the cluster',
-      wrong: `the cluster is still being read (${reasons.join('; ')})`,
+      doing: 'reading the cluster state',
+      wrong: `the bot is still loading the cluster state (${reasons.join('; ')})`,
       state: 'Nothing changed.',
-      next: 'Ask again in a moment.',
+      next: 'Try again in a moment.',
     });
   }
 

@@ -38,15 +38,15 @@ export function createClusterCheck(options: ClusterCheckOptions): DoctorCheck {
     async inspect(call) {
       try {
         const version = await api.version(call);
-        const reached = findings.ok('the API server answers', version);
+        const reached = findings.ok('the API server is reachable', version);
         return [reached, ...(await inspectAccount(options, call))];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [
           findings.fromError('error', error),
           findings.unknown(
-            `what the bot may in the cluster, and whether ${namespace} is there`,
-            'the API server did not say',
+            `the bot’s cluster permissions, and whether the namespace ${namespace} exists`,
+            'the API server didn’t return this information',
           ),
         ];
       }
@@ -62,7 +62,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
     own: namespace,
     ...(snapshots === undefined ? {} : { snapshots: snapshots.cronJob.namespace }),
   };
-  const answer = await api.review('SelfSubjectReview', {}, 'asking Kubernetes who the bot is', call);
+  const answer = await api.review('SelfSubjectReview', {}, 'looking up the bot’s Kubernetes user', call);
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
   const namespaces = (await options.namespaces(call)) ?? [];
   const parts = await Promise.all([

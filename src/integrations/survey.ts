@@ -75,8 +75,8 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
       return await reading;
     } catch (error) {
       if (!isRecoverable(error, call)) throw error;
-      const why = error.status === 403 ? 'this kubeconfig may not list them' : error.wrong;
-      unseen.push(`${what} could not be seen: ${why}`);
+      const why = error.status === 403 ? 'this kubeconfig doesn’t have permission to list them' : error.wrong;
+      unseen.push(`${what} couldn’t be listed: ${why}`);
       return fallback;
     }
   };
@@ -92,10 +92,10 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
         list('ExternalSecret', (object) => readExternalSecret(object)),
         [],
       ),
-      orUnseen('The stores of External Secrets', listStores(send, call), []),
-      orUnseen('Flux’ Kustomizations', list('Kustomization', readKustomization), []),
-      orUnseen('Flux’ sources', list('GitRepository', readGitSource), []),
-      orUnseen('Issuers of certificates', list('ClusterIssuer', nameOf), []),
+      orUnseen('External Secrets stores', listStores(send, call), []),
+      orUnseen('Flux Kustomizations', list('Kustomization', readKustomization), []),
+      orUnseen('Flux sources', list('GitRepository', readGitSource), []),
+      orUnseen('Certificate issuers', list('ClusterIssuer', nameOf), []),
       orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),
       orUnseen(
         'Admission policies',

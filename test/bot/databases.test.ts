@@ -126,11 +126,11 @@ test('needs no person: neither after a leak, nor when it is due', async () => {
 test.each([
   [
     'databaseDown',
-    'CloudNativePG has the new password, but PostgreSQL hasn’t taken it: look whether it is up.',
+    'CloudNativePG has the new password, but PostgreSQL hasn’t applied it. Check that the database is up.',
   ],
   [
     'databaseOperatorAway',
-    'CloudNativePG hasn’t seen the new password: look whether its operator is running',
+    'CloudNativePG hasn’t picked up the new password. Check that the operator is running',
   ],
 ] as const)(
   'restarts nothing while the database has the old one (%s), and a sync finishes it',
@@ -267,7 +267,7 @@ test('is rotated by an operator that doesn’t report it, and the card says what
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
-    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. Whether mariadb-operator has set it isn’t in its status: see whether the app can log in, and if not, whether mariadb-operator is running.',
+    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in, and if it can’t, that mariadb-operator is running.',
   );
   expect(card.text).toContain('Deployment home/photoprism restarted and ready');
 });
@@ -277,7 +277,7 @@ test('stays where its operator can’t set one already, so that no app is locked
   const version = world.vault.read('home/photoprism')?.version;
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.text).toContain(
-    'MariaDB would keep the old password: the User photoprism of mariadb-operator isn’t Ready. Nothing changed.',
+    'MariaDB would keep the old password: the mariadb-operator User photoprism isn’t Ready. Nothing changed.',
   );
   expect(world.vault.read('home/photoprism')?.version).toBe(version);
 });
@@ -306,9 +306,7 @@ test('of a server that only a person can restart is written once somebody takes 
   // The person has restarted it by then, and nothing shows that.
   expect(synced.text).toContain('Synced home/immich, but StatefulSet home/dragonfly may need a restart');
   expect(synced.text).not.toContain('[Restart]');
-  expect((await ask(world, '/secret status home/immich')).text).toContain(
-    'StatefulSet home/dragonfly: ',
-  );
+  expect((await ask(world, '/secret status home/immich')).text).toContain('StatefulSet home/dragonfly: ');
 });
 
 test('is refused where the server took it when it was new', async () => {

@@ -130,8 +130,8 @@ describe('Kubernetes', () => {
       '/secret rotate media/frozen',
       'warning',
       'media/frozen still has the old api-key',
-      'v2 is in Vault. media/frozen: External Secrets has not read it since.',
-      '✗ media/frozen timed out: External Secrets has not read it since',
+      'v2 is in Vault. media/frozen: External Secrets hasn’t synced it yet.',
+      '✗ media/frozen timed out: External Secrets hasn’t synced it yet',
       '– Deployment media/frozen not restarted: its Secret has not synced the new version',
       '/secret sync media/frozen',
       'The previous version is v1.',
@@ -150,7 +150,7 @@ describe('Kubernetes', () => {
       'warning',
       'media/late still has the old api-key',
       'v2 is in Vault.',
-      'media/late: permission denied. A Vault admin has to let External Secrets’ role read kv/data/media/late.',
+      'media/late: permission denied. Ask a Vault admin to let the External Secrets role read kv/data/media/late.',
       '/secret sync media/late',
     );
   });
@@ -170,7 +170,7 @@ describe('Kubernetes', () => {
       world,
       '/secret sync media/quoted',
       'warning',
-      'media/quoted: its template failed. Make spec.target.template fit the value.',
+      'media/quoted: its template failed. Check that spec.target.template works with the value.',
     );
     stop();
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain(value.slice(0, 12));
@@ -226,9 +226,9 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
-      expect(card.text).toContain('The cluster is still being read');
+      expect(card.text).toContain('The bot is still loading the cluster state');
       expect(card.text).toContain('Nothing changed.');
-      expect(card.text).toContain('Ask again in a moment');
+      expect(card.text).toContain('Try again in a moment');
       assertReadable(card);
     }
     expect((await ask(early, '/vault status')).text).toContain('Vault is up');
@@ -256,7 +256,7 @@ describe("what can't be proven is said, and why", () => {
 });
 
 test.each([
-  ['media/immutable', 'its Secret is immutable', 'take out spec.target.immutable'],
+  ['media/immutable', 'its Secret is immutable', 'remove spec.target.immutable'],
   ['media/tautulli', 'it pins version 2', 'remove remoteRef.version'],
   [
     'security/oauth2-proxy cookie-secret',
@@ -285,9 +285,9 @@ describe('without the admission policy', () => {
       for (const words of [
         'home/loose and media/loose still have the old api-key',
         'v2 is in Vault. home/loose and media/loose: sync not requested',
-        'sync not requested: the admission policy annotations-only is not in force for ExternalSecret',
+        'sync not requested: the admission policy annotations-only is not enforced for ExternalSecret',
         'External Secrets will sync it within 1h.',
-        'Deployment media/loose not restarted: the admission policy annotations-only is not in force',
+        'Deployment media/loose not restarted: the admission policy annotations-only is not enforced',
       ]) {
         expect(card.text).toContain(words);
       }

@@ -14,7 +14,7 @@ const rules = { graceMs: minute, calmMs: 5 * minute };
 const causes = {
   renamed: {
     says: 'a key that it reads is missing in Vault',
-    fix: 'The button Status names it: write it in Vault, or correct its name in the ExternalSecret',
+    fix: 'Press Status to see which key. Write it in Vault, or correct its name in the ExternalSecret',
   },
   denied: {
     says: 'permission denied',
@@ -26,7 +26,7 @@ const causes = {
   },
   missing: {
     says: 'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
-    fix: 'Whoever looks after it: if nothing else is meant to make the Secret recyclarr-secret, set spec.target.creationPolicy to Owner in the ExternalSecret; otherwise repair what makes it',
+    fix: 'If nothing else is supposed to create the Secret recyclarr-secret, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it',
   },
 } as const;
 

@@ -357,7 +357,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig(token));
     const { code, text } = await laptop.init(replies());
     expect(text).toContain(
-      'The stores of External Secrets could not be seen: this kubeconfig may not list them',
+      'External Secrets stores couldn’t be listed: this kubeconfig doesn’t have permission to list them',
     );
     expect(code).toBe(0);
   });

@@ -100,29 +100,29 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
   await expect.poll(async () => problemsIn(await inspect(cluster)), { timeout: 20_000 }).toEqual([]);
   const found = await inspect(cluster);
   expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual([
-    'the API server answers',
-    'the bot is its own ServiceAccount',
-    'the account has the rights that the bot needs',
-    'the account has no other rights',
-    'the admission policy holds for ExternalSecret, Deployment, ClusterSecretStore',
-    'snapshots have a CronJob',
-    "the admission policy holds the bot to the snapshots' Job",
+    'the API server is reachable',
+    'the bot uses its own ServiceAccount',
+    'the ServiceAccount has all required permissions',
+    'the ServiceAccount has no extra permissions',
+    'the admission policy is enforced for ExternalSecret, Deployment, ClusterSecretStore',
+    'the snapshot CronJob exists',
+    'the admission policy limits the bot to the snapshot Job',
     'Leases can be written in chatelaine',
     'the clock of the API server agrees with ours',
     'external-secrets.io/v1 is served',
     'ClusterSecretStore vault is Ready',
-    'no ExternalSecret fails',
-    'Flux applies nothing here',
-    'certificates are Ready, and so are their issuers',
+    'no ExternalSecrets are failing',
+    'Flux isn’t deploying anything in this cluster',
+    'all certificates and their issuers are Ready',
   ]);
   const unknown = found.filter(({ state }) => state === 'unknown');
   expect(unknown.map(({ what }) => what)).toEqual([
-    'whether the admission policy holds for StatefulSet',
-    'whether the admission policy holds for DaemonSet',
-    'who else may write Leases in chatelaine',
+    'whether the admission policy is enforced for StatefulSet',
+    'whether the admission policy is enforced for DaemonSet',
+    'who else can write Leases in chatelaine',
     'whether External Secrets has known vulnerabilities',
   ]);
-  expect(unknown[0]?.fix).toBe('Nothing to do: it is tested once there is one.');
+  expect(unknown[0]?.fix).toBe('No action is needed. The policy will be tested once such an object exists.');
   expect(cluster.standIn.objects('Lease')).toEqual([]);
   const changing = cluster.received.filter(
     ({ method, url }) => method !== 'GET' && !/dryRun=All|reviews$/.test(url),
@@ -152,29 +152,29 @@ describe('the inspection of the cluster reports', () => {
     [
       'a policy that is not enforced',
       ({ standIn }) => void (standIn.faults.noAdmissionPolicy = true),
-      'error: Kubernetes: the admission policy does not hold for ExternalSecret, Deployment, ClusterSecretStore: the bot could have Secrets handed to it',
+      'error: Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment, ClusterSecretStore, so the bot could gain access to Secrets',
     ],
     [
       'a missing binding of the policy',
       ({ standIn }) =>
         standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-annotations-only'),
-      'error: Kubernetes: the admission policy does not hold for ExternalSecret, Deployment',
+      'error: Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment',
     ],
     [
       'a missing binding of the policy for snapshots',
       ({ standIn }) =>
         standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-snapshot-job-only'),
-      'error: Kubernetes: the admission policy does not hold for Jobs: the bot could run anything in that namespace',
+      'error: Kubernetes: the admission policy is not enforced for Jobs, so the bot could run anything in that namespace',
     ],
     [
       'a missing CronJob for snapshots',
       ({ standIn }) => standIn.remove('CronJob', 'vault-snapshots', 'vault-snapshots'),
-      'error: Kubernetes: no snapshots are taken (there is no CronJob vault-snapshots/vault-snapshots)',
+      'error: Kubernetes: snapshots are not set up (there is no CronJob vault-snapshots/vault-snapshots)',
     ],
     [
       'access to all Secrets',
       (cluster) => bindRule(cluster, { apiGroups: [''], resources: ['secrets'], verbs: ['get', 'list'] }),
-      'error: Kubernetes: the account has rights that lead to Secrets or to more rights (get secrets (everywhere), list secrets (everywhere))',
+      'error: Kubernetes: the ServiceAccount has permissions that expose Secrets or allow privilege escalation (get secrets (everywhere), list secrets (everywhere))',
     ],
     [
       'access to the Secrets of one namespace',
@@ -184,22 +184,22 @@ describe('the inspection of the cluster reports', () => {
     [
       'rights that are not needed',
       (cluster) => bindRule(cluster, { apiGroups: [''], resources: ['configmaps'], verbs: ['get'] }),
-      'warning: Kubernetes: the account has rights that the bot does not need (get configmaps (everywhere))',
+      'warning: Kubernetes: the ServiceAccount has permissions that the bot doesn’t need (get configmaps (everywhere))',
     ],
     [
       'a missing Role for Leases',
       ({ standIn }) => standIn.remove('RoleBinding', 'chatelaine', 'chatelaine'),
-      'error: Kubernetes: no Lease can be written in chatelaine: no work can be begun (the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine)',
+      'error: Kubernetes: the bot can’t write Leases in chatelaine, so it can’t start any operation (the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine)',
     ],
     [
       'a missing ClusterRole',
       ({ standIn }) => standIn.remove('ClusterRoleBinding', undefined, 'chatelaine'),
-      'error: Kubernetes: the account lacks rights that the bot needs (get externalsecrets, list externalsecrets, watch externalsecrets, patch externalsecrets, get secretstores, list secretstores and',
+      'error: Kubernetes: the ServiceAccount is missing required permissions (get externalsecrets, list externalsecrets, watch externalsecrets, patch externalsecrets, get secretstores, list secretstores and',
     ],
     [
       'Leases that can not be written',
       ({ standIn }) => void (standIn.faults.leaseWritesFail = true),
-      'error: Kubernetes: no Lease can be written in chatelaine',
+      'error: Kubernetes: the bot can’t write Leases in chatelaine',
     ],
     [
       'an API server that is down',
@@ -290,7 +290,7 @@ describe('the inspection of External Secrets reports', () => {
       ({ standIn }) => void standIn.put(storeWith({ server: 'http://other:8200' }, 'second')),
     );
     expect(wrong).toContain(
-      'warning: External Secrets: stores read another Vault, so what they read is not seen (ClusterSecretStore second at http://other:8200',
+      'warning: External Secrets: some stores use a different Vault, so the bot ignores their secrets (ClusterSecretStore second at http://other:8200',
     );
   });
 
@@ -312,7 +312,7 @@ describe('the inspection of External Secrets reports', () => {
         timeout: 5_000,
       })
       .toContain(
-        'error: External Secrets: ClusterSecretStore vault is not Ready: External Secrets delivers nothing (InvalidProviderConfig: unable to create client',
+        'error: External Secrets: ClusterSecretStore vault is not Ready, so External Secrets can’t sync from it (InvalidProviderConfig: unable to create client',
       );
   });
 
@@ -321,7 +321,7 @@ describe('the inspection of External Secrets reports', () => {
     await expect
       .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
       .toEqual([
-        'warning: External Secrets: an ExternalSecret fails: the secret does not exist (media/gone)',
+        'warning: External Secrets: an ExternalSecret is failing: the secret does not exist (media/gone)',
       ]);
   });
 
@@ -331,7 +331,7 @@ describe('the inspection of External Secrets reports', () => {
     });
     const cluster = await startCluster({ objects: [...objects, odd] });
     expect(problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n')).toContain(
-      'warning: External Secrets: ExternalSecrets read paths whose names Chatelaine does not take (media/odd)',
+      'warning: External Secrets: some ExternalSecrets read paths with names that Chatelaine doesn’t support (media/odd)',
     );
   });
 
@@ -340,19 +340,19 @@ describe('the inspection of External Secrets reports', () => {
       'a standby',
       'http://vault-1:8200',
       vaults,
-      'error: External Secrets: ClusterSecretStore vault points at a replica that is not active (http://vault-1:8200 is vault-1, standby now)',
+      'error: External Secrets: ClusterSecretStore vault points at a Vault node that is not active (http://vault-1:8200 is vault-1, standby now)',
     ],
     [
       'one replica',
       'http://vault-0:8200',
       vaults,
-      'warning: External Secrets: ClusterSecretStore vault points at a single replica',
+      'warning: External Secrets: ClusterSecretStore vault points at a single Vault node',
     ],
     [
       'a service of OpenBao 2.5',
       'http://vault.security.svc:8200',
       vaults.map((each) => ({ ...each, version: '2.5.1' })),
-      'warning: External Secrets: ClusterSecretStore vault may be answered by a standby, which may be behind',
+      'warning: External Secrets: ClusterSecretStore vault may read stale data from a standby node',
     ],
     [
       'a service of HashiCorp Vault',

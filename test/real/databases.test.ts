@@ -374,7 +374,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     }
 
     const aboutLogins =
-      /^(?:apps lose|Vault and|Secrets take|database users|whether database|.* vault-database )/;
+      /^(?:some apps will|Vault and|some Secrets include|dynamic database users|whether dynamic database|.* vault-database )/;
 
     /** What it says of them, as far as the words before the colon. */
     async function complaints(): Promise<readonly string[]> {
@@ -391,12 +391,12 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
 
     test('which names all that ends a login under its app', async () => {
       expect(await complaints()).toEqual([
-        'warning: ClusterSecretStore vault-database points at a single replica',
-        `warning: Vault and CloudNativePG both set the password of ${user}`,
-        'error: database users end as soon as they are read',
-        'unknown: whether database users live until the next ones are read',
-        'warning: Secrets take the ttl of a database password',
-        'warning: apps lose their database login by themselves',
+        'warning: ClusterSecretStore vault-database points at a single Vault node',
+        `warning: Vault and CloudNativePG both set the password for ${user}, so the app is locked out whenever CloudNativePG resets it`,
+        'error: dynamic database users are dropped immediately, because the store revokes its token after each read',
+        'unknown: whether dynamic database users stay valid until the next refresh',
+        'warning: some Secrets include the ttl of a database password, so they change on every refresh and Reloader restarts their apps each time',
+        'warning: some apps will lose database access',
       ]);
     });
 
@@ -417,9 +417,9 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       const data = { username: '{{ .username }}', password: '{{ .password }}' };
       await adminApi.patch('merge', externalSecretAt(user), { spec: { target: { template: { data } } } });
       expect(await complaints()).toEqual([
-        'warning: ClusterSecretStore vault-database points at a single replica',
-        'error: database users end as soon as they are read',
-        'unknown: whether database users live until the next ones are read',
+        'warning: ClusterSecretStore vault-database points at a single Vault node',
+        'error: dynamic database users are dropped immediately, because the store revokes its token after each read',
+        'unknown: whether dynamic database users stay valid until the next refresh',
       ]);
 
       // Each other change of the Cluster has CloudNativePG look at all of its users.
@@ -437,7 +437,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       const initdb = { database: user, owner: user };
       const { adminApi, databases } = cluster();
       await adminApi.patch('merge', databases.cluster, { spec: { bootstrap: { initdb } } });
-      const shared = `warning: Vault and CloudNativePG both set the password of ${user}`;
+      const shared = `warning: Vault and CloudNativePG both set the password for ${user}, so the app is locked out whenever CloudNativePG resets it`;
       expect(await complaints()).toContain(shared);
       await typeShown(`bao delete ${staticRole}`);
       expect(await complaints()).not.toContain(shared);

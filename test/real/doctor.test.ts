@@ -110,9 +110,9 @@ describe('a healthy installation', () => {
         'the bot can log in',
         'the policy grants everything the bot needs',
         'the policy doesn’t allow reading, replacing or destroying secrets',
-        'the account has the rights that the bot needs',
-        'the account has no other rights',
-        'the admission policy holds for ExternalSecret, Deployment, StatefulSet, DaemonSet, ClusterSecretStore',
+        'the ServiceAccount has all required permissions',
+        'the ServiceAccount has no extra permissions',
+        'the admission policy is enforced for ExternalSecret, Deployment, StatefulSet, DaemonSet, ClusterSecretStore',
         'Leases can be written in chatelaine',
         'the clock of bao-0 agrees with ours',
         'the clock of the API server agrees with ours',
@@ -125,7 +125,7 @@ describe('a healthy installation', () => {
       'whether the policy limits metadata changes to custom_metadata',
       'whether the audit log records the requester',
       'whether a more privileged role is bound to the same ServiceAccount',
-      'who else may write Leases in chatelaine',
+      'who else can write Leases in chatelaine',
       'whether External Secrets has known vulnerabilities',
     ]);
   });
@@ -281,7 +281,7 @@ describe('the admission policy', () => {
   const name = 'chatelaine-annotations-only';
   const binding = `${base}/validatingadmissionpolicybindings/${name}`;
   const wanted =
-    /^error: Kubernetes: the admission policy does not hold for ExternalSecret, Deployment, StatefulSet, DaemonSet/;
+    /^error: Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment, StatefulSet, DaemonSet/;
   const fix = () => applyAgain('ValidatingAdmissionPolicy');
 
   test('has no binding', () => broken(() => cluster().adminApi.need('DELETE', binding), fix, wanted));
@@ -317,12 +317,12 @@ describe('the rights in the cluster', () => {
     [
       'Secrets',
       { apiGroups: [''], resources: ['secrets'], verbs: ['get', 'list'] },
-      /^error: Kubernetes: .* lead to Secrets.*\(get secrets \(everywhere\), list secrets \(everywhere\)\)/,
+      /^error: Kubernetes: .* expose Secrets.*\(get secrets \(everywhere\), list secrets \(everywhere\)\)/,
     ],
     [
       'everything',
       { apiGroups: ['*'], resources: ['*'], verbs: ['*'] },
-      /^error: Kubernetes: .* lead to Secrets.*\* \*\.\*/,
+      /^error: Kubernetes: .* expose Secrets.*\* \*\.\*/,
     ],
     [
       'pods',
@@ -347,7 +347,7 @@ describe('the rights in the cluster', () => {
     [
       'ConfigMaps',
       { apiGroups: [''], resources: ['configmaps'], verbs: ['get'] },
-      /^warning: Kubernetes: .* does not need \(get configmaps \(everywhere\)\)/,
+      /^warning: Kubernetes: .* doesn’t need \(get configmaps \(everywhere\)\)/,
     ],
   ])('reach %s', (_what, rule, wanted) => withRule(rule, wanted));
 
@@ -375,7 +375,7 @@ describe('the rights in the cluster', () => {
     broken(
       () => cluster().adminApi.need('DELETE', `${rbac}/namespaces/chatelaine/rolebindings/chatelaine`),
       fix,
-      /^error: Kubernetes: no Lease can be written in chatelaine/,
+      /^error: Kubernetes: the bot can’t write Leases in chatelaine/,
     ));
 
   test('leave out syncs', async () => {
@@ -387,17 +387,17 @@ describe('the rights in the cluster', () => {
     await broken(
       () => adminApi.patch('merge', role, { rules: less }),
       fix,
-      /^error: Kubernetes: the account lacks rights .*\(patch externalsecrets\)/,
+      /^error: Kubernetes: the ServiceAccount is missing .*\(patch externalsecrets\)/,
     );
   });
 
   test('are not the bot’s at all', async () => {
     const tokenFile = join(cluster().folder, 'token-of-another');
     await writeFile(tokenFile, await cluster().tokenOf({ namespace: 'chatelaine', name: 'default' }));
-    await expectFound(/^warning: Kubernetes: the bot is another account .*chatelaine:default/, {
+    await expectFound(/^warning: Kubernetes: the bot isn’t using the ServiceAccount .*chatelaine:default/, {
       kubernetes: { tokenFile },
     });
-    await expectFound(/^error: Kubernetes: the account lacks rights that the bot needs/, {
+    await expectFound(/^error: Kubernetes: the ServiceAccount is missing required permissions/, {
       kubernetes: { tokenFile },
     });
   });
@@ -486,7 +486,7 @@ describe('the rest', () => {
   });
 
   test('a namespace of its own that is not there', () =>
-    expectFound(/^error: Kubernetes: no Lease can be written in elsewhere/, {
+    expectFound(/^error: Kubernetes: the bot can’t write Leases in elsewhere/, {
       kubernetes: { namespace: 'elsewhere' },
     }));
 

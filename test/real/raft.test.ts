@@ -112,7 +112,7 @@ test('the doctor names a store that reads databases’ passwords from a standby'
     vault: { address: vault.address, replicas },
   });
   expect(found.map(({ state, what }) => `${state}: ${what}`)).toContain(
-    'error: ClusterSecretStore vault-database points at a replica that is not active',
+    'error: ClusterSecretStore vault-database points at a Vault node that is not active',
   );
 });
 

@@ -110,7 +110,9 @@ describe('chatelaine doctor', () => {
     });
     const config = await configured();
     const warned = async (): Promise<string> => (await run(config)).text;
-    await expect.poll(warned).toContain('an ExternalSecret fails: the secret does not exist (home/lost)');
+    await expect
+      .poll(warned)
+      .toContain('an ExternalSecret is failing: the secret does not exist (home/lost)');
     world.kubernetes.remove('ExternalSecret', 'home', 'lost');
   });
 
@@ -188,7 +190,7 @@ describe('/vault doctor', () => {
       bot.kubernetes.faults.noAdmissionPolicy = true;
       const wrong = await bot.say('/vault doctor');
       expect(wrong.text).toContain(
-        '✗ Kubernetes: the admission policy does not hold for ExternalSecret, Deployment',
+        '✗ Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment',
       );
       expect(wrong.text).toContain(
         'helm get manifest chatelaine -n chatelaine | kubectl apply --server-side --force-conflicts --field-manager=helm -f -',

@@ -59,21 +59,29 @@ export async function inspectExcessPermissions(
       );
   const [harmful, harmless] = [describePermissions(true), describePermissions(false)];
   return [
-    ...reportExcess('the account has rights that lead to Secrets or to more rights', harmful, findings.error),
-    ...reportExcess('the account has rights that the bot does not need', harmless, findings.warning),
+    ...reportExcess(
+      'the ServiceAccount has permissions that expose Secrets or allow privilege escalation',
+      harmful,
+      findings.error,
+    ),
+    ...reportExcess(
+      'the ServiceAccount has permissions that the bot doesn’t need',
+      harmless,
+      findings.warning,
+    ),
     ...(harmful.length + harmless.length > 0
       ? []
       : [
           findings.ok(
-            'the account has no other rights',
+            'the ServiceAccount has no extra permissions',
             `SelfSubjectRulesReview in ${count(checked.length, 'namespace')}`,
           ),
         ]),
     ...(answers.some(({ incomplete }) => incomplete)
       ? [
           findings.unknown(
-            'whether that is all of its rights',
-            'the API server says that its answer is not complete: it asks somebody else, too',
+            'whether the ServiceAccount has other permissions',
+            'the API server reported an incomplete list, because it also uses another authorizer',
           ),
         ]
       : []),
@@ -157,9 +165,9 @@ function reportExcess(
 ): readonly Finding[] {
   if (permissions.length === 0) return [];
   const fix = [
-    'Find what binds it: ',
+    'Find the binding that grants them: ',
     { code: 'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine' },
-    '; what the chart has is all it needs',
+    '. The bot only needs the roles in the chart.',
   ];
   return [makeFinding(what, listSome(permissions, 6), fix)];
 }

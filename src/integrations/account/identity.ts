@@ -12,10 +12,10 @@ const findings = findingsFor('Kubernetes');
 export function checkAccount(username: string, namespace: string): Finding {
   const accounts = `system:serviceaccount:${namespace}:`;
   if (username.startsWith(accounts) && username !== `${accounts}default`)
-    return findings.ok('the bot is its own ServiceAccount', username);
+    return findings.ok('the bot uses its own ServiceAccount', username);
   return findings.warning(
-    'the bot is another account than the one that the admission policy holds back',
-    `it is ${username}, and the policy names the one that the chart has made in ${namespace}`,
-    'Give it a token of that ServiceAccount.',
+    'the bot isn’t using the ServiceAccount that the admission policy restricts',
+    `it runs as ${username}, but the policy applies to the chart’s ServiceAccount in ${namespace}`,
+    'Run the bot with a token for that ServiceAccount.',
   );
 }

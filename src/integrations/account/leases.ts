@@ -32,7 +32,7 @@ export async function inspectLeases(
     const answer = await api.tryLease({ kind: 'Lease', namespace }, body, call);
     const theirs = Date.parse(CreatedObject.safeParse(answer).data?.metadata.creationTimestamp ?? '');
     return [
-      findings.ok(`Leases can be written in ${namespace}`, 'the API server tried one (dry run)'),
+      findings.ok(`Leases can be written in ${namespace}`, 'a dry run succeeded'),
       ...(Number.isNaN(theirs)
         ? []
         : [checkClock(findings, 'the API server', { server: theirs, before, after: clock.now() })]),
@@ -42,7 +42,7 @@ export async function inspectLeases(
     if (!isRecoverable(error, call)) throw error;
     return [
       findings.error(
-        `no Lease can be written in ${namespace}: no work can be begun`,
+        `the bot can’t write Leases in ${namespace}, so it can’t start any operation`,
         error.wrong,
         reinstallCommand(namespace),
       ),
@@ -52,9 +52,13 @@ export async function inspectLeases(
 
 /** Threat: anyone who can write a journal can make the bot resume work that nobody requested. */
 function otherLeaseWriters(namespace: string): Finding {
-  return findings.unknown(`who else may write Leases in ${namespace}`, 'the bot may ask for itself alone', [
-    'A person who may: ',
-    { code: `kubectl get rolebindings -n ${namespace} -o wide` },
-    ': the role edit is enough to write them',
-  ]);
+  return findings.unknown(
+    `who else can write Leases in ${namespace}`,
+    'the bot can only check its own permissions',
+    [
+      'Ask a cluster admin to run ',
+      { code: `kubectl get rolebindings -n ${namespace} -o wide` },
+      '. Anyone with the edit role can write Leases.',
+    ],
+  );
 }

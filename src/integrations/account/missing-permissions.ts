@@ -38,8 +38,8 @@ export async function inspectMissingPermissions(
   if (missing.length === 0) {
     return [
       findings.ok(
-        'the account has the rights that the bot needs',
-        `${checked.length} asked by SelfSubjectAccessReview`,
+        'the ServiceAccount has all required permissions',
+        `${checked.length} checked with SelfSubjectAccessReview`,
       ),
     ];
   }
@@ -53,9 +53,13 @@ export async function inspectMissingPermissions(
   const report = (what: string, names: readonly string[], makeFinding: MakeProblem): readonly Finding[] =>
     names.length === 0 ? [] : [makeFinding(what, listSome(names, 6), reinstallCommand(botNamespaces.own))];
   return [
-    ...report('the account lacks rights that the bot needs', describePermissions(false), findings.error),
     ...report(
-      'the account lacks rights without which answers are less complete',
+      'the ServiceAccount is missing required permissions',
+      describePermissions(false),
+      findings.error,
+    ),
+    ...report(
+      'the ServiceAccount is missing optional permissions, so some results will be incomplete',
       describePermissions(true),
       findings.warning,
     ),
@@ -83,7 +87,7 @@ async function isAllowed(
     ...(subresource === '' ? {} : { subresource }),
     namespace,
   };
-  const doing = 'asking Kubernetes what the bot may do';
+  const doing = 'checking the bot’s Kubernetes permissions';
   const answer = await api.review('SelfSubjectAccessReview', { resourceAttributes }, doing, call);
   return Access.safeParse(answer).data?.status.allowed ?? false;
 }

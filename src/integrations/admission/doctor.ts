@@ -48,9 +48,11 @@ export async function inspectPolicy(
       status.state === 'unknown' && !optionalKinds.includes(kind)
         ? [
             findings.unknown(
-              `whether the admission policy holds for ${kind}`,
+              `whether the admission policy is enforced for ${kind}`,
               status.why,
-              status.hasNone ? 'Nothing to do: it is tested once there is one.' : fix,
+              status.hasNone
+                ? 'No action is needed. The policy will be tested once such an object exists.'
+                : fix,
             ),
           ]
         : [],
@@ -59,8 +61,8 @@ export async function inspectPolicy(
       ? []
       : [
           findings.ok(
-            `the admission policy holds for ${enforced.join(', ')}`,
-            `${options.policy} refused a dry run of what it forbids`,
+            `the admission policy is enforced for ${enforced.join(', ')}`,
+            `${options.policy} denied a dry run of a forbidden change`,
           ),
         ]),
   ];
@@ -68,8 +70,8 @@ export async function inspectPolicy(
 
 function notEnforced(unenforced: readonly ProtectedKind[], policy: string, fix: Text): Finding {
   return findings.error(
-    `the admission policy does not hold for ${unenforced.join(', ')}: the bot could have Secrets handed to it`,
-    `a dry run of what ${policy} forbids would have gone through: the policy, its binding or the action Deny is missing`,
+    `the admission policy is not enforced for ${unenforced.join(', ')}, so the bot could gain access to Secrets`,
+    `${policy} allowed a dry run of a forbidden change: the policy, its binding or the Deny action is missing`,
     fix,
   );
 }

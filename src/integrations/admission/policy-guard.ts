@@ -58,8 +58,8 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing changed: the bot writes nothing to the cluster until the policy is in force.',
-      next: say`The chart installs it: ${suggest('/vault doctor')} shows the command.`,
+      state: 'Nothing changed. The bot won’t write to the cluster until the policy is enforced.',
+      next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
     });
   }
 
@@ -82,7 +82,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     for (const { where, body } of probes) {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
-        const why = `the admission policy ${this.#options.policy} is not in force for ${kind}: a change that it forbids would have gone through`;
+        const why = `the admission policy ${this.#options.policy} is not enforced for ${kind}: it allowed a dry run of a forbidden change`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
@@ -91,7 +91,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     }
     const guard = this.#options.isCacheReady()
       ? ({ why: `there is no ${kind} to test the admission policy on`, hasNone: true } as const)
-      : { why: `it is not known yet which ${kind} the admission policy can be tested on` };
+      : { why: `the bot hasn’t found a ${kind} to test the admission policy on yet` };
     return { guard: { state: 'unknown', ...guard }, cacheable: false };
   }
 

@@ -19,7 +19,9 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
       try {
         const list = await certificates.list(call);
         if (list.state === 'not-installed') {
-          return [findings.ok('cert-manager is not installed', 'the API server knows no certificates')];
+          return [
+            findings.ok('cert-manager is not installed', 'the API server has no Certificate resource type'),
+          ];
         }
         const found = [
           ...(await checkIssuers(certificates, call)),
@@ -28,7 +30,7 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
         const evidence = count(list.certificates.length, 'Certificate');
         return found.length > 0
           ? found
-          : [findings.ok('certificates are Ready, and so are their issuers', evidence)];
+          : [findings.ok('all certificates and their issuers are Ready', evidence)];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [findings.fromError('unknown', error)];
@@ -42,7 +44,7 @@ async function checkIssuers(certificates: Certificates, call: Call): Promise<rea
   if (failing.length === 0) return [];
   return [
     findings.warning(
-      'issuers are not Ready: no certificate can be renewed by them',
+      'some issuers are not Ready, so they can’t renew certificates',
       listSome(failing.map(({ kind, name, ready }) => `${kind} ${name} (${ready.reason})`)),
       [{ code: 'kubectl describe clusterissuers,issuers -A' }],
     ),
@@ -55,9 +57,10 @@ function checkCertificates(certificates: readonly Certificate[], now: number): r
   );
   if (failing.length === 0) return [];
   return [
-    findings.warning('certificates are not Ready, or have expired', listSome(failing.map(formatObjectName)), [
-      'Each says why: ',
-      { command: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` },
-    ]),
+    findings.warning(
+      'some certificates are not Ready or have expired',
+      listSome(failing.map(formatObjectName)),
+      ['For details, run ', { command: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` }],
+    ),
   ];
 }

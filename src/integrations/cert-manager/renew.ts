@@ -38,7 +38,7 @@ export async function renew(
   call: Call,
 ): Promise<void> {
   const { name } = ticket;
-  const doing = `having cert-manager renew ${formatObjectName(name)}`;
+  const doing = `asking cert-manager to renew ${formatObjectName(name)}`;
   const where = { kind: 'Certificate', namespace: name.namespace, name: name.name } as const;
   await guard.require('Certificate', doing, call);
   for (let attempt = 1; ; attempt += 1) {
@@ -113,12 +113,12 @@ export function evaluateRenewal(
 
 /** Describes the state of a Certificate at the timeout. */
 export function describeWait(certificate: Certificate | undefined): string {
-  if (certificate === undefined) return 'cert-manager has not answered yet';
+  if (certificate === undefined) return 'cert-manager hasn’t responded yet';
   const { issuing, ready } = certificate;
   if (issuing.now) return `cert-manager is still issuing it${quoted(issuing.message)}`;
   return `it is not Ready yet${quoted(ready.message)}`;
 }
 
 function quoted(message: string): string {
-  return message === '' ? '' : `; it says “${message}”`;
+  return message === '' ? '' : `: “${message}”`;
 }

@@ -39,7 +39,7 @@ export async function awaitPassword(
 ): Promise<PasswordOutcome> {
   const { clock, pollMs } = context;
   const operator = operators[user.kind];
-  let last: PasswordOutcome = { state: 'late', why: 'the API server doesn’t answer' };
+  let last: PasswordOutcome = { state: 'late', why: 'the API server isn’t responding' };
   if (operator.isSilent === true) await clock.sleep(silentOperatorWaitMs, call.signal).catch(() => undefined);
   const intervalMs = (pauses: number): number => backoff({ initialMs: firstPauseMs, maxMs: pollMs }, pauses);
   const outcome = await pollUntilDeadline({ clock, call }, { intervalMs }, async () => {
@@ -56,7 +56,7 @@ export async function awaitPassword(
 
 function silentOutcome(operator: string, problem: string | undefined): PasswordOutcome {
   if (problem !== undefined) return { state: 'late', why: problem };
-  const why = `whether ${operator} has set it isn’t in its status: see whether the app can log in, and if not, whether ${operator} is running`;
+  const why = `the status doesn’t show whether ${operator} has set the password. Check that the app can log in, and if it can’t, that ${operator} is running`;
   return { state: 'unprovable', why };
 }
 
@@ -70,11 +70,12 @@ function outcomeOf(
   const { seen, set, problem } = progress;
   if (isSilent === true) return silentOutcome(operator, problem);
   if (seen === undefined || before.includes(seen)) {
-    const why = problem ?? `${operator} hasn’t seen the new password: look whether its operator is running`;
+    const why =
+      problem ?? `${operator} hasn’t picked up the new password. Check that the operator is running`;
     return { state: 'late', why, isUnchanged: problem === undefined && seen !== undefined && set === seen };
   }
   if (problem !== undefined) return { state: 'failed', why: problem };
   if (set === seen) return { state: 'set' };
-  const why = `${operator} has the new password, but ${server} hasn’t taken it: look whether it is up`;
+  const why = `${operator} has the new password, but ${server} hasn’t applied it. Check that the database is up`;
   return { state: 'late', why };
 }

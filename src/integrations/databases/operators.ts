@@ -137,7 +137,7 @@ function declaredPostgresUser(
   const secret = passwordSecret.name;
   // Any other error is temporary, such as a database that is down.
   const problem = /does not match/.test(refusal ?? '')
-    ? `the Secret ${secret} names another user than ${user}`
+    ? `the username in Secret ${secret} is not ${user}`
     : undefined;
   const keys = { password: 'password', username: 'username' };
   return [{ user, secret, keys, progress: { seen: parseVersion(seen), set: parseVersion(set), problem } }];
@@ -176,7 +176,7 @@ export const mariadb = {
       if (ref == null || hash != null || plugin?.pluginNameSecretKeyRef != null) return [];
       const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
       const problem =
-        isFailing === true ? `the User ${metadata.name} of mariadb-operator isn’t Ready` : undefined;
+        isFailing === true ? `the mariadb-operator User ${metadata.name} isn’t Ready` : undefined;
       const user = spec.name || metadata.name;
       return [{ user, secret: ref.name, keys: { password: ref.key }, progress: { problem } }];
     },
@@ -211,13 +211,11 @@ export const rabbitmq = {
       if (secret === undefined) return [];
       const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
       const problem =
-        isFailing === true
-          ? `the User ${metadata.name} of messaging-topology-operator isn’t Ready`
-          : undefined;
+        isFailing === true ? `the messaging-topology-operator User ${metadata.name} isn’t Ready` : undefined;
       const isCopied = status?.credentials != null && status.credentials.name !== secret;
       const updateBlocker = isCopied
         ? {
-            why: 'messaging-topology-operator took a copy of it once, as all before 1.20 do',
+            why: 'messaging-topology-operator versions before 1.20 copy the password only once',
             fix: 'update messaging-topology-operator to 1.20 or newer',
           }
         : undefined;

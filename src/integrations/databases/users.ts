@@ -123,7 +123,7 @@ function findUpdateBlocker(
   const isCopied = reader.reads.some(({ how, secretKey }) => how !== 'data' || secretKey === username);
   if (username in content.data || (content.isCopied && isCopied)) return undefined;
   return {
-    why: `${operator} takes none from a Secret without a username`,
+    why: `${operator} ignores Secrets that have no username`,
     fix: `add \`${username}: ${user}\` to spec.target.template.data ${where}`,
   };
 }

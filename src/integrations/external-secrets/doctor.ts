@@ -62,11 +62,11 @@ const Served = z.object({ resources: listOf(z.object({ name: z.string() })) });
 const requiredResources = ['externalsecrets', 'secretstores', 'clustersecretstores'];
 
 async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
-  const install = 'Install External Secrets 0.16 or newer with its CRDs; from then on v1 is served.';
+  const install = 'Install External Secrets 0.16 or later with its CRDs. Earlier versions don’t serve v1.';
   const versions = await undefinedIfMissing(api.discover(group, call));
   if (versions === undefined) {
     return [
-      findings.error('External Secrets is not installed', `the API server serves no ${group}`, install),
+      findings.error('External Secrets is not installed', `the API server doesn’t serve ${group}`, install),
     ];
   }
   const list = (Versions.safeParse(versions).data?.versions ?? []).map(({ version }) => version);
@@ -108,18 +108,20 @@ async function inspectFailures(
     ];
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return [findings.unknown('which ExternalSecrets fail', error.wrong, error.next)];
+    return [findings.unknown('which ExternalSecrets are failing', error.wrong, error.next)];
   }
 }
 
 /** One finding per reason, because a broken store can make a thousand ExternalSecrets fail. */
 function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
-  if (failures.length === 0) return [findings.ok('no ExternalSecret fails', 'by their status')];
+  if (failures.length === 0) return [findings.ok('no ExternalSecrets are failing', 'based on their status')];
   const byReason = Map.groupBy(failures, ({ says }) => says);
   return [...byReason].map(([says, group]) => {
     const names = group.map(formatObjectName);
     const fails =
-      names.length === 1 ? 'an ExternalSecret fails' : `${count(names.length, 'ExternalSecret')} fail`;
+      names.length === 1
+        ? 'an ExternalSecret is failing'
+        : `${count(names.length, 'ExternalSecret')} are failing`;
     return findings.warning(`${fails}: ${says}`, listSome(names), suggestFix(group));
   });
 }
@@ -127,7 +129,8 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
 function suggestFix([first]: readonly SyncFailure[]): Text {
   if (first === undefined) return '';
   const name = formatObjectName(first);
-  if (first.lacksValue) return ['Which key, and what to do: ', { command: `/secret status ${name}` }];
+  if (first.lacksValue)
+    return ['To see the affected key and the fix, run ', { command: `/secret status ${name}` }];
   return [`${first.fix === undefined ? '' : `${first.fix}. `}Then: `, { command: `/secret sync ${name}` }];
 }
 
@@ -136,9 +139,9 @@ function checkUnsupported({ unsupportedReferences }: ExternalSecretsCheckOptions
   if (references === 0) return [];
   return [
     findings.warning(
-      'ExternalSecrets read paths whose names Chatelaine does not take',
+      'some ExternalSecrets read paths with names that Chatelaine doesn’t support',
       listSome(names),
-      'Letters, digits and . _ @ + = ~ - are taken, and no two dots in a row: move those secrets.',
+      'Move those secrets to paths that use only letters, digits and . _ @ + = ~ -, without two consecutive dots.',
     ),
   ];
 }

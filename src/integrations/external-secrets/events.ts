@@ -22,7 +22,7 @@ export async function fetchWarnings(api: KubernetesApi, call: Call): Promise<Rea
   const all = new Map<string, Warning>();
   const fieldSelector = 'involvedObject.kind=ExternalSecret,type=Warning';
   const where = { kind: 'Event' } as const;
-  const request = { verb: 'list', where, doing: 'reading why ExternalSecrets fail' } as const;
+  const request = { verb: 'list', where, doing: 'reading ExternalSecret Events' } as const;
   const fetch = (page: Readonly<Record<string, string>>) =>
     api.get(where, request.doing, call, { fieldSelector, ...page });
   let pages = 0;

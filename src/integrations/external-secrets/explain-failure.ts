@@ -42,18 +42,18 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /unable to log ?in|auth\/[\w/-]+\/login/i,
     says: 'login to Vault refused',
     causedByVault: true,
-    fix: "Check the role and the Kubernetes login that External Secrets' store names",
+    fix: 'Check the Vault role and Kubernetes auth settings in the secret store',
   },
   {
     pattern: /permission denied/i,
     says: 'permission denied',
-    fix: 'A Vault admin has to let External Secrets’ role read PATH',
+    fix: 'Ask a Vault admin to let the External Secrets role read PATH',
   },
   {
     pattern: /cannot find secret data for key/i,
     says: 'a key that it reads is missing in Vault',
     lacksValue: true,
-    fix: 'The button Status names it: write it in Vault, or correct its name in the ExternalSecret',
+    fix: 'Press Status to see which key. Write it in Vault, or correct its name in the ExternalSecret',
   },
   {
     pattern: /Secret does not exist/i,
@@ -64,13 +64,13 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   {
     pattern: /could not get (?:Cluster)?SecretStore/i,
     says: 'its store does not exist',
-    fix: 'Bring the store back, or name another one in the ExternalSecret',
+    fix: 'Restore the store, or point the ExternalSecret at another one',
   },
   {
     pattern: /SecretStore "[^"]*" is not ready/i,
     says: 'its store is not ready',
     causedByVault: true,
-    fix: `Look why the store can’t reach or log in to Vault: ${commandExample('/vault doctor')}`,
+    fix: `Run ${commandExample('/vault doctor')} to find out why the store can’t reach or log in to Vault`,
   },
   {
     pattern: /denied by spec\.condition/i,
@@ -80,22 +80,22 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   {
     pattern: /target is immutable|secret is immutable/i,
     says: 'its target Secret is immutable',
-    fix: 'Delete the Secret: External Secrets makes it again',
+    fix: 'Delete the Secret, and External Secrets will recreate it',
   },
   {
     pattern: /owned by another ExternalSecret/i,
     says: 'its target Secret belongs to another ExternalSecret',
-    fix: 'Give one of the two ExternalSecrets another target',
+    fix: 'Change the target of one of the two ExternalSecrets',
   },
   {
     pattern: /apply template|execute template/i,
     says: 'its template failed',
-    fix: 'Make spec.target.template fit the value',
+    fix: 'Check that spec.target.template works with the value',
   },
   {
     pattern: /decoding strategy|illegal base64/i,
     says: 'the value could not be decoded',
-    fix: 'Make its decodingStrategy fit the value',
+    fix: 'Set decodingStrategy to match the value’s encoding',
   },
   {
     pattern: /invalid secret keys/i,
@@ -107,19 +107,19 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     says: 'Vault could not be reached',
     causedByVault: true,
     isTransient: true,
-    fix: `Look whether Vault is up: ${commandExample('/vault status')}`,
+    fix: `Check that Vault is up: ${commandExample('/vault status')}`,
   },
   {
     pattern: /quota exceeded|Code: 429/i,
     says: 'Vault refuses more requests for now',
-    fix: 'Raise its quota for kv/data: External Secrets reads more than that in an hour',
+    fix: 'Raise the Vault rate limit quota for kv/data, which External Secrets is exceeding',
   },
   {
     pattern: /Code: 5\d\d/,
     says: 'Vault answered with an error',
     causedByVault: true,
     isTransient: true,
-    fix: `Look at Vault: ${commandExample('/vault status')}`,
+    fix: `Check Vault: ${commandExample('/vault status')}`,
   },
   {
     pattern: /object has been modified|Operation cannot be fulfilled/i,

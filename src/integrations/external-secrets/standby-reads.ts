@@ -36,9 +36,9 @@ export function checkStandbyReads(
     if (replicas.length < 2 || answering.length === 0 || isActiveService(server)) return [];
     return [
       findings.warning(
-        `${what} may be answered by a standby, which may be behind`,
+        `${what} may read stale data from a standby node`,
         `${server} is not known to be the active service; ${answering.map(({ name, version }) => `${name} ${version}`).join(', ')}`,
-        'Point its server at the service of the active replica (vault-active, openbao-active).',
+        'Set its server to the active Service (vault-active or openbao-active).',
       ),
     ];
   });
@@ -59,11 +59,11 @@ function hostOf(address: string): string {
 }
 
 function checkPinned({ what }: VaultClient, { name, state, address }: Replica): Finding {
-  const fix = 'Point its server at the service, which follows the active replica.';
+  const fix = 'Set its server to the Service that routes to the active node.';
   const evidence = `${address} is ${name}, ${state} now`;
   return state === 'active'
-    ? findings.warning(`${what} points at a single replica`, evidence, fix)
-    : findings.error(`${what} points at a replica that is not active`, evidence, fix);
+    ? findings.warning(`${what} points at a single Vault node`, evidence, fix)
+    : findings.error(`${what} points at a Vault node that is not active`, evidence, fix);
 }
 
 /** HashiCorp Vault serves reads from standbys only in its Enterprise edition, which isn't detected. */

@@ -54,7 +54,7 @@ export function checkStores(
   );
   const expected = `the bot writes to ${vault.addresses.join(' or ')}, mount ${vault.mount}`;
   if (ours.length === 0) {
-    const fix = `Name the address that the stores use in vault.knownAs, or apply ${storeManifest} with yours.`;
+    const fix = `Add the stores’ Vault URL to vault.knownAs, or apply ${storeManifest} with your Vault URL.`;
     return [
       findings.error(
         'no store reads the mount that the bot writes to',
@@ -70,9 +70,9 @@ export function checkStores(
       ? []
       : [
           findings.warning(
-            'stores read another Vault, so what they read is not seen',
+            'some stores use a different Vault, so the bot ignores their secrets',
             `${listSome(others.map(describeStore))}; ${expected}`,
-            'Where it is the same Vault by another name: add that to vault.knownAs.',
+            'If it is the same Vault under another URL, add that URL to vault.knownAs.',
           ),
         ]),
   ];
@@ -93,7 +93,7 @@ function checkStore(store: InspectedStore, role: string | undefined): readonly F
     ready.status === 'True'
       ? findings.ok(`${name} is Ready`, describeStore(store))
       : findings.error(
-          `${name} is not Ready: External Secrets delivers nothing`,
+          `${name} is not Ready, so External Secrets can’t sync from it`,
           `${ready.reason}: ${ready.message}; ${describeStore(store)}`,
           fix,
         ),
@@ -104,7 +104,7 @@ function checkStore(store: InspectedStore, role: string | undefined): readonly F
       ? [
           findings.error(
             `${name} logs in with the bot’s own role`,
-            `${describeStore(store)}: External Secrets has to read, and the bot must not`,
+            `${describeStore(store)}: External Secrets needs read access, which the bot must not have`,
             fix,
           ),
         ]

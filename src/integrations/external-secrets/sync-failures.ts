@@ -26,8 +26,8 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   const missing = noNewValueReason(secret);
   if (missing !== undefined) {
     const fix = /adds to/.test(missing)
-      ? `Whoever looks after it: if nothing else is meant to make the Secret ${secret.targetSecret}, set spec.target.creationPolicy to Owner in the ExternalSecret; otherwise repair what makes it`
-      : 'Bring back what it reads in Vault';
+      ? `If nothing else is supposed to create the Secret ${secret.targetSecret}, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it`
+      : 'Restore the data that it reads from Vault';
     return { ...base, group: missing, says: missing, fix, bySeal: false, noSecret: true };
   }
   const { causedByVault = false, ...why } = withPath(explainOrUnknown(ready.message, warning), secret);

@@ -19,11 +19,11 @@ export function timedOutSync(latest: SecretSummary | undefined, stores: readonly
   const { reason, message, status } = latest?.ready ?? { reason: '', message: '', status: 'Unknown' };
   const store = latest === undefined ? undefined : storeProblem(latest, stores);
   if (store !== undefined) return { state: 'late', reason, message: store };
-  const still = `External Secrets still fails: ${message}`;
+  const still = `External Secrets is still failing: ${message}`;
   return {
     state: 'late',
     reason,
-    message: status === 'False' ? still : 'External Secrets has not read it since',
+    message: status === 'False' ? still : 'External Secrets hasn’t synced it yet',
   };
 }
 
@@ -34,7 +34,7 @@ function storeProblem({ store, name }: SecretSummary, stores: readonly Store[]):
   );
   if (found === undefined || found.ready.status === 'True') return undefined;
   const why = found.ready.reason === '' ? '' : ` (${found.ready.reason})`;
-  return `its store ${store.name} is not ready${why}: External Secrets does not read by it`;
+  return `its store ${store.name} is not ready${why}, so External Secrets can’t sync it`;
 }
 
 /**
@@ -59,7 +59,7 @@ export function evaluateStatus(
   if (secret.ready.reason !== 'SecretSynced') {
     return {
       state: 'unprovable',
-      why: `External Secrets calls it ${secret.ready.reason || 'nothing known'}`,
+      why: `External Secrets reports ${secret.ready.reason || 'no reason'}`,
     };
   }
   return unprovable.length > 0 ? { state: 'unprovable', why: unprovable.join('; ') } : { state: 'live' };

@@ -12,15 +12,15 @@ import { describePin } from './pins.ts';
 export function unsyncableReason(summary: SecretSummary): string | undefined {
   if (summary.deleting) return 'it is being deleted';
   if (summary.owner !== undefined) {
-    return `ClusterExternalSecret ${summary.owner} owns it and overwrites its annotations; that one must be annotated`;
+    return `ClusterExternalSecret ${summary.owner} owns it and overwrites its annotations, so annotate the ClusterExternalSecret instead`;
   }
   // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
   if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
   if (summary.refreshPolicy === 'CreatedOnce') {
-    return 'its refreshPolicy is CreatedOnce: External Secrets never reads it again';
+    return 'its refreshPolicy is CreatedOnce, so External Secrets never refreshes it';
   }
   if (summary.refreshPolicy === 'Periodic' && parseDuration(summary.refreshInterval) <= 0) {
-    return `its refreshInterval is ${summary.refreshInterval}: External Secrets never reads it again`;
+    return `its refreshInterval is ${summary.refreshInterval}, so External Secrets never refreshes it`;
   }
   return undefined;
 }
@@ -29,10 +29,10 @@ export function unsyncableReason(summary: SecretSummary): string | undefined {
 export function findUpdateBlocker(summary: SecretSummary): UpdateBlocker | undefined {
   const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
   if (creationPolicy === 'None')
-    return { why: 'it makes no Secret', fix: 'set spec.target.creationPolicy to Owner' };
+    return { why: 'it doesn’t create a Secret', fix: 'set spec.target.creationPolicy to Owner' };
   // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
   if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
-  if (immutable) return { why: 'its Secret is immutable', fix: 'take out spec.target.immutable' };
+  if (immutable) return { why: 'its Secret is immutable', fix: 'remove spec.target.immutable' };
   if (refreshPolicy === 'CreatedOnce')
     return { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' };
   if (refreshPolicy === 'Periodic' && parseDuration(refreshInterval) <= 0)

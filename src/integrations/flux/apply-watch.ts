@@ -44,7 +44,7 @@ export class ApplyWatch {
   /** The object that is currently failing, and since when. */
   #failing: { readonly what: string; readonly since: number } | undefined;
   #isRequested = false;
-  #waitingFor = 'Flux has not answered yet';
+  #waitingFor = 'Flux hasn’t responded yet';
 
   constructor(options: ApplyWatchOptions, request: CommitToApply, mark: string, call: Call) {
     this.#options = options;
@@ -66,7 +66,7 @@ export class ApplyWatch {
   #tolerate(error: unknown): 'waiting' {
     if (this.#call.signal.aborted) return 'waiting';
     if (!isTransient(error) && !isKnownError(error, 'kubernetes-conflict')) throw error;
-    this.#waitingFor = `Kubernetes was asked, and ${error.wrong}`;
+    this.#waitingFor = `the request to Kubernetes failed: ${error.wrong}`;
     return 'waiting';
   }
 
@@ -84,7 +84,7 @@ export class ApplyWatch {
     // artifact has been published.
     if (source.kind === 'OCIRepository') return this.#checkKustomization(kustomization, what);
     if (source.kind !== 'GitRepository') {
-      const message = `what Flux takes from ${source.kind} ${source.name} can't be followed`;
+      const message = `the bot can’t track which commit Flux applies from ${source.kind} ${source.name}`;
       return { state: 'failed', what, reason: 'UnsupportedSource', message };
     }
     return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, what));
@@ -103,7 +103,9 @@ export class ApplyWatch {
     if (isHandled) this.#refetchLater();
     else if (this.#attempts === 0) return this.#wait(`${what} has not fetched it yet`);
     const has = fetched === undefined ? 'nothing' : fetched.slice(0, 7);
-    return this.#wait(`${what} has fetched ${has}, without the commit ${this.#request.commit.slice(0, 7)}`);
+    return this.#wait(
+      `${what} has fetched ${has}, which doesn’t include commit ${this.#request.commit.slice(0, 7)}`,
+    );
   }
 
   /** Whether the source has handled the bot's reconcile request. Sends the request if it hasn't been sent yet. */
@@ -144,7 +146,7 @@ export class ApplyWatch {
     if (this.#failing?.what !== what) this.#failing = { what, since: now };
     if (now - this.#failing.since >= this.#options.failureGraceMs)
       return { state: 'failed', what, reason, message, commit };
-    this.#waitingFor = `${what} fails: ${message}`;
+    this.#waitingFor = `${what} is failing: ${message}`;
     return 'waiting';
   }
 

@@ -103,7 +103,7 @@ function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
     .toSorted((a, b) => b.kustomization.path.length - a.kustomization.path.length);
   if (found === undefined) {
     return uncovered(
-      `no Kustomization of ${following.map(formatObjectName).join(', ')} has a path above ${location.path || 'the root'}`,
+      `no Kustomization that uses ${following.map(formatObjectName).join(', ')} has a path that contains ${location.path || 'the root'}`,
     );
   }
   if (next !== undefined && next.kustomization.path === found.kustomization.path) {
@@ -112,7 +112,7 @@ function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
   }
   if (!isFetched(found.source, location.path)) {
     return uncovered(
-      `GitRepository ${formatObjectName(found.source)} fetches other folders only (sparseCheckout)`,
+      `GitRepository ${formatObjectName(found.source)} excludes this directory (sparseCheckout)`,
     );
   }
   return { state: 'covered', unit: toUnit(flux, found.kustomization) };
@@ -135,8 +135,8 @@ function explainMissingSource(
   const hint =
     others.length === 0
       ? ''
-      : `; what Flux takes from ${others.join(', ')} can't be followed${others.includes('OCIRepository') ? ', unless git.artifacts of the configuration says what it is packed from' : ''}`;
-  return `no GitRepository has the address of this repository${hint}`;
+      : `; the bot can’t track which commit Flux applies from ${others.join(', ')}${others.includes('OCIRepository') ? ' unless git.artifacts specifies the source of the artifact' : ''}`;
+  return `no GitRepository points at this repository${hint}`;
 }
 
 function usersOfSecret(

@@ -32,13 +32,13 @@ export function createFluxCheck(options: FluxCheckOptions): DoctorCheck {
       try {
         const status = await readFluxStatus(options, call);
         if (status.state === 'not-installed') {
-          return [findings.ok('Flux is not installed', 'the API server knows no kustomizations')];
+          return [findings.ok('Flux is not installed', 'the API server has no Kustomization resource type')];
         }
         // The bot can't read OCIRepositories, so there is nothing to check for them.
         const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
         const objects = { ...status, sources };
         if (objects.kustomizations.length === 0) {
-          return [findings.ok('Flux applies nothing here', 'there is no Kustomization')];
+          return [findings.ok('Flux isn’t deploying anything in this cluster', 'there is no Kustomization')];
         }
         const reverting = await checkRevertedAnnotations(options.send, call);
         return [...checkOwnKustomization(objects, options.namespace), ...checkOthers(objects), ...reverting];
@@ -87,7 +87,7 @@ async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonl
   if (items.length === 0) return [];
   return [
     findings.warning(
-      `Flux sets ${ownAnnotations.sync} on ExternalSecrets, and takes the bot's back`,
+      `Flux manages ${ownAnnotations.sync} on some ExternalSecrets, and reverts the bot’s changes to it`,
       listSome(items),
       `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
     ),
@@ -106,7 +106,7 @@ function checkOwnKustomization(objects: FluxObjects, namespace: string): readonl
     .map((kind) => findApplyingKustomization(objects, { namespace, name: 'chatelaine', ...kind }))
     .find((each) => each !== undefined);
   if (own === undefined) {
-    const evidence = `no inventory has HelmRelease or Deployment ${namespace}/chatelaine in it`;
+    const evidence = `no Kustomization’s inventory lists the HelmRelease or Deployment ${namespace}/chatelaine`;
     return [findings.unknown('which Kustomization applies the bot itself', evidence)];
   }
   const what = `Kustomization ${formatObjectName(own)}, which applies the bot,`;
@@ -129,7 +129,7 @@ type Suspended = ObjectName & { readonly kind: 'kustomization' | 'gitrepository'
 function suspendedFinding(objects: readonly [Suspended, ...Suspended[]], what: string): Finding {
   const [first] = objects;
   return findings.warning(what, listSome(objects.map(formatObjectName)), [
-    'What is merged there is not applied until somebody resumes it: ',
+    'Merged changes aren’t applied until you resume it: ',
     { code: resumeCommand(first.kind, first) },
   ]);
 }
@@ -139,7 +139,7 @@ const listCommand = { code: 'kubectl get kustomizations,gitrepositories -A' };
 type FluxObject = Pick<Kustomization, 'namespace' | 'name' | 'ready'>;
 
 function notReadyFinding(what: string, { ready, namespace, name }: FluxObject): Finding {
-  const message = ready.message === '' ? 'it says nothing yet' : ready.message;
+  const message = ready.message === '' ? 'no status yet' : ready.message;
   return findings.warning(what, `${namespace}/${name}: ${message}`, [listCommand]);
 }
 
@@ -157,12 +157,12 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
   const found = [
     ...(firstSuspended === undefined
       ? []
-      : [suspendedFinding([firstSuspended, ...otherSuspended], 'objects of Flux are suspended')]),
+      : [suspendedFinding([firstSuspended, ...otherSuspended], 'some Flux objects are suspended')]),
     ...(failing.length === 0
       ? []
       : [
           findings.warning(
-            'objects of Flux fail: what is merged may not be applied',
+            'some Flux objects are failing, so merged changes may not be applied',
             listSome(failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`)),
             [listCommand],
           ),
@@ -171,14 +171,14 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
       ? []
       : [
           findings.warning(
-            'Kustomizations apply Secrets and have no decryption: their values may be in Git in clear',
+            'some Kustomizations apply Secrets without decryption, so the values may be in Git in plaintext',
             listSome(namesOf(unencrypted)),
-            'Encrypt those files with SOPS, and set spec.decryption with provider sops and the Secret of the age key.',
+            'Encrypt those files with SOPS. In spec.decryption, set provider to sops and secretRef to the Secret with the age key.',
           ),
         ]),
   ];
   if (found.length > 0) return found;
   const decrypting = kustomizations.filter(({ decryption }) => decryption !== undefined);
   const evidence = `${kustomizations.length} Kustomizations, ${decrypting.length} with decryption; ${sources.length} GitRepositories`;
-  return [findings.ok('Flux applies what is in Git', evidence)];
+  return [findings.ok('Flux is applying changes from Git', evidence)];
 }

@@ -23,7 +23,7 @@ export function safeReadyCondition(
   const object = failedObject.exec(ready.message)?.[1];
   const message =
     cause === undefined
-      ? `to see why: \`kubectl describe ${resource} -n ${namespace} ${name}\``
+      ? `for details, run \`kubectl describe ${resource} -n ${namespace} ${name}\``
       : `${object === undefined ? '' : `${object}: `}${cause}`;
   return { ...ready, message };
 }
@@ -34,21 +34,18 @@ const failedObject = /^([A-Z][A-Za-z]{1,62}(?:\/[a-z0-9][a-z0-9.-]{0,252}){1,2})
 /** The first match counts. `$1` is a Kubernetes name that the pattern captured. */
 const knownFailures: readonly (readonly [RegExp, string])[] = [
   [/namespaces "([a-z0-9-]{1,63})" not found/, 'the namespace $1 does not exist'],
-  [/no matches for kind "([A-Za-z]{1,63})"/, 'the cluster does not know the kind $1'],
-  [/\bdependency '([a-z0-9.-]{1,253}\/[a-z0-9.-]{1,253})' /, 'it waits for the Kustomization $1'],
-  [/SOPS encrypted, configuring decryption/, 'a file is encrypted, and it has no decryption'],
+  [/no matches for kind "([A-Za-z]{1,63})"/, 'the cluster doesn’t have the resource type $1'],
+  [/\bdependency '([a-z0-9.-]{1,253}\/[a-z0-9.-]{1,253})' /, 'it is waiting for the Kustomization $1'],
+  [/SOPS encrypted, configuring decryption/, 'a file is encrypted, but decryption is not configured'],
   [/decrypt/, 'a file could not be decrypted'],
-  [/field is immutable|immutable field/, 'a field that can not be changed was changed'],
+  [/field is immutable|immutable field/, 'an immutable field was changed'],
   [/denied the request|ValidatingAdmissionPolicy/, 'an admission policy refused it'],
-  [/is forbidden: /, 'Flux may not apply it'],
-  [/^health check failed|timeout waiting for: /i, 'what it applied did not become ready in time'],
-  [/kustomization path not found/, 'its folder is not in the repository'],
-  [/artifact not found/i, 'its source has fetched nothing yet'],
-  [/^post build failed/, 'a variable could not be filled in'],
-  [
-    /kustomize build failed|accumulating resources|failed to decode Kubernetes/,
-    'its files could not be built',
-  ],
+  [/is forbidden: /, 'Flux doesn’t have permission to apply it'],
+  [/^health check failed|timeout waiting for: /i, 'the applied resources didn’t become ready in time'],
+  [/kustomization path not found/, 'its path doesn’t exist in the repository'],
+  [/artifact not found/i, 'its source has no artifact yet'],
+  [/^post build failed/, 'variable substitution failed'],
+  [/kustomize build failed|accumulating resources|failed to decode Kubernetes/, 'the kustomize build failed'],
   [
     /authentication required|authentication failed|unable to authenticate|invalid credentials/i,
     'the Git host refused its credentials',

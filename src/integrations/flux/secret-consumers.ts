@@ -167,7 +167,7 @@ export function evaluateReconciliation(
   return { state: 'failed', reason: 'Flux could not apply it', message: ready.message.replaceAll('`', '') };
 }
 
-export const suspendedMessage = 'Flux applies nothing until somebody resumes it';
+export const suspendedMessage = 'Flux won’t apply changes until it is resumed';
 
 const waitingReason = 'DependencyNotReady';
 
@@ -175,7 +175,7 @@ const waitingReason = 'DependencyNotReady';
 export function lateReconciliation(progress: FluxProgress | undefined): RolloutOutcome {
   const message =
     progress?.ready.reason === waitingReason
-      ? 'Flux waits until what it depends on is ready'
+      ? 'Flux is waiting for its dependencies to become ready'
       : `Flux has not reconciled it with the new value yet`;
   return { state: 'late', ready: 0, wanted: 0, message };
 }

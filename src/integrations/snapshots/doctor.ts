@@ -34,9 +34,9 @@ async function checkSnapshots(context: SnapshotContext, fix: Text, call: Call): 
   if (cronJob === undefined) {
     return [
       findings.error(
-        'no snapshots are taken',
+        'snapshots are not set up',
         `there is no CronJob ${name}`,
-        'Set snapshots.enabled in the values of the chart, or name the one that there is in config.recovery.snapshots.',
+        'Set snapshots.enabled in the chart values, or set config.recovery.snapshots to an existing CronJob.',
       ),
     ];
   }
@@ -48,8 +48,8 @@ async function checkSnapshots(context: SnapshotContext, fix: Text, call: Call): 
 
 function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {
   const name = formatObjectName(cronJob);
-  if (!isSuspended) return findings.ok('snapshots have a CronJob', name);
-  return findings.warning('no snapshots are taken by themselves', `the CronJob ${name} is suspended`, [
+  if (!isSuspended) return findings.ok('the snapshot CronJob exists', name);
+  return findings.warning('scheduled snapshots are not running', `the CronJob ${name} is suspended`, [
     { code: resumeCommand('cronjob', cronJob) },
   ]);
 }
@@ -60,15 +60,15 @@ async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): 
   const guard = await new SnapshotGuard(context).check(call);
   if (guard.state === 'enforced') {
     return findings.ok(
-      "the admission policy holds the bot to the snapshots' Job",
-      `${policy} refused a dry run of another`,
+      'the admission policy limits the bot to the snapshot Job',
+      `${policy} denied a dry run of a different Job`,
     );
   }
   if (guard.state === 'unknown')
-    return findings.unknown("whether the admission policy holds for the snapshots' Job", guard.why, fix);
+    return findings.unknown('whether the admission policy is enforced for snapshot Jobs', guard.why, fix);
   return findings.error(
-    'the admission policy does not hold for Jobs: the bot could run anything in that namespace',
-    `a dry run of what ${policy} forbids would have gone through: the policy, its binding or the action Deny is missing`,
+    'the admission policy is not enforced for Jobs, so the bot could run anything in that namespace',
+    `${policy} allowed a dry run of a forbidden Job: the policy, its binding or the Deny action is missing`,
     fix,
   );
 }

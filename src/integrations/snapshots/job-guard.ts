@@ -52,8 +52,8 @@ export class SnapshotGuard {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing changed: no snapshot is asked for until the policy is in force.',
-      next: say`The chart installs it: ${suggest('/vault doctor')} shows the command.`,
+      state: 'Nothing changed. The bot won’t start a snapshot until the policy is enforced.',
+      next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
     });
   }
 
@@ -73,7 +73,7 @@ export class SnapshotGuard {
       await api.tryJob(where, forbidden, 'testing the admission policy on Jobs', call);
       return {
         state: 'not-enforced',
-        why: `the admission policy ${policy} is not in force: a Job that it forbids would have been made`,
+        why: `the admission policy ${policy} is not enforced: it allowed a dry run of a forbidden Job`,
       };
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-refused-by-policy')) throw error;

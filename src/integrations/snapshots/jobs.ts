@@ -48,7 +48,7 @@ export async function findCronJob(
   call: Call,
 ): Promise<SnapshotCronJob | undefined> {
   const where = { kind: 'CronJob', ...cronJob } as const;
-  const doing = `looking at the CronJob ${formatObjectName(cronJob)}`;
+  const doing = `reading the CronJob ${formatObjectName(cronJob)}`;
   const answer = await undefinedIfMissing(api.get(where, doing, call));
   if (answer === undefined) return undefined;
   const read = SnapshotCronJob.safeParse(answer);
@@ -159,7 +159,7 @@ export async function listJobs(
   call: Call,
 ): Promise<readonly SnapshotJob[]> {
   const where = { kind: 'Job', namespace: cronJob.namespace } as const;
-  const doing = `looking at the Jobs in ${cronJob.namespace}`;
+  const doing = `listing the Jobs in ${cronJob.namespace}`;
   const read = JobList.safeParse(await api.get(where, doing, call, { limit: maxJobs }));
   if (read.success) return read.data.items;
   throw unexpectedResponse({ verb: 'list', where, doing });

@@ -31,7 +31,7 @@ export function createSnapshots(context: SnapshotContext): Snapshots {
         : summariseSnapshots(cronJob, await listJobs(context, call));
     },
     async start(mark, call) {
-      const doing = `asking for a snapshot by ${formatObjectName(context.cronJob)}`;
+      const doing = `starting a snapshot from ${formatObjectName(context.cronJob)}`;
       await guard.require(doing, call);
       const cronJob = await findCronJob(context, call);
       if (cronJob === undefined) throw noCronJobError(context, doing);
@@ -46,8 +46,8 @@ function noCronJobError({ cronJob }: SnapshotContext, doing: string): Chatelaine
     code: 'kubernetes-missing',
     doing,
     wrong: `there is no CronJob ${formatObjectName(cronJob)}`,
-    state: 'Nothing changed: no snapshots are taken.',
-    next: 'Set snapshots.enabled in the values of the chart, or name a CronJob of yours in config.recovery.snapshots.',
+    state: 'Nothing changed. Snapshots are not set up.',
+    next: 'Set snapshots.enabled in the chart values, or set config.recovery.snapshots to an existing CronJob.',
   });
 }
 
@@ -69,17 +69,13 @@ async function createJob(
     .catch(async (error: unknown) => {
       if (isKnownError(error, 'kubernetes-denied')) throw deniedOrQuotaError(error, namespace);
       if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-      return api.get(
-        { kind: 'Job', namespace, name: body.metadata.name },
-        'looking at the Job that was made',
-        call,
-      );
+      return api.get({ kind: 'Job', namespace, name: body.metadata.name }, 'reading the new Job', call);
     });
   const job = SnapshotJob.safeParse(created).data;
   if (job !== undefined && isOwnedBy(job, cronJob.metadata.uid)) {
     return { job: job.metadata.name, uid: job.metadata.uid };
   }
-  throw unexpectedResponse({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'making a Job' });
+  throw unexpectedResponse({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'creating a Job' });
 }
 
 /** The API server returns 403 both for a missing permission and for an exhausted quota. */
@@ -87,9 +83,9 @@ function deniedOrQuotaError({ doing, wrong }: ChatelaineError, namespace: string
   return new ChatelaineError({
     code: 'kubernetes-denied',
     doing,
-    wrong: `${wrong}, or the namespace's quota of Jobs is used up`,
+    wrong: `${wrong}, or the namespace’s Job quota is exhausted`,
     state: 'Nothing changed.',
-    next: `Look at \`kubectl describe quota -n ${namespace}\`, and at the Roles there: one of them is the chart's.`,
+    next: `Run \`kubectl describe quota -n ${namespace}\`, and check that the chart’s Role exists in that namespace.`,
   });
 }
 
@@ -124,7 +120,7 @@ async function fetchJob(
 
 function outcomeOf(job: SnapshotJob | 'gone', { uid }: SnapshotTicket): SnapshotOutcome | undefined {
   if (job === 'gone' || job.metadata.uid !== uid) return { state: 'gone' };
-  const { state, startedAt, endedAt = startedAt, why = 'it does not say why' } = readRun(job);
+  const { state, startedAt, endedAt = startedAt, why = 'no reason was reported' } = readRun(job);
   if (state === 'good') return { state, endedAt };
   return state === 'failed' ? { state, why } : undefined;
 }

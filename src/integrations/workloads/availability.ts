@@ -10,7 +10,7 @@ import { formatObjectName } from '../../core/names.ts';
 const Available = z.object({ status: z.object({ availableReplicas: z.int().min(1) }) });
 
 export async function isRunning(api: KubernetesApi, deployment: ObjectName, call: Call): Promise<boolean> {
-  const doing = `looking whether ${formatObjectName(deployment)} runs`;
+  const doing = `checking whether ${formatObjectName(deployment)} is running`;
   try {
     const found = await api.get({ kind: 'Deployment', ...deployment }, doing, call);
     return Available.safeParse(found).success;

@@ -6,17 +6,18 @@ import type { RolloutStatus } from './workload.ts';
 
 /** The outcome of a rollout that didn't finish in time. */
 export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneration: number): RolloutOutcome {
-  if (rollout === undefined) return { state: 'late', ready: 0, wanted: 0, message: 'it was not seen' };
+  if (rollout === undefined)
+    return { state: 'late', ready: 0, wanted: 0, message: 'its rollout status is unknown' };
   const { desired, ready, updated } = rollout;
   if (rollout.generation < minGeneration) {
-    return { state: 'late', ready: 0, wanted: desired, message: 'no rollout has begun' };
+    return { state: 'late', ready: 0, wanted: desired, message: 'the rollout hasn’t started' };
   }
   if (rollout.observedGeneration < rollout.generation) {
     return {
       state: 'late',
       ready: 0,
       wanted: desired,
-      message: "the cluster's controller has not taken it up",
+      message: 'the controller hasn’t picked up the change',
     };
   }
   // The ready count includes old pods. Assume that all old pods are ready, so that the rest are certainly new.
@@ -33,7 +34,7 @@ function describeProgress(rollout: RolloutStatus): string {
   const oldPods = oldPodCount(rollout);
   return oldPods === 0
     ? `${updated} of ${desired} pods replaced, ${available} available`
-    : `${updated} of ${desired} pods replaced, ${oldPods} old ${plural(oldPods, 'one still runs', 'ones still run')}`;
+    : `${updated} of ${desired} pods replaced, ${oldPods} old ${plural(oldPods, 'pod', 'pods')} still running`;
 }
 
 /**

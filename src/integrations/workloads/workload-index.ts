@@ -16,7 +16,7 @@ import type { WorkloadSummary } from './workload.ts';
 
 function describeNextUpgrade(progress: FluxProgress | undefined): string {
   const within = progress?.interval === undefined ? '' : `, within ${progress.interval}`;
-  return `Flux upgrades it in its own time${within}`;
+  return `Flux will upgrade it at the next reconciliation${within}`;
 }
 
 /** Looks up the annotations and labels with which a Secret asks for its users to be updated. */

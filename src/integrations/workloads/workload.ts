@@ -136,7 +136,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
   const rollout = rolloutStatus(kind, manifest);
   const notRestartedReason =
     kind === 'CronJob'
-      ? 'reads the new value at its next run'
+      ? 'reads the new value on its next run'
       : findNotRestartedReason(kind, manifest, rollout.desired);
   const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
   const mark = truncateText(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
@@ -256,11 +256,13 @@ function findNotRestartedReason(
   const { paused, updateStrategy } = spec;
   if (kind === 'Deployment' && paused && !isPausedByReloader(metadata.annotations)) return 'it is paused';
   if (kind !== 'Deployment' && updateStrategy.type === 'OnDelete') {
-    return 'its update strategy is OnDelete: pods are replaced when somebody deletes them';
+    return 'its update strategy is OnDelete, so pods are only replaced when you delete them';
   }
   if (kind === 'StatefulSet' && updateStrategy.rollingUpdate.partition > 0) {
-    return 'its rolling update stops at a partition: pods below it keep the old value';
+    return 'its rolling update has a partition, so pods with a lower ordinal keep the old value';
   }
   if (desired > 0) return undefined;
-  return kind === 'DaemonSet' ? 'no node runs it' : 'it is scaled to 0: its next pod reads the new value';
+  return kind === 'DaemonSet'
+    ? 'it isn’t scheduled on any node'
+    : 'it is scaled to 0: its next pod reads the new value';
 }

@@ -14,7 +14,7 @@ const apps = fluxUser('Kustomization', 'media/apps');
 const release = fluxUser('HelmRelease', 'media/sonarr');
 const untold = fluxUser('HelmRelease', 'media/sonarr', {
   who: 'no',
-  why: 'Flux upgrades it in its own time, within 1h',
+  why: 'Flux will upgrade it at the next reconciliation, within 1h',
 });
 
 const rotation = 'secret rotate media/sonarr token --location vault-only';
@@ -59,15 +59,15 @@ test('a rotation has Flux apply it, and ends when Flux has', async () => {
 
 test('a rotation that Flux could not apply is finished by a sync', async () => {
   const house = withFlux(apps);
-  const message = 'a variable could not be filled in';
+  const message = 'variable substitution failed';
   house.cluster.rollout = { state: 'failed', reason: 'Flux could not apply it', message };
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
     "▲ Kustomization media/apps still has the old token   asked by @robin
-      v8 is in Vault. Kustomization media/apps: Flux could not apply it: a variable could not be filled in.
+      v8 is in Vault. Kustomization media/apps: Flux could not apply it: variable substitution failed.
       Once the cause is fixed, run /secret sync media/sonarr to finish, including any restarts.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
-      ✗ Kustomization media/apps: Flux could not apply it: a variable could not be filled in TOOK
+      ✗ Kustomization media/apps: Flux could not apply it: variable substitution failed TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
       Only this cluster was checked: 1 ExternalSecret.
@@ -89,11 +89,11 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
 test('a HelmRelease that Flux upgrades in its own time keeps the card from saying that all is done', async () => {
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
-      v8 is in Vault. HelmRelease media/sonarr: Flux upgrades it in its own time, within 1h.
+      v8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
       To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade it as soon as the Secret changes.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
-      – HelmRelease media/sonarr: Flux upgrades it in its own time, within 1h
+      – HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
       Only this cluster was checked: 1 ExternalSecret.

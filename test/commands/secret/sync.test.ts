@@ -60,7 +60,7 @@ describe('secret sync', () => {
   test('restarts what somebody asks for, although an operator can’t set the password that they entered', async () => {
     const house = openHouse();
     const names = { namespace: 'media' as Namespace, name: 'jellyfin' as ResourceName };
-    const problem = 'the User jellyfin of mariadb-operator isn’t Ready';
+    const problem = 'the mariadb-operator User jellyfin isn’t Ready';
     house.cluster.password = { state: 'late', why: problem };
     house.cluster.databases.push({
       ...names,

@@ -71,7 +71,7 @@ describe('the policy guard', () => {
     expect(await why('ExternalSecret')).toMatch(/API server closed the connection without responding/);
     standIn.faults.down = false;
     standIn.faults.denied = true;
-    expect(await why('ExternalSecret')).toMatch(/may not patch externalsecrets in media/);
+    expect(await why('ExternalSecret')).toMatch(/doesn’t have permission to patch externalsecrets in media/);
   });
 
   test('reports an unreachable API server as that, not as a missing policy', async () => {

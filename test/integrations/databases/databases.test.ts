@@ -55,9 +55,13 @@ const operators: readonly Operator[] = [
     key: 'password',
     outcomes: [
       [managed('694', '694'), 'set'],
-      [managed('646', '646'), 'late', 'hasn’t seen the new password'],
-      [managed('694', '646'), 'late', 'PostgreSQL hasn’t taken it'],
-      [managed('694', '646', { paperless: ['the username does not match'] }), 'failed', 'names another user'],
+      [managed('646', '646'), 'late', 'hasn’t picked up the new password'],
+      [managed('694', '646'), 'late', 'PostgreSQL hasn’t applied it'],
+      [
+        managed('694', '646', { paperless: ['the username does not match'] }),
+        'failed',
+        'the username in Secret',
+      ],
     ],
   },
   {
@@ -93,7 +97,11 @@ const operators: readonly Operator[] = [
     },
     key: 'db-pass',
     outcomes: [
-      [condition('Ready', 'True', { reason: 'Created' }), 'unprovable', 'isn’t in its status'],
+      [
+        condition('Ready', 'True', { reason: 'Created' }),
+        'unprovable',
+        'the status doesn’t show whether',
+      ],
       [
         condition('Ready', 'False', { reason: 'Failed', message: 'ALTER USER … hunter2' }),
         'late',
@@ -122,7 +130,7 @@ const operators: readonly Operator[] = [
           ...condition('PasswordSynced', 'True'),
         },
         'unprovable',
-        'isn’t in its status',
+        'the status doesn’t show whether',
       ],
       [
         { username: 'paperless', ...condition('Ready', 'False', { message: 'hunter2' }) },

@@ -153,7 +153,7 @@ describe('a sync', () => {
     expect(await adapter.secretSync.awaitSync(ticket, call(300))).toEqual({
       state: 'late',
       reason: 'SecretSynced',
-      message: 'External Secrets has not read it since',
+      message: 'External Secrets hasn’t synced it yet',
     });
   });
 

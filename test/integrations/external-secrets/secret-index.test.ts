@@ -392,7 +392,7 @@ describe('whether a sync is possible and proves anything', () => {
   test.each([
     [{ spec: { refreshPolicy: 'CreatedOnce' } }, 'set spec.refreshPolicy to Periodic'],
     [{ spec: { refreshInterval: '0' } }, 'set spec.refreshInterval to 1h'],
-    [{ spec: { target: { immutable: true } } }, 'take out spec.target.immutable'],
+    [{ spec: { target: { immutable: true } } }, 'remove spec.target.immutable'],
     [{ spec: { target: { creationPolicy: 'None' } } }, 'set spec.target.creationPolicy to Owner'],
     [{ spec: { refreshPolicy: 'CreatedOnce' }, status: { syncedResourceVersion: undefined } }, undefined],
     [{}, undefined],

@@ -95,7 +95,7 @@ describe('Flux', () => {
     const cluster = await startCluster();
     const coverage = async () =>
       (await cluster.adapter.deployer.deployments(call())).coverageOf({ url, branch: 'main', path: 'apps' });
-    expect(await coverage()).toMatchObject({ why: 'no GitRepository has the address of this repository' });
+    expect(await coverage()).toMatchObject({ why: 'no GitRepository points at this repository' });
     cluster.standIn.faults.missingGroups.add('kustomize.toolkit.fluxcd.io');
     expect(await coverage()).toMatchObject({ why: 'Flux is not installed in this cluster' });
     expect(await apply(cluster, commit('a'))).toMatchObject({ state: 'gone' });
@@ -224,7 +224,7 @@ describe('Flux', () => {
       state: 'failed',
       what: 'Kustomization flux-system/apps',
       reason: 'BuildFailed',
-      message: 'its files could not be built',
+      message: 'the kustomize build failed',
       commit: commit('b'),
     });
   });
@@ -234,11 +234,11 @@ describe('Flux', () => {
     const outcome = await apply(cluster, commit('a'), { ms: 2_500 });
     expect(outcome).toEqual({
       state: 'late',
-      what: expect.stringContaining('it waits for the Kustomization flux-system/store'),
+      what: expect.stringContaining('it is waiting for the Kustomization flux-system/store'),
     });
     expect(await apply(cluster, commit('b'), { ms: 2_500 })).toEqual({
       state: 'late',
-      what: expect.stringContaining('has fetched aaaaaaa, without the commit bbbbbbb'),
+      what: expect.stringContaining('has fetched aaaaaaa, which doesn’t include commit bbbbbbb'),
     });
   });
 
@@ -268,7 +268,7 @@ test.each([
     'Namespace/gaming/x: the namespace gaming does not exist',
   ],
   [`decryption failed for 'jellyfin': cannot parse ${canary}`, 'a file could not be decrypted'],
-  [`something new about ${canary}`, 'to see why: `kubectl describe kustomization -n flux-system apps`'],
+  [`something new about ${canary}`, 'for details, run `kubectl describe kustomization -n flux-system apps`'],
 ])('a failure is told in our own words, never in those of Flux: %s', (message, expected) => {
   const conditions = [{ type: 'Ready', status: 'False', reason: 'ReconciliationFailed', message }];
   const metadata = { name: 'apps', namespace: 'flux-system', uid: 'u' };

@@ -32,7 +32,7 @@ describe('the Kustomization of a file in Git is', () => {
     [
       'no folder that only begins the same',
       'kubernetes/apps-old/x',
-      'no Kustomization of flux-system/home-ops',
+      'no Kustomization that uses flux-system/home-ops',
     ],
   ])('%s', (_what, path, expected) => {
     expect(told(fluxDeployments(sight).coverageOf(at(path)))).toContain(expected);
@@ -43,7 +43,7 @@ describe('the Kustomization of a file in Git is', () => {
       'no GitRepository follows the branch next of this repository: flux-system/home-ops follows main',
     );
     expect(told(fluxDeployments(sight).coverageOf(at('x', { url: 'https://github.com/robin/other' })))).toBe(
-      "no GitRepository has the address of this repository; what Flux takes from Bucket can't be followed",
+      'no GitRepository points at this repository; the bot can’t track which commit Flux applies from Bucket',
     );
     expect(told(fluxDeployments({ state: 'not-installed' }).coverageOf(at('x')))).toBe(
       'Flux is not installed in this cluster',
@@ -63,9 +63,7 @@ describe('the Kustomization of a file in Git is', () => {
       [kustomization('flux-system/all', { path: '' })],
       [gitSource('flux-system/home-ops', { url, folders: ['talos'] })],
     );
-    expect(told(fluxDeployments(sparse).coverageOf(at('kubernetes/x')))).toContain(
-      'fetches other folders only',
-    );
+    expect(told(fluxDeployments(sparse).coverageOf(at('kubernetes/x')))).toContain('excludes this directory');
     expect(told(fluxDeployments(sparse).coverageOf(at('talos/x')))).toBe('flux-system/all');
   });
 });

@@ -38,7 +38,7 @@ test('reports no problem if Flux is healthy', async () => {
   const cluster = await startCluster({ objects: [source, own] });
   expect(await wordsOf(cluster, 'Flux')).toEqual([
     'ok: Kustomization flux-system/chatelaine, which applies the bot, is Ready (ReconciliationSucceeded)',
-    'ok: Flux applies what is in Git (1 Kustomizations, 0 with decryption; 1 GitRepositories)',
+    'ok: Flux is applying changes from Git (1 Kustomizations, 0 with decryption; 1 GitRepositories)',
   ]);
 });
 
@@ -56,9 +56,9 @@ test('reports suspended and failing objects, and Secrets without decryption', as
   });
   expect(await wordsOf(cluster, 'Flux')).toEqual([
     'warning: Kustomization flux-system/chatelaine, which applies the bot, is suspended (flux-system/chatelaine)',
-    'warning: objects of Flux are suspended (flux-system/chatelaine)',
-    'warning: objects of Flux fail: what is merged may not be applied (flux-system/broken (BuildFailed))',
-    'warning: Kustomizations apply Secrets and have no decryption: their values may be in Git in clear (flux-system/open)',
+    'warning: some Flux objects are suspended (flux-system/chatelaine)',
+    'warning: some Flux objects are failing, so merged changes may not be applied (flux-system/broken (BuildFailed))',
+    'warning: some Kustomizations apply Secrets without decryption, so the values may be in Git in plaintext (flux-system/open)',
   ]);
 });
 
@@ -82,7 +82,7 @@ test('reports ExternalSecrets whose annotation Flux would revert', async () => {
     ],
   });
   expect(await wordsOf(cluster, 'Flux')).toContain(
-    "warning: Flux sets force-sync on ExternalSecrets, and takes the bot's back (media/jellyfin)",
+    'warning: Flux manages force-sync on some ExternalSecrets, and reverts the bot’s changes to it (media/jellyfin)',
   );
 });
 
@@ -90,10 +90,10 @@ test('reports that Flux and cert-manager are not installed, which is no problem'
   const cluster = await startCluster();
   cluster.standIn.faults.missingGroups.add('kustomize.toolkit.fluxcd.io').add('cert-manager.io');
   expect(await wordsOf(cluster, 'Flux')).toEqual([
-    'ok: Flux is not installed (the API server knows no kustomizations)',
+    'ok: Flux is not installed (the API server has no Kustomization resource type)',
   ]);
   expect(await wordsOf(cluster, 'Certificates')).toEqual([
-    'ok: cert-manager is not installed (the API server knows no certificates)',
+    'ok: cert-manager is not installed (the API server has no Certificate resource type)',
   ]);
 });
 
@@ -120,7 +120,7 @@ test('reports failing issuers and expired certificates', async () => {
     ],
   });
   expect(await wordsOf(cluster, 'Certificates')).toEqual([
-    'warning: issuers are not Ready: no certificate can be renewed by them (ClusterIssuer home (ErrGetKeyPair))',
-    'warning: certificates are not Ready, or have expired (media/web)',
+    'warning: some issuers are not Ready, so they can’t renew certificates (ClusterIssuer home (ErrGetKeyPair))',
+    'warning: some certificates are not Ready or have expired (media/web)',
   ]);
 });

@@ -128,7 +128,7 @@ describe('a Kustomization that fills in values of a Secret', () => {
     expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toEqual({
       state: 'failed',
       reason: 'Flux could not apply it',
-      message: 'a variable could not be filled in',
+      message: 'variable substitution failed',
     });
   });
 
@@ -136,7 +136,7 @@ describe('a Kustomization that fills in values of a Secret', () => {
     const cluster = await start(kustomization());
     cluster.standIn.put(kustomization({ suspend: true }));
     const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
-    const message = 'Flux applies nothing until somebody resumes it';
+    const message = 'Flux won’t apply changes until it is resumed';
     expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({
       state: 'failed',
       message,
@@ -180,7 +180,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
   test('is left to Flux, which without the label of the Secret looks in its own time', async () => {
     const cluster = await start(helmRelease());
     await until(() => usersOf(cluster).length === 1, 'the cache');
-    const why = 'Flux upgrades it in its own time, within 1h';
+    const why = 'Flux will upgrade it at the next reconciliation, within 1h';
     expect(usersOf(cluster)).toMatchObject([{ restartedBy: { who: 'no', why } }]);
     expect(await codeOf(cluster.adapter.workloads.restart(release, 'op-1', call()))).toBe(
       'kubernetes-unexpected',

@@ -114,7 +114,7 @@ describe('the policy guard of snapshots', () => {
     standIn.faults.denied = true;
     expect(await snapshots.policyStatus(call())).toMatchObject({
       state: 'unknown',
-      why: expect.stringContaining('may not get cronjobs in vault-snapshots') as string,
+      why: expect.stringContaining('doesn’t have permission to get cronjobs in vault-snapshots') as string,
     });
   });
 });

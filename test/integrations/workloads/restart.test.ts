@@ -150,7 +150,7 @@ describe('a rollout that somebody else starts', () => {
     await until(() => current()?.status?.['readyReplicas'] === 2, 'the second pod');
     expect(await adapter.workloads.awaitRollout(ticket, call(300))).toMatchObject({
       state: 'late',
-      message: 'no rollout has begun',
+      message: 'the rollout hasn’t started',
     });
   });
 
@@ -160,7 +160,7 @@ describe('a rollout that somebody else starts', () => {
     expect(ticket.generation).toBe(2);
     expect(await adapter.workloads.awaitRollout(ticket, call(100))).toMatchObject({
       state: 'late',
-      message: 'no rollout has begun',
+      message: 'the rollout hasn’t started',
     });
     const outcome = adapter.workloads.awaitRollout(ticket, call());
     const changed = workload('Deployment', {

@@ -281,7 +281,7 @@ describe('who restarts a workload', () => {
     ['StatefulSet', { spec: { updateStrategy: { type: 'OnDelete' } } }, /OnDelete/],
     ['StatefulSet', { spec: { updateStrategy: { rollingUpdate: { partition: 1 } } } }, /partition/],
     ['DaemonSet', { spec: { updateStrategy: { type: 'OnDelete' } } }, /OnDelete/],
-    ['DaemonSet', { status: { desiredNumberScheduled: 0 } }, /no node/],
+    ['DaemonSet', { status: { desiredNumberScheduled: 0 } }, /any node/],
   ])('nobody restarts a %s with %o', (kind, parts, why) => {
     const annotations = { 'reloader.stakater.com/auto': 'true' };
     expect(by(kind, { ...parts, annotations })).toEqual({
@@ -347,16 +347,18 @@ describe('a rollout', () => {
     expect(timedOutRollout(workload('DaemonSet', 'agent', { status }).rollout, 2)).toMatchObject({
       ready: 0,
       wanted: 3,
-      message: '1 of 3 pods replaced, 2 old ones still run',
+      message: '1 of 3 pods replaced, 2 old pods still running',
     });
   });
 
   test('that has not begun is distinguished from a slow one', () => {
-    expect(timedOutRollout({ ...done, generation: 2 }, 3)).toMatchObject({ message: 'no rollout has begun' });
+    expect(timedOutRollout({ ...done, generation: 2 }, 3)).toMatchObject({
+      message: 'the rollout hasn’t started',
+    });
     expect(timedOutRollout({ ...done, updated: 1, available: 1 }, 3)).toMatchObject({
       ready: 1,
       wanted: 2,
-      message: '1 of 2 pods replaced, 1 old one still runs',
+      message: '1 of 2 pods replaced, 1 old pod still running',
     });
   });
 });

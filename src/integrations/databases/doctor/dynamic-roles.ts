@@ -22,12 +22,12 @@ export function checkRevokedOnRead(logins: readonly Login[]): readonly Finding[]
   if (first === undefined) return [];
   return [
     findings.error(
-      'database users end as soon as they are read: the store revokes its token, and Vault drops the user',
+      'dynamic database users are dropped immediately, because the store revokes its token after each read',
       describeLogins(ended),
       [
-        'Have Vault keep one user, and read ',
+        'Create a static role and read ',
         { code: `static-creds/${first.role.name}` },
-        ' there; or use the generator VaultDynamicSecret in place of the store',
+        ' instead, or replace the store with a VaultDynamicSecret generator',
       ],
     ),
   ];
@@ -64,13 +64,17 @@ export function checkLifetimes(shortLived: readonly ShortLived[]): readonly Find
   if (first === undefined) return [];
   const evidence = shortLived.map(
     ({ login: { reader, role }, longestMs }) =>
-      `${formatObjectName(reader.name)} reads again after ${reader.refreshInterval}, ${role.mount}/roles/${role.name} has default_ttl ${longestMs / 1000}s`,
+      `${formatObjectName(reader.name)} refreshes every ${reader.refreshInterval}, but ${role.mount}/roles/${role.name} has default_ttl ${longestMs / 1000}s`,
   );
   return [
-    findings.error('database users end before the next ones are read', listSome([...new Set(evidence)]), [
-      'Have each ExternalSecret read sooner: ',
-      { code: `refreshInterval: ${Math.max(1, Math.floor(first.longestMs / 120_000))}m` },
-    ]),
+    findings.error(
+      'dynamic database users expire before the next refresh',
+      listSome([...new Set(evidence)]),
+      [
+        'Shorten the refresh interval of each ExternalSecret: ',
+        { code: `refreshInterval: ${Math.max(1, Math.floor(first.longestMs / 120_000))}m` },
+      ],
+    ),
   ];
 }
 
@@ -84,7 +88,7 @@ export function checkTokens(logins: readonly Login[]): readonly Finding[] {
       ? []
       : [
           findings.error(
-            'database users end, and External Secrets never reads the next ones',
+            'dynamic database users expire, and External Secrets never refreshes them',
             describeLogins(once),
             [
               'Set ',
@@ -102,11 +106,11 @@ export function checkTokens(logins: readonly Login[]): readonly Finding[] {
 function unknownTokenLifetime(logins: readonly Login[]): Finding {
   const longestFirst = logins.toSorted((a, b) => (refreshMs(b.reader) ?? 0) - (refreshMs(a.reader) ?? 0));
   const evidence = longestFirst.map(({ reader, through }) => {
-    const by = through.auth === undefined ? through.what : `Vault’s role ${through.auth.role}`;
-    return `${formatObjectName(reader.name)} reads again after ${reader.refreshInterval}, by ${by}`;
+    const by = through.auth === undefined ? through.what : `the Vault role ${through.auth.role}`;
+    return `${formatObjectName(reader.name)} refreshes every ${reader.refreshInterval}, using ${by}`;
   });
   return findings.unknown(
-    'whether database users live until the next ones are read',
+    'whether dynamic database users stay valid until the next refresh',
     listSome([...new Set(evidence)]),
     fixTokenLifetime(longestFirst),
   );
@@ -115,7 +119,7 @@ function unknownTokenLifetime(logins: readonly Login[]): Finding {
 function fixTokenLifetime(logins: readonly Login[]): Text {
   const first = logins.find(({ through }) => through.auth !== undefined);
   const { auth } = first?.through ?? {};
-  if (auth === undefined) return 'The token of each generator has to live longer than that and a restart.';
+  if (auth === undefined) return 'Each generator’s token must outlive the refresh interval plus a restart.';
   const hours = Math.ceil((2 * (refreshMs(first?.reader) ?? 0)) / 3_600_000);
   return [
     'Ask a Vault admin to run ',

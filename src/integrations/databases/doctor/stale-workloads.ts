@@ -61,14 +61,14 @@ export function checkStaleAfterRotation(
   if (first === undefined) return [];
   return [
     findings.warning(
-      'apps lose their database login by themselves: Vault sets a new password, and nothing restarts them',
+      'some apps will lose database access: Vault rotates their password automatically, and nothing restarts them',
       listSome([...new Set(soon.map(({ says }) => says))]),
       [
-        'For each: ',
+        'For each role, run: ',
         { code: `bao write ${first.path} username=${shellQuote(first.user)} rotation_period=8760h` },
-        '. For a new one, ',
+        '. To change the password, use ',
         { command: `/secret rotate ${formatObjectName(first.reader.name)}` },
-        ' restarts the app, too. Or ',
+        ', which also restarts the app. Alternatively, ',
         ...suggestReloader(first),
       ],
     ),
@@ -89,11 +89,11 @@ export function checkStaleAfterExpiry(forgotten: readonly StaleWorkload[]): read
   if (first === undefined) return [];
   return [
     findings.warning(
-      'apps lose their database login by themselves: their user ends, and nothing restarts them with the next one',
+      'some apps will lose database access: their dynamic user expires, and nothing restarts them with a new one',
       listSome([
         ...new Set(ending.map((each) => `${describeWorkload(each)}: ${pathOf(each.role, each.kind)}`)),
       ]),
-      ['For each, ', ...suggestReloader(first)],
+      ['For each app, ', ...suggestReloader(first)],
     ),
   ];
 }
@@ -104,7 +104,7 @@ function describeWorkload({ workload }: StaleWorkload): string {
 
 function suggestReloader(login: StaleWorkload) {
   return [
-    'have Reloader restart it: ',
+    'configure Reloader to restart it with ',
     { code: 'reloader.stakater.com/auto: "true"' },
     ` in the annotations of ${describeWorkload(login)}`,
   ];

@@ -55,8 +55,8 @@ export function checkPasswordSetTwice(
     const where = same.map((each) => `${each.kind} ${formatObjectName(each)}`);
     return [
       findings.warning(
-        `Vault and ${first.operator} both set the password of ${user}: its app is locked out when ${first.operator} puts its own back`,
-        `${path}, ${listSome([...new Set(where)])}; whether on one server can’t be seen from here`,
+        `Vault and ${first.operator} both set the password for ${user}, so the app is locked out whenever ${first.operator} resets it`,
+        `${path}, ${listSome([...new Set(where)])}; the bot can’t tell whether they are on the same server`,
         fixPasswordSetTwice(first, path),
       ),
     ];
@@ -67,13 +67,13 @@ function fixPasswordSetTwice({ kind, namespace, name, user, isOwner }: OperatedU
   const object = `${kind} ${namespace}/${name}`;
   if (isOwner) {
     return [
-      `${user} owns the database of ${object}, whose password CloudNativePG always sets. Give the app another user, and that a role in Vault. Then: `,
+      `${user} owns the database in ${object}, and CloudNativePG always sets the owner’s password. Create another user for the app, with its own Vault role. Then run: `,
       { code: `bao delete ${path}` },
     ];
   }
   const field = kind === 'MariaDB User' ? 'passwordSecretKeyRef' : 'passwordSecret';
   const place = kind === 'Cluster' ? `${user} in spec.managed.roles` : 'its spec';
-  return [`In ${object}, take `, { code: field }, ` from ${place}: then only Vault sets it`];
+  return [`In ${object}, remove `, { code: field }, ` from ${place}, so that only Vault sets the password`];
 }
 
 export function checkTtl(logins: readonly Login[]): readonly Finding[] {
@@ -81,10 +81,10 @@ export function checkTtl(logins: readonly Login[]): readonly Finding[] {
   if (taking.length === 0) return [];
   return [
     findings.warning(
-      'Secrets take the ttl of a database password: they change at every refresh, and Reloader restarts their apps each time',
+      'some Secrets include the ttl of a database password, so they change on every refresh and Reloader restarts their apps each time',
       describeLogins(taking),
       [
-        'Take only the login, in the ExternalSecret’s spec.target: ',
+        'Keep only the username and password, by adding this to the ExternalSecret’s spec.target: ',
         { code: 'template: { data: { username: "{{ .username }}", password: "{{ .password }}" } }' },
       ],
     ),

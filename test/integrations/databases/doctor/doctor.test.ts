@@ -107,7 +107,7 @@ test('nor is one that changes where Reloader restarts the app', async () => {
   expect(await inspect([reader(), reloaded], { periodMs: 24 * hour })).toEqual([]);
 });
 
-const unseenToken = 'unknown: whether database users live until the next ones are read';
+const unseenToken = 'unknown: whether dynamic database users stay valid until the next refresh';
 
 test.each<[what: string, objects: readonly object[], periodHours: number, wanted: readonly string[]]>([
   [
@@ -115,7 +115,7 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     [reader(), managed],
     8760,
     [
-      'warning: Vault and CloudNativePG both set the password of paperless_app: its app is locked out when CloudNativePG puts its own back (database/static-roles/paperless, Cluster database/postgres; whether on one server can’t be seen from here) → In Cluster database/postgres, take passwordSecret from paperless_app in spec.managed.roles',
+      'warning: Vault and CloudNativePG both set the password for paperless_app, so the app is locked out whenever CloudNativePG resets it (database/static-roles/paperless, Cluster database/postgres; the bot can’t tell whether they are on the same server) → In Cluster database/postgres, remove passwordSecret from paperless_app in spec.managed.roles',
     ],
   ],
   [
@@ -131,21 +131,21 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     ],
     8760,
     [
-      'warning: Vault and mariadb-operator both set the password of paperless_app: its app is locked out when mariadb-operator puts its own back (database/static-roles/paperless, MariaDB User home/paperless; whether on one server can’t be seen from here) → In MariaDB User home/paperless, take passwordSecretKeyRef from its spec',
+      'warning: Vault and mariadb-operator both set the password for paperless_app, so the app is locked out whenever mariadb-operator resets it (database/static-roles/paperless, MariaDB User home/paperless; the bot can’t tell whether they are on the same server) → In MariaDB User home/paperless, remove passwordSecretKeyRef from its spec',
     ],
   ],
   [
     'the user that CloudNativePG made as the owner of its database',
     [reader(), postgres({ bootstrap: { initdb: { owner: 'paperless_app' } } })],
     8760,
-    ['Then: bao delete database/static-roles/paperless'],
+    ['Then run: bao delete database/static-roles/paperless'],
   ],
   [
     'a password that changes without a restart',
     [reader(), app()],
     24,
     [
-      'warning: apps lose their database login by themselves: Vault sets a new password, and nothing restarts them (Deployment home/paperless: database/static-roles/paperless has rotation_period 86400s) → For each: bao write database/static-roles/paperless username=paperless_app rotation_period=8760h.',
+      'warning: some apps will lose database access: Vault rotates their password automatically, and nothing restarts them (Deployment home/paperless: database/static-roles/paperless has rotation_period 86400s) → For each role, run: bao write database/static-roles/paperless username=paperless_app rotation_period=8760h.',
     ],
   ],
   [
@@ -153,7 +153,7 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     [reader({ target: {} })],
     8760,
     [
-      'warning: Secrets take the ttl of a database password: they change at every refresh, and Reloader restarts their apps each time (home/paperless reads database/static-creds/paperless through ClusterSecretStore vault-database)',
+      'warning: some Secrets include the ttl of a database password, so they change on every refresh and Reloader restarts their apps each time (home/paperless reads database/static-creds/paperless through ClusterSecretStore vault-database)',
     ],
   ],
   [
@@ -166,31 +166,31 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     'users that end as soon as they are read',
     [reader({ dataFrom: [{ extract: { key: 'creds/paperless' } }] })],
     8760,
-    ['error: database users end as soon as they are read'],
+    ['error: dynamic database users are dropped immediately'],
   ],
   [
     'users that may end before the next ones are read',
     generated('/database/creds/paperless'),
     8760,
-    [`${unseenToken} (home/paperless reads again after 1h0m0s, by Vault’s role paperless)`],
+    [`${unseenToken} (home/paperless refreshes every 1h0m0s, using the Vault role paperless)`],
   ],
   [
     'users that end without a next one',
     generated('database/creds/paperless', { refreshInterval: '0' }),
     8760,
-    ['error: database users end, and External Secrets never reads the next ones'],
+    ['error: dynamic database users expire, and External Secrets never refreshes them'],
   ],
   [
     'users that end under an app that nothing restarts',
     [...generated('database/creds/paperless'), app()],
     8760,
-    [unseenToken, 'warning: apps lose their database login by themselves: their user ends'],
+    [unseenToken, 'warning: some apps will lose database access: their dynamic user expires'],
   ],
   [
     'reads by a standby',
     [engineStore({ server: 'http://vault-1:8200' }), reader()],
     8760,
-    ['error: ClusterSecretStore vault-database points at a replica that is not active'],
+    ['error: ClusterSecretStore vault-database points at a Vault node that is not active'],
   ],
 ])('finds %s', async (_what, objects, periodHours, wanted) => {
   const found = await inspect(objects, { periodMs: periodHours * hour });
@@ -200,7 +200,7 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
 test('users that Vault ends before the next ones are read are certain to lock their app out', async () => {
   const found = await inspect(generated('database/creds/paperless'), {}, { longestMs: hour / 2 });
   expect(found).toEqual([
-    'error: database users end before the next ones are read (home/paperless reads again after 1h0m0s, database/roles/paperless has default_ttl 1800s) → Have each ExternalSecret read sooner: refreshInterval: 15m',
+    'error: dynamic database users expire before the next refresh (home/paperless refreshes every 1h0m0s, but database/roles/paperless has default_ttl 1800s) → Shorten the refresh interval of each ExternalSecret: refreshInterval: 15m',
   ]);
   expect(await inspect(generated('database/creds/paperless'), {}, { longestMs: 2 * hour })).toEqual([
     expect.stringContaining(unseenToken),

@@ -448,7 +448,7 @@ metadata:
     app.kubernetes.io/name: chatelaine
     app.kubernetes.io/instance: chatelaine
 spec:
-  # Any replica answers any request; Leases decide which one works on it.
+  # Any pod can receive a request. Leases ensure that only one pod works on it.
   replicas: 2
   selector:
     matchLabels:
@@ -463,13 +463,13 @@ spec:
         app.kubernetes.io/name: chatelaine
         app.kubernetes.io/instance: chatelaine
       annotations:
-        # Read at the start only, so a changed configuration restarts the bot.
+        # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
         checksum/config: f1c8298a471f5980819a93ad1a91e2d969d0c32e0bb78bce54a9ac1aba9315b0
     spec:
       serviceAccountName: chatelaine
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # Time to finish the step that is being worked on and hand back the Leases.
+      # Gives the bot time to finish the current step and release its Leases.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -526,8 +526,8 @@ spec:
         - name: config
           configMap:
             name: chatelaine
-        # The kubelet mounts the tokens; the bot itself has no right to read a Secret. They are a bootstrap secret (SOPS in
-        # Git), so that the bot starts while Vault is sealed. What is missing it says itself, so nothing here is required.
+        # The tokens are mounted because the bot has no permission to read Secrets. Keep them in Git with SOPS, so that the
+        # bot can start while Vault is sealed. The volume is optional because the bot reports missing tokens itself.
         - name: slack
           secret:
             secretName: chatelaine-tokens
@@ -536,8 +536,8 @@ spec:
               - { key: bot-token, path: bot-token }
               - { key: app-token, path: app-token }
               - { key: slack-signing-secret, path: signing-secret }
-        # What it signs its work in Leases with, so that it knows it again. Never give the bot, or whoever may write Leases
-        # here, a right to read this Secret.
+        # The keys that the bot signs its Lease records with. Never grant read access to this Secret to the bot, or to
+        # anyone who can write Leases in this namespace.
         - name: signing
           secret:
             secretName: chatelaine-tokens
@@ -554,7 +554,7 @@ spec:
               - { key: git-token, path: token }
               - { key: git-app-key, path: app.pem }
               - { key: git-webhook-secret, path: webhook-secret }
-        # What it logs in to Vault with: good for Vault only, and for ten minutes.
+        # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
         - name: vault-token
           projected:
             sources:
@@ -751,11 +751,11 @@ spec:
       expression: 'has(variables.statusBefore.conditions) ? variables.statusBefore.conditions : dyn([])'
   validations:
     - expression: variables.isUpdate || variables.isRenewal
-      message: chatelaine may only annotate ExternalSecrets, their stores, workloads and Flux's objects that exist, and have Certificates renewed
+      message: chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and Flux objects, and renew Certificates
     - expression: >-
         variables.now.all(k, k in variables.mayAnnotate || (k in variables.before && variables.now[k] == variables.before[k])) &&
         variables.before.all(k, k in variables.mayAnnotate || k in variables.now)
-      message: chatelaine may change no annotation but force-sync of ExternalSecrets, chatelaine.dev/look-again of their stores and reconcile.fluxcd.io/requestedAt of Flux's objects
+      message: chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores and reconcile.fluxcd.io/requestedAt on Flux objects
     # The API server changes the first three fields on every update.
     - expression: >-
         !variables.isUpdate ||
@@ -764,22 +764,22 @@ spec:
         dyn(oldObject.metadata).all(k, k in ['managedFields', 'annotations'] || k in dyn(object.metadata)))
       message: chatelaine may not change labels, owners, finalizers or other metadata
     - expression: '!variables.isUpdate || !variables.isSecret || object.spec == oldObject.spec'
-      message: chatelaine may not change what an ExternalSecret reads or writes
+      message: chatelaine may not change the spec of an ExternalSecret
     - expression: '!variables.isUpdate || !variables.isStore || object.spec == oldObject.spec'
-      message: chatelaine may not change what a store points at or logs in with
+      message: chatelaine may not change the spec of a secret store
     - expression: '!variables.isUpdate || !variables.isFlux || object.spec == oldObject.spec'
-      message: chatelaine may not change what Flux applies, or from where
+      message: chatelaine may not change the spec of a Flux object
     - expression: >-
         variables.status.all(k, k == 'conditions' ||
         (k in variables.statusBefore && variables.status[k] == variables.statusBefore[k])) &&
         variables.statusBefore.all(k, k == 'conditions' || k in variables.status)
-      message: chatelaine may change nothing of a Certificate's status but its conditions
+      message: chatelaine may only change the conditions in a Certificate's status
     - expression: >-
         variables.conditions.filter(c, c.type != 'Issuing') == variables.conditionsBefore.filter(c, c.type != 'Issuing') &&
         variables.conditions.all(c, c.type != 'Issuing' || c in variables.conditionsBefore ||
         (c.status == 'True' && c.reason == 'ManuallyTriggered')) &&
         variables.conditionsBefore.all(c, c.type != 'Issuing' || variables.conditions.exists(d, d.type == 'Issuing'))
-      message: chatelaine may change no condition of a Certificate but Issuing, and that only to have it renewed
+      message: chatelaine may only set the Issuing condition of a Certificate, to trigger a renewal
     - expression: >-
         !variables.isWorkload ||
         (dyn(object.spec).all(k, k == 'template' ||
@@ -790,7 +790,7 @@ spec:
         variables.template.all(k, k == 'metadata' ||
         (k in variables.templateBefore && variables.template[k] == variables.templateBefore[k])) &&
         variables.templateBefore.all(k, k == 'metadata' || k in variables.template)
-      message: chatelaine may not change the pods of a workload
+      message: chatelaine may not change the pod spec of a workload
     - expression: >-
         variables.templateMetadata.all(k, k == 'annotations' ||
         (k in variables.templateMetadataBefore && variables.templateMetadata[k] == variables.templateMetadataBefore[k])) &&
@@ -800,7 +800,7 @@ spec:
         variables.templateNow.all(k, k == 'chatelaine.dev/restarted-by' ||
         (k in variables.templateNowBefore && variables.templateNow[k] == variables.templateNowBefore[k])) &&
         variables.templateNowBefore.all(k, k == 'chatelaine.dev/restarted-by' || k in variables.templateNow)
-      message: chatelaine may change no annotation of a pod template but chatelaine.dev/restarted-by
+      message: chatelaine may only change the chatelaine.dev/restarted-by annotation of a pod template
 ---
 # Source: chatelaine/templates/snapshots/snapshot-job-only.yaml
 # Lets the bot create only one kind of Job: an exact copy of the snapshot CronJob's jobTemplate, in the same namespace
@@ -868,11 +868,11 @@ spec:
         'podReplacementPolicy': dyn('TerminatingOrFailed')})
   validations:
     - expression: variables.isNewJob
-      message: chatelaine may do nothing to Jobs and CronJobs but make a Job
+      message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs
     - expression: >-
         !variables.isNewJob || (object.metadata.namespace == params.metadata.namespace &&
         object.metadata.name.matches('^' + params.metadata.name + '-asked-[a-z0-9]{8,24}$'))
-      message: chatelaine may make a Job only beside its CronJob, under a name of its own
+      message: chatelaine may only create a Job in the namespace of the snapshot CronJob, with the required name prefix
     - expression: >-
         !variables.isNewJob || (variables.metadata.all(k, k in ['name', 'namespace', 'uid', 'creationTimestamp',
         'generation', 'managedFields', 'labels', 'annotations', 'ownerReferences']) &&
@@ -880,25 +880,25 @@ spec:
         (has(variables.wantedMetadata.labels) ? variables.wantedMetadata.labels : dyn({})) &&
         (has(variables.metadata.annotations) ? variables.metadata.annotations : dyn({})) ==
         (has(variables.wantedMetadata.annotations) ? variables.wantedMetadata.annotations : dyn({})))
-      message: chatelaine may give a Job no metadata but those of the CronJob's jobTemplate
+      message: the Job metadata must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (has(object.metadata.ownerReferences) &&
         dyn(object.metadata.ownerReferences) == dyn([{'apiVersion': dyn('batch/v1'), 'kind': dyn('CronJob'),
         'name': dyn(params.metadata.name), 'uid': dyn(params.metadata.uid), 'controller': dyn(true)}]))
-      message: a Job that chatelaine makes is owned by the CronJob, and by nothing else
+      message: the snapshot CronJob must be the only owner of the Job
     - expression: >-
         !variables.isNewJob || (variables.spec.all(k, k in ['template', 'selector'] ||
         (k in variables.wanted.spec ? variables.spec[k] == variables.wanted.spec[k] :
         k in variables.defaults && variables.spec[k] == variables.defaults[k])) &&
         variables.wanted.spec.all(k, k in variables.spec))
-      message: the spec of a Job that chatelaine makes is that of the CronJob's jobTemplate
+      message: the Job spec must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (has(object.spec.selector) &&
         dyn(object.spec.selector) == dyn({'matchLabels':
         {'batch.kubernetes.io/controller-uid': object.metadata.uid}}))
-      message: a Job that chatelaine makes selects its own pods
+      message: the Job selector must only match its own pods
     - expression: '!variables.isNewJob || variables.pods.spec == variables.wanted.spec.template.spec'
-      message: the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate
+      message: the pod spec must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (variables.pods.all(k, k in ['metadata', 'spec']) &&
         variables.podMetadata.all(k, k in ['labels', 'creationTimestamp'] ||
@@ -907,7 +907,7 @@ spec:
         variables.podLabels.all(k, k in variables.ownLabels ? variables.podLabels[k] == variables.ownLabels[k] :
         k in variables.wantedPodLabels && variables.podLabels[k] == variables.wantedPodLabels[k]) &&
         variables.wantedPodLabels.all(k, k in variables.podLabels))
-      message: the metadata of the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate
+      message: the pod metadata must match the CronJob's jobTemplate
 ---
 # Source: chatelaine/templates/annotations-only.yaml
 apiVersion: admissionregistration.k8s.io/v1

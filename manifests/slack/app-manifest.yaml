@@ -1,77 +1,77 @@
-# The Slack app, as https://api.slack.com/apps takes it ("Create New App", "From a manifest").
-# Afterwards: install it, and put into the bot's secrets
+# The Slack app manifest. At https://api.slack.com/apps, choose "Create New App", then "From a manifest".
+# Then install the app, and add these tokens to the bot's Secret:
 #   - the bot token (xoxb-…), from "OAuth & Permissions";
-#   - an app-level token (xapp-…) with the scope connections:write, from "Basic Information": Socket Mode takes it.
-#     Slack has no place for that scope in a manifest.
+#   - an app-level token (xapp-…) with the connections:write scope, from "Basic Information". Socket Mode requires it.
+#     This scope can't be set in a manifest.
 display_information:
   name: Chatelaine
-  description: Keeps the secrets of a GitOps cluster, and is given no way to read one
+  description: Manages the secrets of a GitOps cluster without being able to read them
   long_description: >-
-    Ask in Slack, approve in Git, proven in the cluster. Chatelaine rotates secrets in Vault or OpenBao, has External
-    Secrets deliver them, restarts what uses them, and shows what was observed at every step. It has no right to read
-    a secret, and no value ever passes through Slack: what is new is generated next to Vault.
+    Request changes in Slack and approve them in Git. Chatelaine rotates secrets in Vault or OpenBao, triggers an External
+    Secrets sync, restarts the workloads that need it, and verifies each step. It has no permission to read
+    secrets. New values are generated inside your cluster and never pass through Slack.
   background_color: "#2c2d30"
 features:
-  # Without it Slack refuses direct messages to the bot.
+  # The messages tab must be enabled for users to send the bot direct messages.
   app_home:
     home_tab_enabled: true
     messages_tab_enabled: true
     messages_tab_read_only_enabled: false
   bot_user:
     display_name: Chatelaine
-    # It answers over a connection of its own; a green dot would only say that Slack knows the app.
+    # A permanent green dot would not show whether the bot is connected.
     always_online: false
-  # Slash commands have one namespace for all apps of a workspace: where another app has one of these, take another
+  # All apps in a workspace share the same slash command names. If another app uses one of these, choose a different
   # name here and in the configuration (slack.commands).
   slash_commands:
     - command: /secret
-      description: Rotate a secret and see it arrive, list secrets, look at one
+      description: Create, rotate and inspect secrets
       usage_hint: rotate media/jellyfin api-key
-      # People, channels and links arrive as what they are, and & < > escaped.
+      # Sends users, channels and links in Slack's markup, and escapes &, < and >.
       should_escape: true
     - command: /vault
-      description: See how Vault and its replicas are
+      description: Check the health of Vault
       usage_hint: status
       should_escape: true
-  # Each opens the form of a command. In a message's menu it fills in the secret that the message names.
+  # Each shortcut opens a command's form. A message shortcut prefills the secret that the message mentions.
   shortcuts:
     - name: Rotate a secret
       type: global
       callback_id: secret_rotate
-      description: Generate a new value, and see it arrive
+      description: Generate and roll out a new value
     - name: New secret
       type: global
       callback_id: secret_new
-      description: Propose a secret in Git
+      description: Open a pull request for a new secret
     - name: Enter a value
       type: global
       callback_id: secret_set
-      description: Give a value that only you have, on a one-time page
+      description: Enter your own value on a one-time page
     - name: Rotate a secret
       type: message
       callback_id: message_secret_rotate
-      description: Generate a new value, and see it arrive
+      description: Generate and roll out a new value
     - name: New secret
       type: message
       callback_id: message_secret_new
-      description: Propose a secret in Git
+      description: Open a pull request for a new secret
     - name: Enter a value
       type: message
       callback_id: message_secret_set
-      description: Give a value that only you have, on a one-time page
+      description: Enter your own value on a one-time page
 oauth_config:
   scopes:
     bot:
       # The slash commands and shortcuts above.
       - commands
-      # Cards: chat.postMessage, chat.update, chat.delete (its own), chat.postEphemeral. In channels that the bot was
-      # invited to; there is no chat:write.public, so nobody finds it talking where it was not asked in.
+      # chat.postMessage, chat.update, chat.delete (own messages) and chat.postEphemeral. The app doesn't request
+      # chat:write.public, so it can only post in channels that it has been invited to.
       - chat:write
-      # users.info, to refuse guests, bots, and people of other workspaces. Without the e-mail addresses.
+      # users.info, to reject guests, bots and users from other workspaces. Doesn't include email addresses.
       - users:read
-      # conversations.open: a direct message, where the bot is no member of the channel.
+      # conversations.open, to reply by direct message if the bot isn't a member of the channel.
       - im:write
-      # Messages that mention the bot, and direct messages to it. It is given no others.
+      # Messages that mention the bot, and direct messages to it. The bot receives no other messages.
       - app_mentions:read
       - im:history
 settings:
@@ -83,9 +83,9 @@ settings:
       - app_home_opened
       - app_mention
       - message.im
-  # Requests come over connections that the bot opens, so nothing has to be reachable from the internet.
-  # For signed HTTP: false, and a request_url for interactivity, for events and for each command.
+  # With Socket Mode, the bot opens outbound connections, so it doesn't need to be reachable from the internet.
+  # To use HTTP instead, set this to false and add a request URL for interactivity, events and each command.
   socket_mode_enabled: true
   org_deploy_enabled: false
-  # Tokens that change would have to be kept somewhere writable; these are kept, encrypted, in Git.
+  # Token rotation requires writable storage, but the bot's tokens are stored encrypted in Git.
   token_rotation_enabled: false

@@ -105,13 +105,13 @@ const shortcuts = [
   {
     command: 'secret_rotate',
     name: 'Rotate a secret',
-    description: 'Generate a new value, and see it arrive',
+    description: 'Generate and roll out a new value',
   },
-  { command: 'secret_new', name: 'New secret', description: 'Propose a secret in Git' },
+  { command: 'secret_new', name: 'New secret', description: 'Open a pull request for a new secret' },
   {
     command: 'secret_set',
     name: 'Enter a value',
-    description: 'Give a value that only you have, on a one-time page',
+    description: 'Enter your own value on a one-time page',
   },
 ];
 
@@ -123,10 +123,10 @@ export const homelab: SlackSeed = {
     commands: [
       {
         command: '/secret',
-        description: 'Keep the secrets of the cluster',
+        description: 'Create, rotate and inspect secrets',
         usageHint: 'rotate media/jellyfin api-key',
       },
-      { command: '/vault', description: 'See how Vault is', usageHint: 'status' },
+      { command: '/vault', description: 'Check the health of Vault', usageHint: 'status' },
     ],
     shortcuts: (['global', 'message'] as const).flatMap((type) =>
       shortcuts.map(({ command, ...words }) => ({
@@ -151,7 +151,7 @@ export const homelab: SlackSeed = {
     {
       id: channels.platform,
       name: 'platform',
-      purpose: 'The cluster and its keys',
+      purpose: 'Cluster operations and secrets',
       members: [...everybody, app.botUser],
     },
     {

@@ -303,9 +303,19 @@ describe('of Flux and cert-manager the bot can’t change', () => {
   });
 
   test.each([
-    ['the repository', source, { spec: { url: 'https://git.example.org/theirs.git' } }, 'what Flux applies'],
-    ['the folder', kustomization, { spec: { path: './theirs' } }, 'what Flux applies'],
-    ['an annotation', kustomization, { metadata: { annotations: { x: 'y' } } }, 'no annotation but'],
+    [
+      'the repository',
+      source,
+      { spec: { url: 'https://git.example.org/theirs.git' } },
+      'the spec of a Flux object',
+    ],
+    ['the folder', kustomization, { spec: { path: './theirs' } }, 'the spec of a Flux object'],
+    [
+      'an annotation',
+      kustomization,
+      { metadata: { annotations: { x: 'y' } } },
+      'may only change the annotations',
+    ],
     ['the next key', certificate, { status: { nextPrivateKeySecretName: 'jellyfin' } }, 'but its conditions'],
     ['Ready', certificate, { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, 'but Issuing'],
   ])('%s', async (_what, path, patch, why) => {

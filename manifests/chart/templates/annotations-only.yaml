@@ -98,11 +98,11 @@ spec:
       expression: 'has(variables.statusBefore.conditions) ? variables.statusBefore.conditions : dyn([])'
   validations:
     - expression: variables.isUpdate || variables.isRenewal
-      message: chatelaine may only annotate ExternalSecrets, their stores, workloads and Flux's objects that exist, and have Certificates renewed
+      message: chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and Flux objects, and renew Certificates
     - expression: >-
         variables.now.all(k, k in variables.mayAnnotate || (k in variables.before && variables.now[k] == variables.before[k])) &&
         variables.before.all(k, k in variables.mayAnnotate || k in variables.now)
-      message: chatelaine may change no annotation but force-sync of ExternalSecrets, chatelaine.dev/look-again of their stores and reconcile.fluxcd.io/requestedAt of Flux's objects
+      message: chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores and reconcile.fluxcd.io/requestedAt on Flux objects
     # The API server changes the first three fields on every update.
     - expression: >-
         !variables.isUpdate ||
@@ -111,22 +111,22 @@ spec:
         dyn(oldObject.metadata).all(k, k in ['managedFields', 'annotations'] || k in dyn(object.metadata)))
       message: chatelaine may not change labels, owners, finalizers or other metadata
     - expression: '!variables.isUpdate || !variables.isSecret || object.spec == oldObject.spec'
-      message: chatelaine may not change what an ExternalSecret reads or writes
+      message: chatelaine may not change the spec of an ExternalSecret
     - expression: '!variables.isUpdate || !variables.isStore || object.spec == oldObject.spec'
-      message: chatelaine may not change what a store points at or logs in with
+      message: chatelaine may not change the spec of a secret store
     - expression: '!variables.isUpdate || !variables.isFlux || object.spec == oldObject.spec'
-      message: chatelaine may not change what Flux applies, or from where
+      message: chatelaine may not change the spec of a Flux object
     - expression: >-
         variables.status.all(k, k == 'conditions' ||
         (k in variables.statusBefore && variables.status[k] == variables.statusBefore[k])) &&
         variables.statusBefore.all(k, k == 'conditions' || k in variables.status)
-      message: chatelaine may change nothing of a Certificate's status but its conditions
+      message: chatelaine may only change the conditions in a Certificate's status
     - expression: >-
         variables.conditions.filter(c, c.type != 'Issuing') == variables.conditionsBefore.filter(c, c.type != 'Issuing') &&
         variables.conditions.all(c, c.type != 'Issuing' || c in variables.conditionsBefore ||
         (c.status == 'True' && c.reason == 'ManuallyTriggered')) &&
         variables.conditionsBefore.all(c, c.type != 'Issuing' || variables.conditions.exists(d, d.type == 'Issuing'))
-      message: chatelaine may change no condition of a Certificate but Issuing, and that only to have it renewed
+      message: chatelaine may only set the Issuing condition of a Certificate, to trigger a renewal
     - expression: >-
         !variables.isWorkload ||
         (dyn(object.spec).all(k, k == 'template' ||
@@ -137,7 +137,7 @@ spec:
         variables.template.all(k, k == 'metadata' ||
         (k in variables.templateBefore && variables.template[k] == variables.templateBefore[k])) &&
         variables.templateBefore.all(k, k == 'metadata' || k in variables.template)
-      message: chatelaine may not change the pods of a workload
+      message: chatelaine may not change the pod spec of a workload
     - expression: >-
         variables.templateMetadata.all(k, k == 'annotations' ||
         (k in variables.templateMetadataBefore && variables.templateMetadata[k] == variables.templateMetadataBefore[k])) &&
@@ -147,7 +147,7 @@ spec:
         variables.templateNow.all(k, k == 'chatelaine.dev/restarted-by' ||
         (k in variables.templateNowBefore && variables.templateNow[k] == variables.templateNowBefore[k])) &&
         variables.templateNowBefore.all(k, k == 'chatelaine.dev/restarted-by' || k in variables.templateNow)
-      message: chatelaine may change no annotation of a pod template but chatelaine.dev/restarted-by
+      message: chatelaine may only change the chatelaine.dev/restarted-by annotation of a pod template
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

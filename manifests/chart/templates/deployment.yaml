@@ -12,7 +12,7 @@ metadata:
   labels:
     {{- include "chatelaine.selector" . | nindent 4 }}
 spec:
-  # Any replica answers any request; Leases decide which one works on it.
+  # Any pod can receive a request. Leases ensure that only one pod works on it.
   replicas: {{ .Values.replicas }}
   selector:
     matchLabels:
@@ -31,7 +31,7 @@ spec:
       labels:
         {{- include "chatelaine.selector" . | nindent 8 }}
       annotations:
-        # Read at the start only, so a changed configuration restarts the bot.
+        # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
         checksum/config: {{ include "chatelaine.config" . | sha256sum }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
@@ -44,7 +44,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      # Time to finish the step that is being worked on and hand back the Leases.
+      # Gives the bot time to finish the current step and release its Leases.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -123,8 +123,8 @@ spec:
         - name: config
           configMap:
             name: {{ include "chatelaine.fullname" . }}
-        # The kubelet mounts the tokens; the bot itself has no right to read a Secret. They are a bootstrap secret (SOPS in
-        # Git), so that the bot starts while Vault is sealed. What is missing it says itself, so nothing here is required.
+        # The tokens are mounted because the bot has no permission to read Secrets. Keep them in Git with SOPS, so that the
+        # bot can start while Vault is sealed. The volume is optional because the bot reports missing tokens itself.
         - name: slack
           secret:
             secretName: {{ $secret }}
@@ -133,8 +133,8 @@ spec:
               - { key: bot-token, path: bot-token }
               - { key: app-token, path: app-token }
               - { key: slack-signing-secret, path: signing-secret }
-        # What it signs its work in Leases with, so that it knows it again. Never give the bot, or whoever may write Leases
-        # here, a right to read this Secret.
+        # The keys that the bot signs its Lease records with. Never grant read access to this Secret to the bot, or to
+        # anyone who can write Leases in this namespace.
         - name: signing
           secret:
             secretName: {{ $secret }}
@@ -151,7 +151,7 @@ spec:
               - { key: git-token, path: token }
               - { key: git-app-key, path: app.pem }
               - { key: git-webhook-secret, path: webhook-secret }
-        # What it logs in to Vault with: good for Vault only, and for ten minutes.
+        # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
         - name: vault-token
           projected:
             sources:

@@ -35,20 +35,20 @@ const restartedBy = 'chatelaine.dev/restarted-by';
 
 export const policyMessages = {
   update:
-    "chatelaine may only annotate ExternalSecrets, their stores, workloads and Flux's objects that exist, and have Certificates renewed",
+    'chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and Flux objects, and renew Certificates',
   annotations:
-    "chatelaine may change no annotation but force-sync of ExternalSecrets, chatelaine.dev/look-again of their stores and reconcile.fluxcd.io/requestedAt of Flux's objects",
+    'chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores and reconcile.fluxcd.io/requestedAt on Flux objects',
   metadata: 'chatelaine may not change labels, owners, finalizers or other metadata',
-  secretSpec: 'chatelaine may not change what an ExternalSecret reads or writes',
-  storeSpec: 'chatelaine may not change what a store points at or logs in with',
-  fluxSpec: 'chatelaine may not change what Flux applies, or from where',
-  certificateStatus: "chatelaine may change nothing of a Certificate's status but its conditions",
+  secretSpec: 'chatelaine may not change the spec of an ExternalSecret',
+  storeSpec: 'chatelaine may not change the spec of a secret store',
+  fluxSpec: 'chatelaine may not change the spec of a Flux object',
+  certificateStatus: "chatelaine may only change the conditions in a Certificate's status",
   certificateConditions:
-    'chatelaine may change no condition of a Certificate but Issuing, and that only to have it renewed',
+    'chatelaine may only set the Issuing condition of a Certificate, to trigger a renewal',
   workloadSpec: 'chatelaine may not change the spec of a workload',
-  pods: 'chatelaine may not change the pods of a workload',
+  pods: 'chatelaine may not change the pod spec of a workload',
   podMetadata: 'chatelaine may not change the metadata of a pod template',
-  podAnnotations: `chatelaine may change no annotation of a pod template but ${restartedBy}`,
+  podAnnotations: `chatelaine may only change the ${restartedBy} annotation of a pod template`,
 } as const;
 
 /** Throws Invalid (422) with the policy's message if the bot's account changes more than its allowed annotations. */

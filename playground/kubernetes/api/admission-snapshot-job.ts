@@ -17,15 +17,15 @@ export const snapshotPolicyName = 'chatelaine-snapshot-job-only';
 const standardMetadataKeys = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
 
 export const snapshotMessages = {
-  kind: 'chatelaine may do nothing to Jobs and CronJobs but make a Job',
-  place: 'chatelaine may make a Job only beside its CronJob, under a name of its own',
-  metadata: "chatelaine may give a Job no metadata but those of the CronJob's jobTemplate",
-  owner: 'a Job that chatelaine makes is owned by the CronJob, and by nothing else',
-  spec: "the spec of a Job that chatelaine makes is that of the CronJob's jobTemplate",
-  selector: 'a Job that chatelaine makes selects its own pods',
-  pods: "the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate",
-  podMetadata:
-    "the metadata of the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate",
+  kind: 'chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs',
+  place:
+    'chatelaine may only create a Job in the namespace of the snapshot CronJob, with the required name prefix',
+  metadata: "the Job metadata must match the CronJob's jobTemplate",
+  owner: 'the snapshot CronJob must be the only owner of the Job',
+  spec: "the Job spec must match the CronJob's jobTemplate",
+  selector: 'the Job selector must only match its own pods',
+  pods: "the pod spec must match the CronJob's jobTemplate",
+  podMetadata: "the pod metadata must match the CronJob's jobTemplate",
 } as const;
 
 /** Throws Invalid (422) with the policy's message if the bot's account creates any Job other than the snapshot Job. */

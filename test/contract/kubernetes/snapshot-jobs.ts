@@ -211,7 +211,7 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
         const job = copyOf(await readCronJob());
         container(job).image = 'mine:1';
         const { status, body } = await send('bot', `POST ${jobs}?dryRun=All`, job);
-        return status === 422 && String(body.message).includes('the pods of a Job');
+        return status === 422 && String(body.message).includes('the pod spec must match');
       };
       await until(isInForce, { what: 'the policy to be in force', deadlineMs: 20_000 });
     });

@@ -63,11 +63,11 @@ spec:
         'podReplacementPolicy': dyn('TerminatingOrFailed')})
   validations:
     - expression: variables.isNewJob
-      message: chatelaine may do nothing to Jobs and CronJobs but make a Job
+      message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs
     - expression: >-
         !variables.isNewJob || (object.metadata.namespace == params.metadata.namespace &&
         object.metadata.name.matches('^' + params.metadata.name + '-asked-[a-z0-9]{8,24}$'))
-      message: chatelaine may make a Job only beside its CronJob, under a name of its own
+      message: chatelaine may only create a Job in the namespace of the snapshot CronJob, with the required name prefix
     - expression: >-
         !variables.isNewJob || (variables.metadata.all(k, k in ['name', 'namespace', 'uid', 'creationTimestamp',
         'generation', 'managedFields', 'labels', 'annotations', 'ownerReferences']) &&
@@ -75,25 +75,25 @@ spec:
         (has(variables.wantedMetadata.labels) ? variables.wantedMetadata.labels : dyn({})) &&
         (has(variables.metadata.annotations) ? variables.metadata.annotations : dyn({})) ==
         (has(variables.wantedMetadata.annotations) ? variables.wantedMetadata.annotations : dyn({})))
-      message: chatelaine may give a Job no metadata but those of the CronJob's jobTemplate
+      message: the Job metadata must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (has(object.metadata.ownerReferences) &&
         dyn(object.metadata.ownerReferences) == dyn([{'apiVersion': dyn('batch/v1'), 'kind': dyn('CronJob'),
         'name': dyn(params.metadata.name), 'uid': dyn(params.metadata.uid), 'controller': dyn(true)}]))
-      message: a Job that chatelaine makes is owned by the CronJob, and by nothing else
+      message: the snapshot CronJob must be the only owner of the Job
     - expression: >-
         !variables.isNewJob || (variables.spec.all(k, k in ['template', 'selector'] ||
         (k in variables.wanted.spec ? variables.spec[k] == variables.wanted.spec[k] :
         k in variables.defaults && variables.spec[k] == variables.defaults[k])) &&
         variables.wanted.spec.all(k, k in variables.spec))
-      message: the spec of a Job that chatelaine makes is that of the CronJob's jobTemplate
+      message: the Job spec must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (has(object.spec.selector) &&
         dyn(object.spec.selector) == dyn({'matchLabels':
         {'batch.kubernetes.io/controller-uid': object.metadata.uid}}))
-      message: a Job that chatelaine makes selects its own pods
+      message: the Job selector must only match its own pods
     - expression: '!variables.isNewJob || variables.pods.spec == variables.wanted.spec.template.spec'
-      message: the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate
+      message: the pod spec must match the CronJob's jobTemplate
     - expression: >-
         !variables.isNewJob || (variables.pods.all(k, k in ['metadata', 'spec']) &&
         variables.podMetadata.all(k, k in ['labels', 'creationTimestamp'] ||
@@ -102,7 +102,7 @@ spec:
         variables.podLabels.all(k, k in variables.ownLabels ? variables.podLabels[k] == variables.ownLabels[k] :
         k in variables.wantedPodLabels && variables.podLabels[k] == variables.wantedPodLabels[k]) &&
         variables.wantedPodLabels.all(k, k in variables.podLabels))
-      message: the metadata of the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate
+      message: the pod metadata must match the CronJob's jobTemplate
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

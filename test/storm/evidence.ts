@@ -13,8 +13,10 @@ export interface Evidence {
   readonly versions: readonly Version[];
   /** Every value that a Secret of the cluster ever had, in order. */
   readonly delivered: readonly Delivered[];
-  /** Each time that pods were started anew, in order. */
-  readonly restarts: readonly { readonly at: number; readonly workload: string }[];
+  /** Every rollout, in order. It has a `readyAt` once its pods have replaced all old ones. */
+  readonly restarts: readonly { readonly at: number; readonly workload: string; readonly readyAt?: number }[];
+  /** Every password that an app's database ever accepted, in order. */
+  readonly passwords: readonly { readonly at: number; readonly app: string; readonly value: string }[];
   readonly pulls: readonly Pull[];
   /** At the end. */
   readonly branches: readonly string[];
@@ -27,6 +29,12 @@ export interface Evidence {
   readonly crashes: readonly string[];
 }
 
+/** Something that can't be true or should not exist, with the proof. */
+export interface Contradiction {
+  readonly what: string;
+  readonly evidence: string;
+}
+
 /** Something that runs with a secret. */
 export interface App {
   /** `media/storm-001`: the path in Vault, the ExternalSecret and the Deployment are called alike. */
@@ -36,16 +44,22 @@ export interface App {
   readonly secrets: readonly string[];
   /** Whether its Deployment has to be restarted for a new value. */
   readonly isRestarted: boolean;
+  /** How it is rotated. An app of `undo` is rotated and rolled back in turns. */
+  readonly command: 'rotate' | 'batch' | 'leaked' | 'undo' | 'schedule';
+  /** What sets the password, if the value is a database password. */
+  readonly database?: 'operator' | 'static-role' | undefined;
 }
 
 /** What a person asked for, and what Slack showed them at once. */
 export interface Asked {
   /** A Slack user, who asks for one thing at a time. */
   readonly by: string;
-  readonly what: 'rotate' | 'new';
-  /** Of the app. */
-  readonly name: string;
+  readonly what: Exclude<App['command'], 'schedule'> | 'new';
+  /** The secrets in the command. */
+  readonly names: readonly string[];
   readonly at: number;
+  /** The time of the first attempt, if the person had to repeat the command. */
+  readonly firstAt: number;
   readonly seen: string;
 }
 
@@ -54,7 +68,10 @@ export interface Version {
   readonly path: string;
   readonly version: number;
   readonly state: 'live' | 'deleted' | 'destroyed';
+  /** For the apps, this includes the data of deleted versions. */
   readonly data: Readonly<Record<string, unknown>>;
+  /** Whether a person wrote it for an undo. */
+  readonly isRollback?: boolean;
 }
 
 interface Delivered {

@@ -1,14 +1,22 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { StoredMessage } from '../../playground/slack/shapes.ts';
 import type { Evidence, Pull } from './evidence.ts';
 import { judge } from './judge.ts';
 
 const value = 'f3b1c0de5a7e4911';
 
-/** A rotation as it should go: asked at 10, written at 20, delivered at 30, restarted at 40, told at 50. */
+/** A rotation as it should go: asked at 10, written at 20, delivered at 30, restarted at 40, ready at 45, told at 50. */
 const good: Evidence = {
-  apps: [{ name: 'media/app', property: 'key', secrets: ['media/app-secret'], isRestarted: true }],
-  asked: [{ by: 'U1', what: 'rotate', name: 'media/app', at: 10, seen: 'acknowledged' }],
+  apps: [
+    {
+      name: 'media/app',
+      property: 'key',
+      secrets: ['media/app-secret'],
+      isRestarted: true,
+      command: 'rotate',
+    },
+  ],
+  asked: [{ by: 'U1', what: 'rotate', names: ['media/app'], at: 10, firstAt: 10, seen: 'acknowledged' }],
   messages: [card('✅ Rotated key in media/app. Live as v2 in media/app-secret.')],
   received: [written('11111111', value)],
   versions: [
@@ -16,7 +24,8 @@ const good: Evidence = {
     { path: 'media/app', version: 2, state: 'live', data: { key: value } },
   ],
   delivered: [{ at: 30, secret: 'media/app-secret', key: 'key', value }],
-  restarts: [{ at: 40, workload: 'media/app' }],
+  restarts: [{ at: 40, workload: 'media/app', readyAt: 45 }],
+  passwords: [],
   pulls: [],
   branches: ['main'],
   leases: [{ name: 'op-1', text: '{"phase":"closed"}' }],
@@ -76,6 +85,10 @@ function proposed(title: string, state: Pull['state']): Partial<Evidence> {
   };
 }
 
+function restarted(at: number, readyAt: number | undefined) {
+  return { restarts: [{ at, workload: 'media/app', readyAt }] };
+}
+
 const third = { path: 'media/app', version: 3, state: 'live', data: { key: 'yet another value' } } as const;
 
 test.each<[string, Partial<Evidence>, string]>([
@@ -96,24 +109,37 @@ test.each<[string, Partial<Evidence>, string]>([
   ],
   [
     'a change that the card denies',
-    { messages: [card('🔴 key in media/app was not rotated')] },
+    { messages: [card('🔴 key of media/app was not rotated')] },
     'a card says that nothing changed',
   ],
-  ['green for another’s version', { received: [written('22222222', value)] }, 'which another request wrote'],
-  ['green before it was delivered', { delivered: [{ ...good.delivered[0]!, at: 60 }] }, 'did not have it'],
-  ['green without the restart', { restarts: [{ at: 25, workload: 'media/app' }] }, 'was not restarted'],
+  [
+    'a change on a red card, whatever its words',
+    { messages: [card('🔴 media/app')] },
+    'says that nothing changed',
+  ],
+  ['green for another’s version', { received: [written('22222222', value)] }, 'wrote no such version'],
+  ['green with the wrong version', { messages: [card('✅ media/app v3')] }, 'wrote no such version'],
+  [
+    'green before it was delivered',
+    { delivered: [{ ...good.delivered[0]!, at: 60 }] },
+    'media/app-secret did not have the value',
+  ],
+  [
+    'a warning that claims a delivery',
+    { messages: [card('🟠 media/app. Synced v2')], delivered: [] },
+    'says that v2 is live',
+  ],
+  ['green after a restart that came before the sync', restarted(25, 28), 'its pods did not have'],
+  ['green while the rollout hangs', restarted(40, undefined), 'its pods did not have'],
+  ['green before the rollout is complete', restarted(40, 60), 'its pods did not have'],
   ['an app that fell behind', { versions: [...good.versions, third] }, 'went on without v3'],
   [
     'a card that waits for what was closed',
-    proposed('⏳ waiting for approval', 'closed'),
+    proposed('⏳ waits for approval', 'closed'),
     'still waits for #7',
   ],
-  [
-    'a merge that the card denies',
-    proposed('It was closed without being merged', 'merged'),
-    'that #7 was closed',
-  ],
-  ['a green proposal without a value', proposed('✅ media/new is applied', 'merged'), 'is green for #7'],
+  ['a merge that the card denies', proposed('It was closed without a merge', 'merged'), 'that #7 was closed'],
+  ['a green proposal without a value', proposed('✅ media/new is live', 'merged'), 'is green for #7'],
   ['a lock', { leases: [{ name: 'lock-1', text: '{}' }] }, 'the Lease lock-1 was left behind'],
   ['open work', { leases: [{ name: 'op-1', text: '{"phase":"working"}' }] }, 'the Lease op-1 was left'],
   ['a branch', { branches: ['main', 'chatelaine/new'] }, 'the branch chatelaine/new was left behind'],
@@ -121,4 +147,169 @@ test.each<[string, Partial<Evidence>, string]>([
   ['a replica that crashed', { crashes: ['out of memory'] }, 'a replica ended by itself'],
 ])('%s is found', (_what, wrong, words) => {
   expect(judge({ ...good, ...wrong }).map(({ what }) => what)).toContainEqual(expect.stringContaining(words));
+});
+
+const [app] = good.apps;
+const [asked] = good.asked;
+const [first, second] = good.versions;
+
+function findings(evidence) {
+  return [...new Set(judge(evidence).map(({ what }) => what))];
+}
+
+function call(at: number, url: string, body = {}) {
+  return { ...written('11111111', ''), at, method: 'POST', url, body: JSON.stringify(body) };
+}
+
+test('a red card about an unknown outcome may be followed by the result', () => {
+  const messages = [card('🔴 The request may have been saved'), ...good.messages];
+  expect(findings({ ...good, messages })).toEqual([]);
+});
+
+test('an app that mounts its Secret needs no restart', () => {
+  expect(findings({ ...good, apps: [{ ...app, isRestarted: false }], restarts: [] })).toEqual([]);
+});
+
+describe('a batch', () => {
+  const other = 'a0b1c2d3e4f56789';
+  const otherWrite = { ...written('11111111', other), at: 46, url: '/v1/kv/data/media/other' };
+  const batch = {
+    ...good,
+    apps: [
+      { ...app, command: 'batch' },
+      { ...app, command: 'batch', name: 'media/other', secrets: ['media/other-secret'] },
+    ],
+    asked: [{ ...asked, what: 'batch', names: ['media/app', 'media/other'] }],
+    messages: [card('✅ media/app media/other')],
+    received: [...good.received, otherWrite],
+    versions: [...good.versions, { ...second, path: 'media/other', data: { key: other } }],
+    delivered: [...good.delivered, { at: 47, secret: 'media/other-secret', key: 'key', value: other }],
+    restarts: [...good.restarts, { at: 48, workload: 'media/other', readyAt: 49 }],
+  };
+  const byOther = { ...otherWrite, headers: { 'x-chatelaine-request': '22222222' } };
+
+  test.each([
+    ['that reached every app is accepted', {}, []],
+    ['may count what another request rotated meanwhile', { received: [...good.received, byOther] }, []],
+    [
+      'may not count an older rotation',
+      { received: [...good.received, { ...byOther, at: 5 }] },
+      ['a card is green for media/other, but its request wrote no such version'],
+    ],
+    [
+      'is not green while one app has the old value',
+      { restarts: good.restarts },
+      ['a card is green for media/other, but its pods did not have the value'],
+    ],
+    [
+      'stops at a broken app',
+      { messages: [card('🟠 media/app media/other')], restarts: batch.restarts.slice(1) },
+      ['a batch went on to media/other before the pods of media/app had v2'],
+    ],
+    [
+      'names everything that it wrote',
+      { messages: [card('🔴 media/app')] },
+      ['a card leaves out a secret, and its request wrote media/other'],
+    ],
+  ])('%s', (_title, change, expected) => {
+    expect(findings({ ...batch, ...change })).toEqual(expected);
+  });
+});
+
+describe('after a leak', () => {
+  const deletedAt = (at: number) => ({
+    received: [...good.received, call(at, '/v1/kv/delete/media/app', { versions: [1] })],
+  });
+  const leak = {
+    ...good,
+    apps: [{ ...app, command: 'leaked' }],
+    versions: [{ ...first, state: 'deleted' }, second],
+    ...deletedAt(47),
+  };
+
+  test.each([
+    ['a deletion after the rollout is accepted', {}, []],
+    [
+      'a deletion during the rollout is found',
+      deletedAt(42),
+      ['v1 of media/app was deleted while its pods had it'],
+    ],
+    [
+      'green with a readable old version is found',
+      { versions: good.versions },
+      ['a card is green for media/app, but the leaked v1 is still readable'],
+    ],
+  ])('%s', (_title, change, expected) => {
+    expect(findings({ ...leak, ...change })).toEqual(expected);
+  });
+});
+
+describe('a green undo', () => {
+  const message = card('✅ media/app');
+  const waiting = { text: '⏳ bao kv rollback -mount=kv -version=1 media/app', blocks: [], at: 15 };
+  const undo = {
+    ...good,
+    apps: [{ ...app, command: 'undo' }],
+    asked: [{ ...asked, what: 'undo' }],
+    messages: [{ ...message, versions: message.versions.with(0, waiting) }],
+    received: [],
+    versions: [...good.versions, { ...first, version: 3, isRollback: true }],
+    delivered: [{ ...good.delivered[0], value: first.data.key }],
+  };
+
+  test.each([
+    ['is accepted if the pods have the restored value', {}, []],
+    [
+      'is found if another value was delivered',
+      { delivered: good.delivered },
+      ['a card is green for media/app, but media/app-secret did not have the value'],
+    ],
+    [
+      'is found if the pods had the value only before the request',
+      { restarts: [] },
+      ['a card is green for media/app, but its pods did not have the value'],
+    ],
+  ])('%s', (_title, change, expected) => {
+    expect(findings({ ...undo, ...change })).toEqual(expected);
+  });
+});
+
+describe('a database password', () => {
+  const passwords = [{ at: 22, app: 'media/app', value }];
+  const operator = { ...good, apps: [{ ...app, database: 'operator' }], passwords };
+  const role = {
+    ...good,
+    apps: [{ ...app, database: 'static-role' }],
+    messages: [card('✅ media/app')],
+    received: [call(20, '/v1/database/rotate-role/app')],
+    versions: [],
+    passwords,
+  };
+
+  test.each([
+    ['that an operator has set is accepted', operator, []],
+    [
+      'is not green before the database has it',
+      { ...operator, passwords: [] },
+      ['a card is green for media/app, but its database did not have the password'],
+    ],
+    ['that Vault has set is accepted', role, []],
+    [
+      'is not green if Vault set it before the request',
+      { ...role, passwords: [{ ...passwords[0], at: 5 }] },
+      ['a card is green for media/app, but its request wrote no such version'],
+    ],
+    [
+      'is not green while the pods have the old one',
+      { ...role, restarts: [] },
+      ['a card is green for media/app, but its pods did not have the value'],
+    ],
+    [
+      'is found in a log',
+      { ...role, logs: [value] },
+      ['the database password of media/app was found in log'],
+    ],
+  ])('%s', (_title, evidence, expected) => {
+    expect(findings(evidence)).toEqual(expected);
+  });
 });

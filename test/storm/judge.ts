@@ -1,19 +1,14 @@
-import type { StoredMessage } from '../../playground/slack/shapes.ts';
-import { detailsIn } from '../../playground/text-client.ts';
 import { receivedPlaces } from '../bot/everywhere.ts';
 import { hunt, type Quarry } from '../bot/hunt.ts';
-import type { App, Asked, Evidence, Version } from './evidence.ts';
+import { type Card, quote, readCards, timeOf } from './cards.ts';
+import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
+import { batchesThatWentOn, earlyDeletions, falseSuccess, greenApps, isInBatch } from './judge-pods.ts';
+import { readWrites, type Write } from './writes.ts';
 
 /*
  * Compares what the bot said with what the servers recorded. Nothing here comes from the bot: neither its code nor its
  * word is taken for anything but a claim.
  */
-
-/** Something that can't be true, or should not be there, with what shows it. */
-export interface Contradiction {
-  readonly what: string;
-  readonly evidence: string;
-}
 
 export function judge(evidence: Evidence): readonly Contradiction[] {
   const cards = readCards(evidence.messages);
@@ -24,71 +19,17 @@ export function judge(evidence: Evidence): readonly Contradiction[] {
     ...unfinishedCards(cards),
     ...doubleCards(cards),
     ...doubleWrites(writes),
-    ...cards.flatMap((card) => falseClaims(card, evidence, writes)),
-    ...evidence.apps.flatMap((app) => outdatedApp(app, evidence, cards)),
+    ...writes.flatMap((write) => deniedWrite(write, evidence, cards)),
+    ...cards.flatMap((card) => falseSuccess(card, evidence, writes)),
+    ...cards.flatMap((card) => falseDelivery(card, evidence)),
+    ...batchesThatWentOn(evidence, writes),
+    ...earlyDeletions(evidence),
+    ...evidence.apps.flatMap((app) => outdatedApp(app, evidence, cards, writes)),
     ...proposalsLeft(evidence),
     ...cards.flatMap((card) => falseProposalCard(card, evidence)),
     ...leftovers(evidence),
     ...values(evidence),
   ];
-}
-
-/** A message of the bot as it is in the end. */
-interface Card {
-  readonly postedAt: number;
-  readonly at: number;
-  /** Whoever alone sees it. */
-  readonly onlyFor: string | undefined;
-  /** In a thread: it tells of a moment, and isn't kept up to date. */
-  readonly isReply: boolean;
-  /** Empty where it names none. */
-  readonly requestId: string;
-  /** What a notification shows: the state's sign, and the title. */
-  readonly title: string;
-  /** Everything that it says. */
-  readonly text: string;
-}
-
-function readCards(messages: Evidence['messages']): readonly Card[] {
-  return messages.filter(({ deleted, notice }) => !deleted && notice === undefined).map(readCard);
-}
-
-function readCard({ versions, onlyFor, threadTs }: StoredMessage): Card {
-  const last = versions.at(-1);
-  const text = JSON.stringify([last?.blocks, last?.blocks.flatMap(detailsIn)]);
-  return {
-    postedAt: versions[0]?.at ?? 0,
-    at: last?.at ?? 0,
-    onlyFor,
-    isReply: threadTs !== undefined,
-    requestId: /\bRequest ([0-9a-f]{8})\b/.exec(text)?.[1] ?? '',
-    title: last?.text ?? '',
-    text: `${last?.text} ${text}`,
-  };
-}
-
-/** A version, and the request that brought its value to Vault. */
-interface Write extends Version {
-  readonly requestId: string;
-}
-
-/** Each value is drawn once, so it tells whose request wrote it, whatever was answered. */
-function readWrites({ received, versions }: Evidence): readonly Write[] {
-  const requestOf = new Map<string, string>();
-  for (const { method, url, headers, body } of received) {
-    if (!/^(?:PATCH|POST|PUT)$/.test(method) || !url.startsWith('/v1/kv/data/')) continue;
-    const { data } = JSON.parse(body) as { readonly data?: Readonly<Record<string, unknown>> };
-    for (const value of Object.values(data ?? {}))
-      requestOf.set(String(value), headers['x-chatelaine-request'] ?? 'nobody');
-  }
-  return versions.flatMap((version) => {
-    const before = versions.find(
-      (each) => each.path === version.path && each.version === version.version - 1,
-    );
-    const fresh = Object.entries(version.data).filter(([name, value]) => before?.data[name] !== value);
-    const requestId = fresh.map(([, value]) => requestOf.get(String(value))).find((id) => id !== undefined);
-    return requestId === undefined ? [] : [{ ...version, requestId }];
-  });
 }
 
 function crashed({ crashes }: Evidence): readonly Contradiction[] {
@@ -100,14 +41,14 @@ function crashed({ crashes }: Evidence): readonly Contradiction[] {
  * own. The last request has the fewest to choose from.
  */
 function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contradiction[] {
-  const free = new Set(cards.filter(({ title }) => !title.startsWith('🔄')));
+  const free = new Set(cards.filter(({ title, isReply }) => !isReply && !title.startsWith('🔄')));
   const acknowledged = asked.filter(({ seen }) => seen === 'acknowledged');
   return acknowledged
     .toSorted((a, b) => b.at - a.at)
     .flatMap((each) => {
       const later = [...free].filter(({ postedAt }) => postedAt >= each.at);
       const answer =
-        later.find(({ text }) => text.includes(each.name)) ??
+        later.find(({ text }) => each.names.some((name) => text.includes(name))) ??
         later.find(({ onlyFor }) => onlyFor === each.by);
       if (answer !== undefined) free.delete(answer);
       return answer === undefined
@@ -116,8 +57,9 @@ function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contr
     });
 }
 
-function describe({ what, name }: Asked): string {
-  return what === 'rotate' ? `the rotation of ${name}` : `the proposal of ${name}`;
+function describe({ what, names }: Asked): string {
+  const noun = { rotate: 'rotation', batch: 'batch', leaked: 'leak', undo: 'undo', new: 'proposal' }[what];
+  return `the ${noun} of ${names.join(', ')}`;
 }
 
 function unfinishedCards(cards: readonly Card[]): readonly Contradiction[] {
@@ -129,7 +71,10 @@ function unfinishedCards(cards: readonly Card[]): readonly Contradiction[] {
 function doubleCards(cards: readonly Card[]): readonly Contradiction[] {
   const byRequest = Map.groupBy(
     // One that says what isn't known yet may be followed by another.
-    cards.filter(({ requestId, title }) => requestId !== '' && !/may have been/.test(title)),
+    cards.filter(
+      ({ requestId, title, isReply }) =>
+        requestId !== '' && !isReply && !/\b(?:may|might) have\b|can’t tell/i.test(title),
+    ),
     ({ requestId }) => requestId,
   );
   return (
@@ -140,8 +85,10 @@ function doubleCards(cards: readonly Card[]): readonly Contradiction[] {
   );
 }
 
+/** A static role has no check-and-set, so only KV writes must happen once. */
 function doubleWrites(writes: readonly Write[]): readonly Contradiction[] {
-  return [...Map.groupBy(writes, ({ requestId, path }) => `${requestId} ${path}`)]
+  const once = writes.filter(({ version }) => version !== undefined);
+  return [...Map.groupBy(once, ({ requestId, path }) => `${requestId} ${path}`)]
     .filter(([, same]) => same.length > 1)
     .map(([, same]) => ({
       what: `request ${same[0]?.requestId} wrote ${same.length} versions of ${same[0]?.path}`,
@@ -149,69 +96,78 @@ function doubleWrites(writes: readonly Write[]): readonly Contradiction[] {
     }));
 }
 
-function falseClaims(card: Card, evidence: Evidence, writes: readonly Write[]): readonly Contradiction[] {
-  const { title, text, requestId } = card;
-  const { toleranceMs: tolerance } = evidence;
-  const own = writes.filter((write) => write.requestId === requestId);
-  const isFalse = (what: string): Contradiction => ({ what, evidence: quote(card) });
-  if (/nothing (?:was )?changed|changed nothing|was not (?:written|rotated)/i.test(text) && own.length > 0)
-    return [
-      isFalse(
-        `a card says that nothing changed, and its request wrote v${own[0]?.version} of ${own[0]?.path}`,
-      ),
-    ];
-  const subject = / in ([\w-]+\/[\w-]+)/.exec(title)?.[1];
-  const app = evidence.apps.find(({ name }) => name === subject);
-  const claimed = /\b(?:Live as|Synced) v(\d+)\b/.exec(title)?.[1];
-  if (app === undefined || claimed === undefined) return [];
-  const version = evidence.versions.find(
-    (each) => each.path === app.name && each.version === Number(claimed),
-  );
-  if (version === undefined) return [isFalse(`a card says that v${claimed} is live, which Vault never had`)];
-  if (
-    title.startsWith('✅') &&
-    !own.includes(version as Write) &&
-    !own.some((each) => each.version === version.version)
-  )
-    return [isFalse(`a card is green for v${claimed}, which another request wrote`)];
-  const value = String(version.data[app.property]);
-  return app.secrets.flatMap((secret) => {
-    const taken = evidence.delivered.find((each) => each.secret === secret && each.value === value);
-    if (taken === undefined || taken.at > card.at + tolerance)
-      return [isFalse(`a card says that v${claimed} is live, and ${secret} did not have it`)];
-    const isRestarted = evidence.restarts.some(
-      ({ at, workload }) => workload === app.name && at >= taken.at - tolerance && at <= card.at + tolerance,
-    );
-    return title.startsWith('✅') && app.isRestarted && !isRestarted && secret === app.secrets[0]
-      ? [isFalse(`a card is green for v${claimed}, and ${app.name} was not restarted with it`)]
-      : [];
-  });
+/**
+ * The card of a batch names every secret that it wrote, and any other card must not deny its request's write. A request
+ * can have an extra red card that says its outcome is unknown, so one card that reports the write is enough.
+ */
+function deniedWrite(
+  { requestId, path }: Write,
+  { apps }: Evidence,
+  cards: readonly Card[],
+): readonly Contradiction[] {
+  const own = cards.filter((card) => card.requestId === requestId && !card.isReply);
+  if (own.length === 0) return [];
+  const app = apps.find(({ name }) => name === path);
+  const found = (what: string): readonly Contradiction[] => [
+    { what: `a card ${what}, and its request wrote ${path}`, evidence: own.map(quote).join('\n') },
+  ];
+  if (app !== undefined && isInBatch(app))
+    return own.some(({ text }) => text.includes(path)) ? [] : found('leaves out a secret');
+  const denial = /nothing (?:was )?changed|changed nothing|was not (?:written|rotated)/i;
+  const isRed = app !== undefined && own.every(({ title }) => title.startsWith('🔴'));
+  return isRed || own.some(({ text }) => denial.test(text)) ? found('says that nothing changed') : [];
 }
 
-/** In the end everything runs with the newest version, or the last card says that it doesn't. */
+/** A card that isn't green can still say that a version has reached the Secrets. */
+function falseDelivery(
+  card: Card,
+  { apps, versions, delivered, toleranceMs }: Evidence,
+): readonly Contradiction[] {
+  const app = apps.find(({ name }) => card.title.includes(name));
+  const claimed = /\b(?:Live as|Synced) v(\d+)\b/.exec(card.title)?.[1];
+  if (app === undefined || claimed === undefined) return [];
+  const value = versions.find(({ path, version }) => path === app.name && version === Number(claimed))?.data[
+    app.property
+  ];
+  return app.secrets
+    .filter(
+      (secret) =>
+        !delivered.some(
+          (each) => each.secret === secret && each.value === value && each.at <= card.at + toleranceMs,
+        ),
+    )
+    .map((secret) => ({
+      what: `a card says that v${claimed} is live, and ${secret} did not have it`,
+      evidence: quote(card),
+    }));
+}
+
+/** In the end every Secret has the bot's newest version, or a card that isn't green has reported on it. */
 function outdatedApp(
   app: App,
   { versions, delivered }: Evidence,
   cards: readonly Card[],
+  writes: readonly Write[],
 ): readonly Contradiction[] {
   const newest = versions
     .filter(({ path }) => path === app.name)
     .toSorted((a, b) => b.version - a.version)[0];
-  const value = String(newest?.data[app.property]);
+  if (newest === undefined || newest.isRollback) return [];
+  const value = String(newest.data[app.property]);
   const behind = app.secrets.filter(
     (secret) =>
       delivered.findLast((each) => each.secret === secret && each.key === app.property)?.value !== value,
   );
   if (behind.length === 0) return [];
-  const last = cards.filter(({ title }) => title.includes(app.name)).toSorted((a, b) => b.at - a.at)[0];
-  return last?.title.startsWith('🟠') === true
-    ? []
-    : [
-        {
-          what: `${behind.join(' and ')} went on without v${newest?.version}, and nobody was told`,
-          evidence: last === undefined ? 'there is no card' : quote(last),
-        },
-      ];
+  const writer = writes.find((each) => each.value === value)?.requestId;
+  const own = cards.filter(({ requestId }) => requestId === writer);
+  if (own.some(({ title }) => /^(?:🟠|🔴)/.test(title))) return [];
+  return [
+    {
+      what: `${behind.join(' and ')} went on without v${newest.version}, and nobody was told`,
+      evidence: own.map(quote).join('\n') || 'there is no card',
+    },
+  ];
 }
 
 function proposalsLeft({
@@ -221,7 +177,7 @@ function proposalsLeft({
   branches,
   externalSecrets,
 }: Evidence): readonly Contradiction[] {
-  const names = new Set(asked.filter(({ what }) => what === 'new').map(({ name }) => name));
+  const names = new Set(asked.filter(({ what }) => what === 'new').flatMap((each) => each.names));
   const found: Contradiction[] = [];
   for (const name of names) {
     const own = pulls.filter(({ title }) => title.endsWith(` ${name}`));
@@ -256,13 +212,9 @@ function falseProposalCard(
   const written = versions.filter(({ path }) => path === name).flatMap(({ data }) => Object.values(data));
   const isLive = delivered.some(({ value, at }) => written.includes(value) && at <= card.at + toleranceMs);
   const claims: readonly (readonly [RegExp, boolean, string])[] = [
+    [/^⏳|can’t be merged/, pull.state === 'open', `still waits for #${number}, which is ${pull.state}`],
     [
-      /^⏳|blocked by a merge conflict/,
-      pull.state === 'open',
-      `still waits for #${number}, which is ${pull.state}`,
-    ],
-    [
-      /closed without being merged/,
+      /closed without a merge/,
       pull.state === 'closed',
       `says that #${number} was closed, which is ${pull.state}`,
     ],
@@ -287,6 +239,17 @@ export function countDone(evidence: Evidence): {
   };
 }
 
+/** Counts the green cards that the judge compared with the pods, by command and kind of database. */
+export function countGreen(evidence: Evidence): ReadonlyMap<string, number> {
+  const writes = readWrites(evidence);
+  const kinds = readCards(evidence.messages).flatMap((card) => {
+    const [app] = greenApps(card, evidence, writes);
+    if (app === undefined) return [];
+    return app.command === 'undo' && card.rollback === undefined ? 'rotate' : (app.database ?? app.command);
+  });
+  return new Map([...Map.groupBy(kinds, (kind) => kind)].map(([kind, all]) => [kind, all.length]));
+}
+
 /** What work needs while it is under way, and nobody afterwards. */
 export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contradiction[] {
   return leases
@@ -297,7 +260,7 @@ export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contra
 }
 
 /** A value may be in the write that brings it to Vault. */
-function values({ versions, received, logs, messages }: Evidence): readonly Contradiction[] {
+function values({ versions, passwords, received, logs, messages }: Evidence): readonly Contradiction[] {
   const quarries = new Map<string, Quarry>();
   const mayBeAt = ({ at }: { readonly at: string }): boolean =>
     /^vault(?:-\d)? body (?:PATCH|POST|PUT) \/v1\/kv\/data\//.test(at);
@@ -308,6 +271,9 @@ function values({ versions, received, logs, messages }: Evidence): readonly Cont
         value: String(value),
         mayBeAt,
       });
+  for (const { app, value } of passwords)
+    if (!quarries.has(value))
+      quarries.set(value, { name: `the database password of ${app}`, value, mayBeAt });
   const places = [
     ...receivedPlaces(received),
     { at: 'Slack messages', text: JSON.stringify(messages) },
@@ -317,12 +283,4 @@ function values({ versions, received, logs, messages }: Evidence): readonly Cont
     what: `${name} was found in ${at}`,
     evidence: `as ${form}`,
   }));
-}
-
-function quote({ title, requestId, at }: Card): string {
-  return `“${title}” (request ${requestId || 'unnamed'}, ${timeOf(at)})`;
-}
-
-function timeOf(at: number): string {
-  return new Date(at).toISOString().slice(11, 23);
 }

@@ -3,14 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { waitFor } from '../../playground/wait-for.ts';
-import type { App as SeedApp } from '../bot/apps.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { createDice } from './dice.ts';
-import type { App, Asked, Evidence } from './evidence.ts';
-import { countDone, judge, leftovers } from './judge.ts';
+import type { Asked, Evidence } from './evidence.ts';
+import { planJobs } from './jobs.ts';
+import { countDone, countGreen, judge, leftovers } from './judge.ts';
 import { type Answer, crowd, Person, workspaceOf } from './people.ts';
 import { Replica } from './replicas.ts';
-import { openStandIns } from './stage.ts';
+import { runRollbacks } from './rollbacks.ts';
+import { openStandIns, type Stage } from './stage.ts';
 import { Weather } from './weather.ts';
 
 /*
@@ -37,26 +38,8 @@ const [rotations, proposals] = [Number(given.rotations), Number(given.proposals)
 const { seed } = given;
 const end = Date.now() + Number(given.minutes) * 60_000;
 
-/** Of a path. */
-const rotationsOfEach = 10;
-
-const apps: readonly SeedApp[] = Array.from(
-  { length: Math.ceil(rotations / rotationsOfEach) },
-  (_, index): SeedApp => ({
-    name: `storm-${String(index).padStart(3, '0')}`,
-    ...(index % 3 === 0 ? { alsoReadIn: 'home' } : {}),
-    uses: index % 4 === 3 ? 'volume' : 'env',
-  }),
-);
-
-const judged: readonly App[] = apps.map(({ name, alsoReadIn, uses }) => ({
-  name: `media/${name}`,
-  property: 'api-key',
-  secrets: ['media', ...(alsoReadIn === undefined ? [] : [alsoReadIn])].map(
-    (each) => `${each}/${name}-secret`,
-  ),
-  isRestarted: uses === 'env',
-}));
+const jobs = planJobs(rotations, given.real);
+const apps = jobs.flatMap((job) => job.apps);
 
 /** Real servers need most of two cores themselves: with as many people and faults, hardly a proposal gets through. */
 const pace = given.real ? { people: 10, pauseMs: 8_000 } : { people: 40, pauseMs: 2_500 };
@@ -76,6 +59,7 @@ async function storm(): Promise<Evidence> {
   const { slack, ...rest } = stage.configuration as { readonly slack: object };
   const configuration = { ...rest, slack: { editsPerMinute: 200, ...slack } };
   const replicas = ['one', 'two'].map((name) => new Replica(name, { bundle, configuration, env: stage.env }));
+  spareUntilScheduled(replicas[0], stage);
   try {
     await Promise.all(replicas.map((each) => each.start()));
     await waitFor(() => stage.slack.connections >= 4, 'both replicas', 60_000).catch((error: unknown) => {
@@ -86,6 +70,7 @@ async function storm(): Promise<Evidence> {
     const telling = setInterval(() => console.error(describeAnswers()), 30_000);
     const people = (ids: readonly string[]): readonly Person[] =>
       ids.map((id) => new Person(id, stage, { dice: dice.for(id), asked, answers, end }));
+    const stopRollbacks = runRollbacks(stage);
     const weather = new Weather(stage, replicas, dice.for('weather'));
     const raging = given.calm ? Promise.resolve() : weather.rage(pace.pauseMs);
     await Promise.all([rotateAll(people(rotating)), proposeAll(people(proposing))]);
@@ -99,10 +84,11 @@ async function storm(): Promise<Evidence> {
       return !stage.slack.history.some(isAtWork) && leftovers({ leases: await stage.leases() }).length === 0;
     };
     await waitFor(isAtRest, 'everything to come to rest', 240_000).catch(() => undefined);
+    stopRollbacks();
     await Promise.all(replicas.map((each) => each.stop()));
     console.log(describeFaults(weather.told));
     return {
-      apps: judged,
+      apps,
       asked,
       ...(await stage.lookAround()),
       logs: replicas.map((each) => each.output()),
@@ -113,6 +99,14 @@ async function storm(): Promise<Evidence> {
     await stage.close();
     await bundle.remove();
   }
+}
+
+/** The leader first checks the schedule a minute after it starts, and few processes would survive that long. */
+function spareUntilScheduled(replica: Replica | undefined, { slack }: Stage): void {
+  const due = apps.find(({ command }) => command === 'schedule');
+  if (replica === undefined || due === undefined) return;
+  replica.isSpared = () =>
+    !slack.history.some(({ versions }) => JSON.stringify(versions[0]).includes(due.name));
 }
 
 /** How often people were answered in each way. */
@@ -131,13 +125,9 @@ function isAtWork({ versions, deleted }: Evidence['messages'][number]): boolean 
   return !deleted && versions.at(-1)?.text.startsWith('🔄') === true;
 }
 
-async function rotateAll(people: readonly Person[]): Promise<void> {
-  const all = judged.map((app, index) => ({
-    app,
-    times: Math.min(rotationsOfEach, rotations - index * rotationsOfEach),
-  }));
-  await share(all, people, async ({ app, times }, person) => {
-    for (let time = 0; time < times && Date.now() < end; time += 1) await person.rotate(app);
+function rotateAll(people: readonly Person[]): Promise<void> {
+  return share(jobs, people, async (job, person) => {
+    for (let round = 0; round < job.rounds && Date.now() < end; round += 1) await person.rotate(job.apps);
   });
 }
 
@@ -179,7 +169,12 @@ const done = countDone(evidence);
 console.log(
   `Carried out: ${done.rotations} rotations and ${done.proposals} proposals, ${done.merged} of them merged`,
 );
-const isEmpty = (rotations > 0 && done.rotations === 0) || (proposals > 0 && done.merged === 0);
+const green = countGreen(evidence);
+console.log(
+  `Green messages compared with the pods: ${[...green].map(([kind, times]) => `${kind} ${times}`).join(', ')}`,
+);
+// If the judge recognises no green message, the format of the request ID has probably changed.
+const isEmpty = (rotations > 0 && green.size === 0) || (proposals > 0 && done.merged === 0);
 if (isEmpty) console.log('That is too little to prove anything.');
 const hasFailed = isEmpty || contradictions.length > 0;
 for (const { what, evidence: shown } of contradictions.slice(0, 10))

@@ -35,6 +35,8 @@ export function workspaceOf(ids: readonly string[]): SlackSeed {
 /** What somebody has been answered: by its sign, since words change. */
 export type Answer = 'done' | 'refused' | 'unsure' | 'none';
 
+type Request = Pick<Asked, 'what' | 'names' | 'firstAt'>;
+
 interface Common {
   readonly dice: Dice;
   /** What all of them asked, for the judge. */
@@ -57,13 +59,24 @@ export class Person {
     this.#common = common;
   }
 
-  rotate({ name, property }: App): Promise<Answer> {
-    return this.#insist('rotate', name, `/secret rotate ${name} ${property} --reason "found in a log"`);
+  /** Rotates the apps with their command. An app of `undo` is then rolled back. */
+  async rotate(apps: readonly App[]): Promise<void> {
+    const [first] = apps;
+    if (first === undefined) return;
+    const { name, command, database, property } = first;
+    const names = apps.map((app) => app.name);
+    const ask = (what: Asked['what'], text: string): Promise<Answer> =>
+      this.#insist(what, names, `/secret ${text} --reason "found in a log"`);
+    if (command === 'batch') await ask(command, `rotate ${names.join(',')} --confirm`);
+    else if (command === 'leaked') await ask(command, `leaked ${names.join(' ')} --confirm`);
+    else await ask('rotate', database === 'static-role' ? `rotate ${name}` : `rotate ${name} ${property}`);
+    // The first version is named, because the bot doesn't know that a seeded version ever ran everywhere.
+    if (command === 'undo' && Date.now() < this.#common.end) await ask(command, `undo ${name} --version 1`);
   }
 
   /** Proposes a secret, and has somebody else approve and merge it, or close it. */
   async propose(name: string, end: 'merge' | 'close'): Promise<void> {
-    if ((await this.#insist('new', name, `/secret new ${name} api-key --category application`)) === 'none')
+    if ((await this.#insist('new', [name], `/secret new ${name} api-key --category application`)) === 'none')
       return;
     const since = Date.now();
     while (Date.now() < since + patience) {
@@ -89,10 +102,11 @@ export class Person {
   }
 
   /** Asks again for what was refused: something was out of order then. */
-  async #insist(what: Asked['what'], name: string, text: string): Promise<Answer> {
+  async #insist(what: Asked['what'], names: Asked['names'], text: string): Promise<Answer> {
     const { answers: counts, end } = this.#common;
+    const firstAt = Date.now();
     for (let times = 1; ; times += 1) {
-      const answer = await this.#ask({ what, name, text, deadline: Date.now() + patience });
+      const answer = await this.#ask({ what, names, firstAt }, text);
       counts.set(answer, (counts.get(answer) ?? 0) + 1);
       if (answer !== 'refused' || Date.now() > end || times === mostTries) return answer;
       await pause(this.#common.dice.between(500, 3_000));
@@ -100,25 +114,25 @@ export class Person {
   }
 
   /** Says it until the bot has taken it, and waits for a card that is final. */
-  async #ask(asking: Pick<Asked, 'what' | 'name'> & { text: string; deadline: number }): Promise<Answer> {
-    const { what, name, text, deadline } = asking;
+  async #ask(request: Request, text: string): Promise<Answer> {
+    const deadline = Date.now() + patience;
     while (Date.now() < deadline) {
       const at = Date.now();
       const { kind } = await this.#stage.slack.say({ user: this.#id, channel: channels.platform, text });
-      this.#common.asked.push({ by: this.#id, what, name, at, seen: kind });
-      if (kind === 'acknowledged') return this.#hear(name, at, deadline);
+      this.#common.asked.push({ ...request, by: this.#id, at, seen: kind });
+      if (kind === 'acknowledged') return this.#hear(request, at, deadline);
       await pause(this.#common.dice.between(200, 2_000));
     }
     return 'none';
   }
 
-  async #hear(name: string, since: number, deadline: number): Promise<Answer> {
+  async #hear(request: Request, since: number, deadline: number): Promise<Answer> {
     while (Date.now() < deadline) {
       const { slack } = this.#stage;
       const own = slack.channelsOf(this.#id).find(({ direct }) => direct)?.id;
       for (const message of slack.history) {
         const isOwn = message.onlyFor === this.#id || message.channel === own;
-        const answer = this.#read(message, { name, since, isOwn });
+        const answer = this.#read(message, { ...request, since, isOwn });
         if (answer !== undefined) return answer;
       }
       await pause(250);
@@ -127,14 +141,19 @@ export class Person {
   }
 
   #read(
-    { versions, deleted, notice }: StoredMessage,
-    { name, since, isOwn }: { readonly name: string; readonly since: number; readonly isOwn: boolean },
+    { versions, deleted, notice, threadTs }: StoredMessage,
+    { what, names, since, isOwn }: Request & { readonly since: number; readonly isOwn: boolean },
   ): Answer | undefined {
     const [first, last] = [versions.at(0), versions.at(-1)];
     if (first === undefined || last === undefined || first.at < since || deleted || notice !== undefined)
       return undefined;
-    if (!isOwn && !JSON.stringify(last).includes(name)) return undefined;
-    return answers[stateOf(last.text)];
+    if (threadTs !== undefined) return undefined;
+    // A final title doesn't always name the secret, but the first one does.
+    const shown = JSON.stringify([first, last]);
+    if (!isOwn && !names.some((name) => shown.includes(name))) return undefined;
+    const state = stateOf(last.text);
+    // An undo waits for the rollback, and then goes on.
+    return what === 'undo' && state === 'waiting' ? undefined : answers[state];
   }
 }
 

@@ -13,8 +13,9 @@ import { openRealScene } from '../../playground/real/scene.ts';
 import { seedSecrets } from '../../playground/real/seed.ts';
 import { NamedManifest, type Servers, startServers } from '../../playground/real/servers.ts';
 import { askVault, type CallVault } from '../../playground/real/vault.ts';
-import { withApps } from '../bot/apps.ts';
+import { ClusterLog } from './cluster-log.ts';
 import type { Pull, Version } from './evidence.ts';
+import { seedOf } from './seed.ts';
 import {
   type Faults,
   type Found,
@@ -69,6 +70,7 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   };
   const { caFile: _caFile, ...cluster } = kubernetes;
   const lookout = watchCluster(servers);
+  const rollbacks = new Set<string>();
   const at = `repos/${git.repository}`;
   const leases: Stage['leases'] = async () =>
     (await listOf(servers, '/apis/coordination.k8s.io/v1/namespaces/chatelaine/leases')).map(
@@ -89,7 +91,6 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
       vault: { ...vault, address: proxies.Vault.url, knownAs: [vault.address], replicas: [] },
       kubernetes: { ...cluster, server: proxies['the API server'].url },
       git: { ...git, address: proxies['the Git host'].url },
-      alerts: undefined,
       ...quickConfiguration,
       operations: { leaseSeconds: 7 },
     },
@@ -101,12 +102,22 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
     },
     troubles: {},
     leases,
+    async rollBack(path, version) {
+      const { data } = Data.parse(await ask('GET', `kv/data/${path}?version=${version}`)).data;
+      const cas = Metadata.parse(await ask('GET', `kv/metadata/${path}`)).data.current_version;
+      await ask('POST', `kv/data/${path}`, { data, options: { cas } });
+      rollbacks.add(`${path} ${cas + 1}`);
+    },
     lookAround: async () => ({
       messages: messagesOf(scene.slack),
       received,
-      delivered: lookout.delivered,
-      restarts: lookout.restarts,
-      versions: await versionsIn(ask),
+      delivered: lookout.log.delivered,
+      restarts: lookout.log.restarts,
+      passwords: [],
+      versions: (await versionsIn(ask)).map((each) => ({
+        ...each,
+        isRollback: rollbacks.has(`${each.path} ${each.version}`),
+      })),
       pulls: await pullsOf(servers, at),
       branches: (await allPages(servers, z.object({ name: z.string() }), `${at}/branches?`)).map(
         ({ name }) => name,
@@ -124,12 +135,12 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
 }
 
 async function plant(servers: Servers, ask: CallVault, apps: StageOptions['apps']): Promise<void> {
-  const names = new Set(apps.map(({ name }) => name));
-  const { seed, vaultSeed = [] } = withApps(apps);
+  const names = new Set(apps.map(({ seed }) => seed.name));
+  const { objects, vaultSeed } = seedOf(apps);
   const secrets = vaultSeed.filter(({ path }) => names.has(path.replace('media/', '')));
   await seedSecrets(ask, secrets, Date.now());
   for (const { path } of secrets) await ask('POST', `kv/metadata/${path}`, { max_versions: keptVersions });
-  const own = (seed?.objects ?? []).filter(({ metadata }) => names.has(metadata.name ?? ''));
+  const own = objects.filter(({ metadata }) => names.has(metadata.name ?? ''));
   await servers.apply(own.map((object) => NamedManifest.parse(object)));
 }
 
@@ -209,6 +220,7 @@ async function allPages<T>({ git }: Servers, entry: z.ZodType<T>, path: string):
 const Keys = z.object({ data: z.object({ keys: z.array(z.string()) }) });
 const Metadata = z.object({
   data: z.object({
+    current_version: z.int(),
     versions: z.record(z.string(), z.object({ deletion_time: z.string(), destroyed: z.boolean() })),
   }),
 });
@@ -231,7 +243,11 @@ async function versionsOf(ask: CallVault, path: string): Promise<readonly Versio
     Object.entries(versions).map(
       async ([number, { deletion_time: deleted, destroyed }]): Promise<Version> => {
         const state = destroyed ? 'destroyed' : deleted === '' ? 'live' : 'deleted';
-        const read = state === 'live' ? await ask('GET', `kv/data/${path}?version=${number}`) : undefined;
+        // The storm is over and the state is recorded, so an app's deleted version can be restored to read it.
+        const isRestored = state === 'deleted' && path.startsWith('media/storm-');
+        if (isRestored) await ask('POST', `kv/undelete/${path}`, { versions: [Number(number)] });
+        const read =
+          state === 'live' || isRestored ? await ask('GET', `kv/data/${path}?version=${number}`) : undefined;
         return {
           path,
           version: Number(number),
@@ -245,8 +261,6 @@ async function versionsOf(ask: CallVault, path: string): Promise<readonly Versio
 
 const Listed = z.looseObject({
   metadata: z.looseObject({ name: z.string(), namespace: z.string().optional() }),
-  data: z.record(z.string(), z.string()).optional(),
-  spec: z.looseObject({ template: z.unknown().optional() }).optional(),
 });
 type Listed = z.infer<typeof Listed>;
 
@@ -258,28 +272,11 @@ function nameOf({ metadata }: Listed): string {
   return `${metadata.namespace}/${metadata.name}`;
 }
 
-/** Keeps every value that a Secret has, and each start of new pods. */
-function watchCluster({
-  adminApi,
-}: Servers): Pick<Found, 'delivered' | 'restarts'> & { close(): Promise<void> } {
-  const delivered: Found['delivered'][number][] = [];
-  const restarts: Found['restarts'][number][] = [];
-  const templates = new Map<string, string>();
+function watchCluster({ adminApi }: Servers): { readonly log: ClusterLog; close(): Promise<void> } {
+  const log = new ClusterLog();
   const watches = [
-    adminApi.watch('/api/v1/secrets', (object) => {
-      const secret = Listed.parse(object);
-      for (const [key, encoded] of Object.entries(secret.data ?? {})) {
-        const value = Buffer.from(encoded, 'base64').toString('utf8');
-        delivered.push({ at: Date.now(), secret: nameOf(secret), key, value });
-      }
-    }),
-    adminApi.watch('/apis/apps/v1/deployments', (object) => {
-      const workload = Listed.parse(object);
-      const [name, template] = [nameOf(workload), JSON.stringify(workload.spec?.template)];
-      const before = templates.get(name);
-      templates.set(name, template);
-      if (before !== undefined && before !== template) restarts.push({ at: Date.now(), workload: name });
-    }),
+    adminApi.watch('/api/v1/secrets', (object) => log.noteSecret(object)),
+    adminApi.watch('/apis/apps/v1/deployments', (object) => log.noteDeployment(object)),
   ];
-  return { delivered, restarts, close: async () => void (await Promise.all(watches.map((stop) => stop()))) };
+  return { log, close: async () => void (await Promise.all(watches.map((stop) => stop()))) };
 }

@@ -14,6 +14,8 @@ export class Replica {
   readonly #ended: string[] = [];
   /** Processes that ended without having been told to. */
   readonly crashes: string[] = [];
+  /** While this returns true, faults don't end the process. They can still pause it. */
+  isSpared = (): boolean => false;
   #running: BotProcess | undefined;
 
   constructor(name: string, options: ReplicaOptions) {

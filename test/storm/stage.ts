@@ -1,12 +1,15 @@
 import { gitHostSeed, seedFlux } from '../../playground/git-host/seed.ts';
 import type { CommonFaults, Received } from '../../playground/http-stand-in.ts';
 import type { KubeObject } from '../../playground/kubernetes/api/kube-object.ts';
-import type { SlackSeed } from '../../playground/slack/seed.ts';
+import { channels, type SlackSeed } from '../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import { startWorld, type World } from '../../playground/world.ts';
 import { permissionNames } from '../../src/permissions/permissions.ts';
-import { type App as SeedApp, withApps } from '../bot/apps.ts';
-import type { Evidence, Pull } from './evidence.ts';
+import { ClusterLog } from './cluster-log.ts';
+import type { Evidence, Pull, Version } from './evidence.ts';
+import type { StormApp } from './jobs.ts';
+import { hangFirstRollouts, watchDatabases } from './mock-apps.ts';
+import { seedOf } from './seed.ts';
 
 /** Everything around the replicas: what people use, what can go wrong, and what was recorded. */
 export interface Stage {
@@ -20,6 +23,8 @@ export interface Stage {
   readonly troubles: Readonly<Record<string, () => () => void>>;
   /** Those of the bot, as they are now. */
   leases(): Promise<Evidence['leases']>;
+  /** Writes the data of an earlier version as a new one, like `kv rollback`. */
+  rollBack(path: string, version: number): Promise<void>;
   lookAround(): Promise<Found>;
   close(): Promise<void>;
 }
@@ -40,7 +45,7 @@ export interface GitHost {
 export type Found = Omit<Evidence, 'apps' | 'asked' | 'logs' | 'crashes'>;
 
 export interface StageOptions {
-  readonly apps: readonly SeedApp[];
+  readonly apps: readonly StormApp[];
   readonly workspace: SlackSeed;
 }
 
@@ -49,8 +54,13 @@ export const quickConfiguration = {
   limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 20, rolloutSeconds: 20 },
   operations: { leaseSeconds: 3 },
   grants: [{ to: ['*'], may: [...permissionNames], namespaces: ['*'], paths: ['**'] }],
+  // Scheduled rotation needs an alerts channel. People ask in another one, so they don't take alerts for answers.
+  alerts: { channel: channels.media, autoRotation: { from: 0, to: 24 } },
   log: { level: 'debug' },
 };
+
+/** After this long, a Deployment reports that its hanging rollout has failed. */
+const progressDeadlineMs = 5_000;
 
 /** How many versions Vault keeps of each path: the bot writes half as many a day at most. */
 export const keptVersions = 100;
@@ -61,10 +71,10 @@ export const reviewer = 'sam';
 /** Stand-ins for all servers. */
 export async function openStandIns({ apps, workspace }: StageOptions): Promise<Stage> {
   const received: Found['received'][number][] = [];
-  const { seed, vaultSeed } = withApps(apps);
+  const { objects, vaultSeed } = seedOf(apps);
   const flux = seedFlux(`https://github.com/${gitHostSeed.repository}`);
   const world = await startWorld({
-    seed: { objects: [...(seed?.objects ?? []), ...flux] },
+    seed: { objects: [...objects, ...flux] },
     vaultSeed,
     slackSeed: workspace,
     record: (each: Received) => void received.push({ at: Date.now(), ...each }),
@@ -76,12 +86,17 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
       reloaderMs: 20,
       storeRetryMs: 500,
       backoffMs: 200,
+      progressDeadlineMs,
     },
-    configuration: { alerts: undefined, ...quickConfiguration },
+    configuration: quickConfiguration,
   });
   const { slack, vault, kubernetes, gitHost, env } = world;
-  const delivered = watchCluster(world);
-  await Promise.all(apps.map(({ name }) => keepVersions(world, `media/${name}`)));
+  const { delivered, restarts } = watchCluster(world);
+  const passwords = watchDatabases(world, apps);
+  hangFirstRollouts(world, apps, 2 * progressDeadlineMs);
+  const paths = apps.map(({ name }) => name).filter((name) => vault.list().includes(name));
+  await Promise.all(paths.map((path) => keepVersions(world, path)));
+  const dataOf = rememberData(world, paths);
   const person = gitHost.as(reviewer);
   const pulls = (): readonly Pull[] =>
     gitHost.pulls().map(({ number, title, branch, state, merged }) => ({
@@ -109,16 +124,20 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
     faults: { Vault: vault.faults, 'the API server': kubernetes.faults, 'the Git host': gitHost.faults },
     troubles: troublesOf(world),
     leases: async () => leases(),
+    rollBack: async (path, version) => void vault.write(path, dataOf(path, version), reviewer),
     lookAround: async () => ({
       messages: messagesOf(slack),
       received,
-      ...delivered,
+      delivered,
+      restarts,
+      passwords,
       versions: vault.list().flatMap((path) =>
-        vault.versions(path).map(({ version, state }) => ({
+        vault.versions(path).map(({ version, state, who }) => ({
           path,
           version,
           state,
-          data: vault.read(path, version)?.data ?? {},
+          data: dataOf(path, version),
+          isRollback: who === reviewer,
         })),
       ),
       pulls: pulls(),
@@ -161,32 +180,38 @@ function troublesOf({ vault, kubernetes }: World): Stage['troubles'] {
   };
 }
 
-/** Keeps every value that a Secret has, and each start of new pods. */
-function watchCluster({ kubernetes }: World): Pick<Found, 'delivered' | 'restarts'> {
-  const delivered: Found['delivered'][number][] = [];
-  const restarts: Found['restarts'][number][] = [];
-  const note = (secret: KubeObject): void => {
-    for (const [key, value] of Object.entries(secret.data ?? {})) {
-      const text = Buffer.from(value, 'base64').toString('utf8');
-      delivered.push({ at: Date.now(), secret: nameOf(secret), key, value: text });
-    }
+function watchCluster({ kubernetes }: World): ClusterLog {
+  const log = new ClusterLog();
+  const note = (object: KubeObject): void => {
+    if (object.kind === 'Secret') log.noteSecret(object);
+    if (object.kind === 'Deployment') log.noteDeployment(object);
   };
-  for (const secret of kubernetes.objects('Secret')) note(secret);
-  kubernetes.onChange(({ type, object, previous }) => {
-    if (type === 'DELETED') return;
-    if (object.kind === 'Secret') note(object);
-    if (object.kind === 'Deployment' && previous !== undefined && templateOf(object) !== templateOf(previous))
-      restarts.push({ at: Date.now(), workload: nameOf(object) });
+  for (const object of [...kubernetes.objects('Secret'), ...kubernetes.objects('Deployment')]) note(object);
+  kubernetes.onChange(({ type, object }) => {
+    if (type !== 'DELETED') note(object);
   });
-  return { delivered, restarts };
+  return log;
+}
+
+/** Returns a function that reads a version. For `paths`, it can also read deleted versions. */
+function rememberData(
+  { vault }: World,
+  paths: readonly string[],
+): (path: string, version: number) => Version['data'] {
+  const known = new Map<string, Version['data']>();
+  const read = (path: string, version: number): Version['data'] =>
+    known.get(`${path} ${version}`) ?? vault.read(path, version)?.data ?? {};
+  const remember = (path: string, version: number): void =>
+    void known.set(`${path} ${version}`, read(path, version));
+  for (const path of paths) remember(path, 1);
+  vault.onChange(({ path, version, what }) => {
+    if (what === 'written' && paths.includes(path)) remember(path, version);
+  });
+  return read;
 }
 
 function nameOf({ metadata }: KubeObject): string {
   return `${metadata.namespace}/${metadata.name}`;
-}
-
-function templateOf({ spec }: KubeObject): string {
-  return JSON.stringify((spec as { readonly template?: unknown } | undefined)?.template);
 }
 
 async function keepVersions({ vault }: World, path: string): Promise<void> {

@@ -120,7 +120,7 @@ function spellsOfReplica(replica: Replica): readonly Spell[] {
       name: 'a replica is killed',
       lasts: [100, 4_000],
       async begin() {
-        if (!replica.isRunning) return () => undefined;
+        if (!replica.isRunning || replica.isSpared()) return () => undefined;
         await replica.kill();
         return again;
       },
@@ -129,7 +129,7 @@ function spellsOfReplica(replica: Replica): readonly Spell[] {
       name: 'a replica is stopped',
       lasts: [100, 1_000],
       async begin() {
-        if (!replica.isRunning) return () => undefined;
+        if (!replica.isRunning || replica.isSpared()) return () => undefined;
         await replica.stop();
         return again;
       },

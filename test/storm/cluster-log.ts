@@ -1,0 +1,42 @@
+/** Records the values of Secrets and the rollouts of Deployments, on the mock and on a real cluster. */
+
+import { z } from 'zod';
+import type { Evidence } from './evidence.ts';
+
+const Metadata = z.object({ name: z.string(), namespace: z.string(), generation: z.int().optional() });
+const Secret = z.object({ metadata: Metadata, data: z.record(z.string(), z.string()).optional() });
+const count = z.int().default(0);
+const Deployment = z.object({
+  metadata: Metadata,
+  spec: z.object({ template: z.unknown() }),
+  status: z
+    .object({ observedGeneration: count, replicas: count, updatedReplicas: count, availableReplicas: count })
+    .prefault({}),
+});
+
+export class ClusterLog {
+  readonly delivered: Evidence['delivered'][number][] = [];
+  readonly restarts: { readonly at: number; readonly workload: string; readyAt?: number }[] = [];
+  readonly #templates = new Map<string, string>();
+
+  noteSecret(object: unknown): void {
+    const { metadata, data = {} } = Secret.parse(object);
+    const secret = `${metadata.namespace}/${metadata.name}`;
+    for (const [key, encoded] of Object.entries(data))
+      this.delivered.push({ at: Date.now(), secret, key, value: Buffer.from(encoded, 'base64').toString() });
+  }
+
+  noteDeployment(object: unknown): void {
+    const { metadata, spec, status } = Deployment.parse(object);
+    const workload = `${metadata.namespace}/${metadata.name}`;
+    const [before, template] = [this.#templates.get(workload), JSON.stringify(spec.template)];
+    this.#templates.set(workload, template);
+    if (before !== undefined && before !== template) this.restarts.push({ at: Date.now(), workload });
+    const isComplete =
+      status.observedGeneration === metadata.generation &&
+      status.updatedReplicas === status.replicas &&
+      status.availableReplicas === status.replicas;
+    const latest = this.restarts.findLast((each) => each.workload === workload);
+    if (isComplete && latest !== undefined) latest.readyAt ??= Date.now();
+  }
+}

@@ -1,0 +1,53 @@
+/** Works out from the servers' records which request wrote which value. */
+
+import type { Evidence } from './evidence.ts';
+
+/** A new value, and the request that caused it. */
+export interface Write {
+  readonly requestId: string;
+  readonly at: number;
+  /** The Vault path, which is also the app's name. */
+  readonly path: string;
+  readonly value: string;
+  /** Absent for the password of a static role. */
+  readonly version?: number;
+}
+
+/** Returns all writes in chronological order. */
+export function readWrites(evidence: Evidence): readonly Write[] {
+  return [...kvWrites(evidence), ...roleWrites(evidence)].toSorted((a, b) => a.at - b.at);
+}
+
+/** Generated values are unique, so a value identifies its request even if Vault's response was lost. */
+function kvWrites({ received, versions }: Evidence): readonly Write[] {
+  const origins = new Map<string, Pick<Write, 'requestId' | 'at'>>();
+  for (const call of received) {
+    if (!/^(?:PATCH|POST|PUT)$/.test(call.method) || !call.url.startsWith('/v1/kv/data/')) continue;
+    const { data } = JSON.parse(call.body) as { readonly data?: Readonly<Record<string, unknown>> };
+    for (const value of Object.values(data ?? {}))
+      origins.set(String(value), { requestId: requestOf(call), at: call.at });
+  }
+  return versions.flatMap(({ path, version, data, isRollback }) => {
+    if (isRollback) return [];
+    const before = versions.find((each) => each.path === path && each.version === version - 1);
+    const value = Object.entries(data)
+      .filter(([name, each]) => before?.data[name] !== each)
+      .map(([, each]) => String(each))
+      .find((each) => origins.has(each));
+    const origin = origins.get(value ?? '');
+    return value === undefined || origin === undefined ? [] : { ...origin, path, version, value };
+  });
+}
+
+/** A static role's password belongs to the last request that asked Vault for one. */
+function roleWrites({ received, passwords }: Evidence): readonly Write[] {
+  const calls = received.filter(({ url }) => url.startsWith('/v1/database/rotate-role/'));
+  return passwords.flatMap(({ app, at, value }) => {
+    const call = calls.findLast((each) => each.at <= at && each.url.endsWith(app.replace('media/', '/')));
+    return call === undefined ? [] : { requestId: requestOf(call), at, path: app, value };
+  });
+}
+
+function requestOf({ headers }: Evidence['received'][number]): string {
+  return headers['x-chatelaine-request'] ?? 'nobody';
+}

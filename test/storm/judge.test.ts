@@ -109,7 +109,7 @@ test.each<[string, Partial<Evidence>, string]>([
   ],
   [
     'a change that the card denies',
-    { messages: [card('🔴 key of media/app was not rotated')] },
+    { messages: [card('🔴 key in media/app was not rotated')] },
     'a card says that nothing changed',
   ],
   [
@@ -135,11 +135,15 @@ test.each<[string, Partial<Evidence>, string]>([
   ['an app that fell behind', { versions: [...good.versions, third] }, 'went on without v3'],
   [
     'a card that waits for what was closed',
-    proposed('⏳ waits for approval', 'closed'),
+    proposed('⏳ waiting for approval', 'closed'),
     'still waits for #7',
   ],
-  ['a merge that the card denies', proposed('It was closed without a merge', 'merged'), 'that #7 was closed'],
-  ['a green proposal without a value', proposed('✅ media/new is live', 'merged'), 'is green for #7'],
+  [
+    'a merge that the card denies',
+    proposed('It was closed without being merged', 'merged'),
+    'that #7 was closed',
+  ],
+  ['a green proposal without a value', proposed('✅ media/new is applied', 'merged'), 'is green for #7'],
   ['a lock', { leases: [{ name: 'lock-1', text: '{}' }] }, 'the Lease lock-1 was left behind'],
   ['open work', { leases: [{ name: 'op-1', text: '{"phase":"working"}' }] }, 'the Lease op-1 was left'],
   ['a branch', { branches: ['main', 'chatelaine/new'] }, 'the branch chatelaine/new was left behind'],

@@ -212,9 +212,13 @@ function falseProposalCard(
   const written = versions.filter(({ path }) => path === name).flatMap(({ data }) => Object.values(data));
   const isLive = delivered.some(({ value, at }) => written.includes(value) && at <= card.at + toleranceMs);
   const claims: readonly (readonly [RegExp, boolean, string])[] = [
-    [/^⏳|can’t be merged/, pull.state === 'open', `still waits for #${number}, which is ${pull.state}`],
     [
-      /closed without a merge/,
+      /^⏳|blocked by a merge conflict/,
+      pull.state === 'open',
+      `still waits for #${number}, which is ${pull.state}`,
+    ],
+    [
+      /closed without being merged/,
       pull.state === 'closed',
       `says that #${number} was closed, which is ${pull.state}`,
     ],

@@ -9,7 +9,7 @@ import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 export const get = defineCommand({
   name: 'secret get',
   aliases: ['read', 'reveal'],
-  notDone: (target) => `${target} can’t be shown`,
+  notDone: (target) => `Can’t show ${target}`,
   summary: 'Show how to read a value with your own login',
   examples: ['secret get media/jellyfin'],
   permission: 'read',
@@ -25,15 +25,15 @@ export const get = defineCommand({
         title: `The bot can’t show you the value of ${name}`,
         lines: [
           ...paths.map((path) => [
-            'Read it with your own login to Vault: ',
+            'Read it with your own Vault login: ',
             { code: `bao kv get -mount=${context.vault.mount} ${path}` },
           ]),
           ...staticRoles.map((role) => [
-            'Read its password with your own login to Vault: ',
+            'Read its password with your own Vault login: ',
             { code: `bao read ${credentialsPath(role)}` },
           ]),
           ...dynamicRoles.map((role) => [
-            'Get a user of your own, which ends by itself: ',
+            'Get your own temporary credentials: ',
             { code: `bao read ${newUserPath(role)}` },
           ]),
         ],

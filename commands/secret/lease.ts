@@ -33,12 +33,12 @@ const maxNamedApprovers = 3;
  */
 export const lease = defineCommand({
   name: 'secret lease',
-  notDone: (target) => `Nobody was asked for access to ${target}`,
-  summary: 'Ask for access to a database or the like, for yourself and for a while',
+  notDone: (target) => `Access to ${target} was not requested`,
+  summary: 'Request temporary credentials, such as for a database',
   details:
-    'For what Vault makes credentials for, such as `database/creds/readonly`. Somebody else approves it in Vault, then you fetch a credential of your own with your ' +
-    'own login, and Vault ends it. The bot never has it. A freeze does not stop it: the bot changes nothing.',
-  examples: ['secret lease database/readonly --for 1h --reason "invoices of May are missing"'],
+    'Works with Vault roles that generate credentials, such as `database/creds/readonly`. A teammate approves the request in Vault. You then fetch the credentials with your ' +
+    'own login, and Vault revokes them when they expire. The bot never sees them. A freeze doesn’t block this command, because the bot changes nothing.',
+  examples: ['secret lease database/readonly --for 1h --reason "investigate missing invoices"'],
   permission: 'lease',
   writes: true,
   allowedWhileFrozen: true,
@@ -50,16 +50,19 @@ export const lease = defineCommand({
       .transform((text, context) => {
         const role = roleOf(text);
         if (role !== undefined) return role;
-        context.addIssue({ code: 'custom', message: 'must be a name as Vault has it: database/readonly' });
+        context.addIssue({
+          code: 'custom',
+          message: 'must be a Vault mount and role, such as database/readonly',
+        });
         return z.NEVER;
       })
-      .meta({ title: 'Role', description: 'as Vault has it, with its mount: database/readonly' }),
+      .meta({ title: 'Role', description: 'Vault mount and role, such as database/readonly' }),
     for: durationArgument(formatLength)
       .default('1h')
       .meta({ title: 'For', description: 'How long you need access, such as 30m, 1h30m or 2 hours' }),
     reason: z.string().min(1).max(300).meta({
       title: 'Reason',
-      description: 'what for: whoever approves it reads that',
+      description: 'Why you need access (shown to the approver)',
       isFreeText: true,
     }),
   }),
@@ -123,47 +126,47 @@ async function assertPossible(
   });
   if (!terms.isOnce) {
     throw refusal(
-      `Vault would let ${person} log in more than once by one approval`,
-      `A Vault administrator sets \`secret_id_num_uses=1\` at auth/lease/${formatRole(role)}/role/${person}.`,
+      `Vault would let ${person} log in more than once with a single approval`,
+      `Ask a Vault admin to set \`secret_id_num_uses=1\` on auth/lease/${formatRole(role)}/role/${person}.`,
     );
   }
   if (terms.maxMs !== undefined && parseDuration(length) > terms.maxMs) {
     const most = `${Math.floor(terms.maxMs / 60_000)}m`.replace(/^(\d+)m$/, (minutes, amount: string) =>
       Number(amount) % 60 === 0 ? `${Number(amount) / 60}h` : minutes,
     );
-    throw refusal(`Vault gives it for ${describeLength(most)} at most`, `Ask with \`--for ${most}\`.`);
+    throw refusal(`Vault limits this access to ${describeLength(most)}`, `Try again with \`--for ${most}\`.`);
   }
 }
 
 function unknownPersonError({ id, surface }: Actor): ChatelaineError {
   return surface === 'slack'
     ? refusal(
-        'the configuration doesn’t say who you are in Vault',
-        `Whoever maintains it can add \`${id}\` to \`vault.people\`, with your name there.`,
+        'your Vault username is not in the configuration',
+        `Ask an admin to add \`${id}\` and your Vault username to \`vault.people\`.`,
       )
-    : refusal('a terminal doesn’t tell who you are', 'Ask in Slack.');
+    : refusal('Chatelaine can’t verify your identity in a terminal', 'Run the command in Slack.');
 }
 
 function noApproverError(): ChatelaineError {
   return refusal(
-    'nobody else could approve it: `vault.people` names you alone',
-    'Whoever maintains the configuration can add a second person.',
+    'no one else could approve it, because you are the only person in `vault.people`',
+    'Ask an admin to add a second person.',
   );
 }
 
 function roleNotSetUpError(role: AccessRole, person: RoleName): ChatelaineError {
   return refusal(
-    `Vault has nothing by that name that ${person} may ask for`,
-    `A Vault administrator can set up ${formatRole(role)} as docs/access.md says, or add you to it.`,
+    `Vault has no role with that name that ${person} can request`,
+    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to add you to it.`,
   );
 }
 
 function refusal(wrong: string, next: string): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
-    doing: 'asking for access',
+    doing: 'requesting access',
     wrong,
-    state: 'Nobody was asked, and nothing changed.',
+    state: 'No request was sent, and nothing changed.',
     next,
   });
 }

@@ -16,7 +16,7 @@ export function withOutage(card: Card, outage: string, summary: string): Card {
     ...card,
     state: 'warning',
     title: outage,
-    lines: [`Apps keep what they have. When last synced: ${summary}.`, ...(card.lines ?? [])],
+    lines: [`Running apps keep their current secrets. Last synced: ${summary}.`, ...(card.lines ?? [])],
     actions: [{ label: 'Vault status', command: 'vault status' }],
   };
 }
@@ -27,11 +27,11 @@ export function summaryOf(
   namespace: Namespace | undefined,
 ): string {
   const where = namespace === undefined ? '' : ` in ${namespace}`;
-  if (all.length === 0) return `You can see no secret${where}`;
+  if (all.length === 0) return `No secrets${where} are visible to you`;
   const secrets = `${count(all.length, 'secret')}${where}`;
   if (notReady > 0)
-    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, ${waiting} ${plural(waiting, 'waits', 'wait')} for a value`}`;
-  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'waits', 'wait')} for a value`;
+    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
+  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'is', 'are')} waiting for a value`;
   return all.length === 1 ? `The only secret${where} is Ready` : `All ${secrets} are Ready`;
 }
 
@@ -40,7 +40,7 @@ export function overdueCard({ overdue, checked, unreadable, why }: RotationRepor
     state: unreadable > 0 ? 'warning' : 'info',
     title:
       checked === 0 && unreadable > 0
-        ? 'Whether rotations are overdue is not known'
+        ? 'Can’t tell whether any rotations are overdue'
         : overdue.length === 0
           ? 'No rotation is overdue'
           : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
@@ -48,7 +48,7 @@ export function overdueCard({ overdue, checked, unreadable, why }: RotationRepor
       ...overdue.map((each): Text => overdueLine(each, now)),
       ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
     ],
-    details: [`Looked at ${count(checked, 'path')}.`],
+    details: [`Checked ${count(checked, 'path')}.`],
   };
 }
 
@@ -66,13 +66,13 @@ export function tableWithPaths(
 function overdueLine(each: OverdueRotation, now: number): Text {
   const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
   return [
-    `${each.property === undefined ? '' : `${each.property} of `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
+    `${each.property === undefined ? '' : `${each.property} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
     ...by,
   ];
 }
 
 export function rowOf(secret: SyncedSecret, waiting: readonly SyncedSecret[]): readonly string[] {
   const { status, reason } = secret.ready;
-  const state = status === 'True' ? 'Ready' : waiting.includes(secret) ? 'waits for its value' : reason;
+  const state = status === 'True' ? 'Ready' : waiting.includes(secret) ? 'waiting for a value' : reason;
   return [formatObjectName(secret), state];
 }

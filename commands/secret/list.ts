@@ -20,7 +20,7 @@ import { overdueCard, rowOf, summaryOf, tableWithPaths, withOutage } from './lis
 export const list = defineCommand({
   name: 'secret list',
   aliases: ['ls'],
-  notDone: () => 'The secrets can’t be listed',
+  notDone: () => 'Can’t list secrets',
   summary: 'List secrets, failing ones first',
   examples: ['secret list', 'secret list media', 'secret list --overdue'],
   permission: 'read',
@@ -61,7 +61,7 @@ export const list = defineCommand({
     const proposals = context.noSigningKey !== undefined && gitops !== undefined && notReady.length > 0;
     const notes = [
       ...(proposals ? uncheckedLines(['freezes', 'proposals']) : frozen),
-      ...(all.length === 0 ? ['There is none, or no grant shows it to you.'] : []),
+      ...(all.length === 0 ? ['Either none exist, or you don’t have permission to see them.'] : []),
       ...staleCacheLines(cluster),
     ];
     const table = {
@@ -75,7 +75,7 @@ export const list = defineCommand({
       ...(shown.length === 0 ? {} : { table }),
       actions: failures
         .slice(0, 1)
-        .map((name) => ({ label: `Why ${name} fails`, command: `secret status ${name}` })),
+        .map((name) => ({ label: `Diagnose ${name}`, command: `secret status ${name}` })),
     };
     return {
       card: outage === undefined ? card : withOutage(card, outage, summary),

@@ -88,7 +88,7 @@ export const newSecret = defineCommand({
       .max(50)
       .default([])
       .meta({
-        title: 'Properties',
+        title: 'Keys',
         description: 'Key names, such as api-key',
         requiredIfApplicable: true,
         onlyWith: { category: categoriesWithValues },

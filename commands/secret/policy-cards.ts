@@ -15,7 +15,10 @@ export function undoLines(
 ): readonly Text[] {
   if (every === undefined || every === 'never') return [];
   return [
-    ['If that was a slip: ', { command: `/secret policy ${target} ${unknown.join(' ')} --every never` }],
+    [
+      'If that was a mistake, run ',
+      { command: `/secret policy ${target} ${unknown.join(' ')} --every never` },
+    ],
   ];
 }
 
@@ -27,17 +30,19 @@ export interface Policy {
 
 export function policyTitle(what: string, { location, every, auto }: Policy): string {
   if (every === undefined) return `${what}: ${location === undefined ? '' : locationWords[location]}`;
-  if (every === 'never') return `${what} has no rotation policy now`;
+  if (every === 'never') return `${what} no longer has a rotation policy`;
   const days = count(parseDays(every) ?? 0, 'day');
-  return auto === true ? `${what} rotates itself every ${days}` : `${what} is to be rotated every ${days}`;
+  return auto === true
+    ? `${what} will be rotated automatically every ${days}`
+    : `${what} is due for rotation every ${days}`;
 }
 
 export function intervalLines(every: string | undefined, auto = false): readonly Text[] {
   if (every === undefined || every === 'never') return [];
   return [
     auto
-      ? 'The bot does it in the night after it is due, and reports it here.'
-      : 'You are reminded when it is overdue. With --auto the bot rotates it.',
+      ? 'Chatelaine rotates it the night after it becomes due, and reports the result here.'
+      : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
 }
 
@@ -47,7 +52,7 @@ export function locationLines(location: Location | undefined): readonly Text[] {
     return ['Chatelaine will never rotate it, including in bulk, after a leak or on a schedule.'];
   return [
     location === 'vault-only'
-      ? 'One command rotates it.'
-      : 'It can’t be rotated from here: a new value in Vault alone would lock the app out.',
+      ? 'You can now rotate it with a single command.'
+      : 'Chatelaine won’t rotate it, because changing it only in Vault would lock the app out.',
   ];
 }

@@ -69,10 +69,10 @@ export async function saveRolePolicy(
   if (location !== undefined) {
     throw new ChatelaineError({
       code: 'bad-argument',
-      doing: `saying who else has the password of ${name}`,
-      wrong: 'Vault itself sets it in a database, so that is known',
+      doing: `setting the location of the password for ${name}`,
+      wrong: 'Vault manages this database password, so its location is already known',
       state: 'Nothing changed.',
-      next: say`To have it rotated: ${suggest(`/secret policy ${name} every 90d --auto`)}.`,
+      next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} every 90d --auto`)}.`,
     });
   }
   for (const role of roles) {
@@ -86,7 +86,7 @@ export async function saveRolePolicy(
     );
   return {
     state: 'success',
-    title: policyTitle(`The database password of ${name}`, { location, every, auto }),
+    title: policyTitle(`The database password for ${name}`, { location, every, auto }),
     lines: intervalLines(every, auto),
     details: [
       `Vault’s ${plural(roles.length, 'role', 'roles')}: ${roles.map((role) => `${role.mount}/${role.name}`).join(', ')}`,
@@ -141,16 +141,16 @@ function notAutomaticError(
   const { wrong, next } =
     kept === undefined
       ? {
-          wrong: `nobody has said yet that only Vault has ${properties.join(', ')}`,
-          next: say`If so: ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
+          wrong: `${properties.join(', ')} has not been confirmed as Vault-only yet`,
+          next: say`To confirm it, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
           wrong: `a database would keep the old ${kept}`,
-          next: say`${suggest(`/secret rotate ${target} ${kept}`)} says what to do instead.`,
+          next: say`For instructions, run ${suggest(`/secret rotate ${target} ${kept}`)}.`,
         };
   return new ChatelaineError({
     code: 'not-rotatable',
-    doing: `having ${target} rotated by itself`,
+    doing: `scheduling automatic rotation for ${target}`,
     wrong,
     state: 'Nothing changed.',
     next,

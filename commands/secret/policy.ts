@@ -27,26 +27,33 @@ const args = z
   .object({
     target: secretTarget(),
     properties: secretProperties().default([]),
-    location: z.enum(locations).optional().meta({ title: 'Location', description: 'where else it lives' }),
+    location: z
+      .enum(locations)
+      .optional()
+      .meta({ title: 'Location', description: 'Where else the value is stored' }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
       title: 'Every',
       description:
         'Rotation interval, such as 90d, 12 weeks, 1y or never. Without keys, it applies to the whole secret',
     }),
     auto: z.boolean().optional().meta({
-      title: 'By itself',
-      description: 'rotated at night when it is due, where that needs no person; with your rights',
+      title: 'Automatic rotation',
+      description: 'Rotate overnight when due, using your permissions. Skips values that need manual action',
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
-      description: 'confirm that no stored data depends on a suspected or marked encryption key',
+      description: 'Confirm that no stored data depends on a suspected or marked encryption key',
       isAskedLater: true,
     }),
     path: pathArgument(),
   })
   .superRefine(({ location, every, properties, auto }, context) => {
     if (auto === true && (every === undefined || every === 'never'))
-      context.addIssue({ code: 'custom', path: ['every'], message: 'is missing: say how often' });
+      context.addIssue({
+        code: 'custom',
+        path: ['every'],
+        message: 'is missing: specify a rotation interval',
+      });
     const named = properties.length > 0;
     if (location === undefined && every === undefined)
       context.addIssue({ code: 'custom', path: [named ? 'location' : 'every'], message: 'is missing' });
@@ -57,10 +64,10 @@ const args = z
 /** A policy says how often keys are rotated, and where else their values are stored. */
 export const policy = defineCommand({
   name: 'secret policy',
-  notDone: (target) => `The policy of ${target} was not changed`,
-  summary: 'Set how often a secret is to be rotated, and who else has it',
+  notDone: (target) => `The policy for ${target} was not changed`,
+  summary: 'Set a secret’s rotation schedule and location',
   details:
-    'vault-only: only apps have it, from their Secrets. shared: it must also be changed somewhere else, as in a database. external: a vendor gave it to us. ' +
+    'Locations: vault-only: only apps have it, and they read it from their Secrets. shared: it is also stored in another system, such as a database. external: a vendor issued it. ' +
     'encryption-key: an app keeps it or encrypts stored data with it, so it is never rotated. ' +
     `To list overdue rotations, run ${commandExample('/secret list --overdue')}. They are also posted weekly in the alerts channel.`,
   examples: [
@@ -93,7 +100,7 @@ export const policy = defineCommand({
       location && (await saveLocation(context, secret, { path, properties, location, every, auto, confirm }));
     if (question !== undefined) return { card: question };
     if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
-    const what = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
+    const what = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
     return {
       card: {
         state: unknown.length === 0 ? 'success' : 'warning',

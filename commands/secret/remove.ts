@@ -28,7 +28,7 @@ export const remove = defineCommand({
       .array(PropertyName)
       .max(50)
       .default([])
-      .meta({ title: 'Properties', description: 'Keys to remove (default: the whole secret)' }),
+      .meta({ title: 'Keys', description: 'Keys to remove (default: the whole secret)' }),
     category: z.enum(categories).default('application').meta({
       title: 'Category',
       description: 'Type of secret. Use certificate for a Certificate, and bootstrap for a SOPS file',

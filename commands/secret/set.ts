@@ -41,7 +41,7 @@ export const set = defineCommand({
     'Replies with a private link to a one-time page, so the value never passes through Slack. If no page is configured, it shows the command that writes the value, and waits for the new version.',
   examples: [
     'secret set media/plex claim-token',
-    'secret set media/jellyfin api-key --reason "new key of the vendor"',
+    'secret set media/jellyfin api-key --reason "vendor issued a new key"',
   ],
   permission: 'set',
   writes: true,

@@ -25,6 +25,11 @@ import type { StatusInventory } from './status-inventory.ts';
 import { allHolders } from './status-inventory.ts';
 import type { PathStatus } from './status-reads.ts';
 
+/** JSON output keeps the label of earlier releases, which scripts may depend on. */
+function withJsonLabel(field: Field): Field {
+  return field.label === 'Keys' ? { ...field, label: 'Properties' } : field;
+}
+
 export function jsonPartsOf(
   { target, readers }: Secret,
   paths: readonly PathStatus[],
@@ -32,7 +37,7 @@ export function jsonPartsOf(
 ): Pick<Card, 'fields' | 'table'> {
   return {
     fields: [
-      ...paths.flatMap(({ fields }) => fields),
+      ...paths.flatMap(({ fields }) => fields).map(withJsonLabel),
       ...paths.map(({ where, line }) => ({ label: where, value: line })),
       ...(target.store.name === ''
         ? []
@@ -56,7 +61,7 @@ export function jsonPartsOf(
 export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]): Card {
   return {
     state: 'waiting',
-    title: `${name} waits for its first value`,
+    title: `${name} is waiting for its first value`,
     lines: paths.flatMap((each) => missingLines(name, each)),
     fields: paths.flatMap(({ fields }) => fields),
     // "Enter a value" comes first, because a value that can be generated would have been written already.
@@ -94,7 +99,7 @@ function failureLine(reader: SyncedSecret): string {
 function outdatedLines(outdated: Inventory): readonly string[] {
   if (outdated.length === 0) return [];
   const names = outdated.map(({ name }) => name).join(', ');
-  return [`Still with an older value: ${names}. A sync finishes it, restarts included.`];
+  return [`Still using an older value: ${names}. Run a sync to update them, including any restarts.`];
 }
 
 /** The title says whether every workload has the newest version. */
@@ -115,7 +120,7 @@ function titleOf(
     const failing = notReady.includes(target) ? [name] : notReady.map(formatObjectName);
     return `External Secrets can’t sync ${nameOrCount(failing, 'ExternalSecret')}`;
   }
-  if (!paths.every(({ known }) => known)) return `Whether ${name} is up to date is not known`;
+  if (!paths.every(({ known }) => known)) return `Can’t tell whether ${name} is up to date`;
   if (outcome === 'incomplete') return `${name}: not every app has ${newest}`;
   if (outcome === 'unverified') return `${name}: some apps may not have ${newest}`;
   return verifiedWorkloads > 0 ? `${name}: every app has ${newest}` : `${name} has synced ${newest}`;
@@ -188,7 +193,7 @@ export function statusCard(
               ...(verdict.outcome === 'incomplete' ? { style: 'primary' as const } : {}),
             },
           ]),
-      { label: 'Who uses it', command: `secret uses ${name}` },
+      { label: 'Show usage', command: `secret uses ${name}` },
       { label: 'History', command: `secret history ${name}` },
     ],
   };

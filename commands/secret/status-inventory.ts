@@ -114,7 +114,7 @@ function workloadState(
   return { state };
 }
 
-const notSeenRestarting = 'it wasn’t seen to restart since the value was written';
+const notSeenRestarting = 'no restart was seen since the value was written';
 
 /** A database doesn't report which password it has, so only a recorded verification shows that it has this one. */
 async function databaseHolders(

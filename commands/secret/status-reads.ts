@@ -68,14 +68,14 @@ export async function readPath(
         isSoon: isExpiringSoon(metadata, clock.now()),
       },
       fields: [
-        { label: 'Properties', value: properties.join(', ') || 'none' },
+        { label: 'Keys', value: properties.join(', ') || 'none' },
         ...managerFields(metadata),
         ...readRotationPolicies(metadata).map((due) => dueField(due, clock.now())),
       ],
       details: [
         ...leaves.map((name) => `${name}: ${describeLocation(locations.get(name))}`),
         `${where} keeps ${describeMaxVersions(metadata)}.`,
-        ...(proven === undefined ? [] : [`The last version seen to run everywhere was v${proven}.`]),
+        ...(proven === undefined ? [] : [`The last verified version was v${proven}.`]),
       ],
       newest: newestVersion(path, metadata),
       missing,
@@ -105,7 +105,7 @@ export async function readPath(
     }
     return {
       ...nothing,
-      line: `${where} can’t be looked at: ${error.wrong}.`,
+      line: `Can’t read ${where}: ${error.wrong}.`,
       missing: [],
       known: false,
     };
@@ -122,7 +122,7 @@ export async function readStaticRole(
   const nothing = {
     where: credentialsPath(role),
     fields: [],
-    details: [`Vault’s role: ${role.mount}/${role.name}`],
+    details: [`Vault role: ${role.mount}/${role.name}`],
     missing: [],
   };
   try {
@@ -133,15 +133,15 @@ export async function readStaticRole(
     const fields = due === undefined ? [] : [dueField(due, clock.now())];
     const age = clock.now() - Date.parse(lastRotation);
     const when = Number.isNaN(age) ? 'at an unknown time' : `${describeDuration(age)} ago`;
-    const line = `Vault last set the password of ${user} ${when}.`;
+    const line = `Vault last set the password for ${user} ${when}.`;
     if (activeLogin !== undefined && credentialsPath(activeLogin.idle.role) === credentialsPath(role))
-      return { ...found, line: `${line} Its turn comes with the next rotation.`, fields };
+      return { ...found, line: `${line} The next rotation switches to this user.`, fields };
     return { ...found, line, fields, newest: newestPassword(role, lastRotation, activeLogin) };
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return {
       ...nothing,
-      line: `Vault’s role ${role.name} can’t be looked at: ${error.wrong}.`,
+      line: `Can’t read Vault role ${role.name}: ${error.wrong}.`,
       known: false,
       facts: { ...named, errorCode: error.code },
     };
@@ -162,10 +162,10 @@ export async function readDynamicRole(
   return {
     where: newUserPath(role),
     line: Number.isNaN(age)
-      ? 'Vault has made it no user yet.'
-      : `Vault made its user ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
+      ? 'Vault has not created a user for it yet.'
+      : `Vault created its user ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
     fields: [],
-    details: [`Vault’s role: ${role.mount}/${role.name}`],
+    details: [`Vault role: ${role.mount}/${role.name}`],
     newest: newestDynamicCredentials(target),
     facts: { mount: role.mount, name: role.name, type: 'dynamic' },
     missing: [],
@@ -186,12 +186,12 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
   const by =
     record === undefined || record.actor === '?'
       ? (vaultUser ?? ', author unknown')
-      : `, asked for by ${record.actor}`;
+      : `, requested by ${record.actor}`;
   return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
 }
 
 function describeLocation(location: StoredLocation | undefined): string {
-  return location === undefined ? 'not confirmed who else has it' : locationWords[location];
+  return location === undefined ? 'location not confirmed' : locationWords[location];
 }
 
 /** Names the tool that manages the path, because that tool would revert a value that the bot changes. */

@@ -18,9 +18,9 @@ import { readDynamicRole, readPath, readStaticRole } from './status-reads.ts';
 export const status = defineCommand({
   name: 'secret status',
   aliases: ['show'],
-  notDone: (target) => `The status of ${target} can’t be shown`,
-  summary: 'Say whether the newest version of a secret runs everywhere',
-  details: 'Shows a certificate, too, named by its Certificate or by the Secret that it makes.',
+  notDone: (target) => `Can’t show the status of ${target}`,
+  summary: 'Check whether every workload has the latest version',
+  details: 'Also shows the status of a certificate. Specify the name of the Certificate or its Secret.',
   examples: ['secret status media/jellyfin', 'secret status network/envoy-gateway'],
   permission: 'read',
   writes: false,

@@ -42,7 +42,7 @@ export function usesCard(
   { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes }: Usage,
 ): Card {
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
-  const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
+  const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
   const readers = readersInUse(secret, { properties, planned });
   return {
     state: 'info',
@@ -50,7 +50,7 @@ export function usesCard(
     lines: [
       ...(readers.length > 0
         ? []
-        : [['Is the name right? These are there: ', { command: `/secret status ${secret.name}` }]]),
+        : [['Check the key name. Available keys: ', { command: `/secret status ${secret.name}` }]]),
       restarted.length === 0
         ? 'A rotation would restart nothing.'
         : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,
@@ -59,7 +59,7 @@ export function usesCard(
         : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
       ...databaseUsers.map(databaseLine),
       ...startupNotes,
-      ...secret.dynamicRoles.map((role) => `Vault makes it a user of its own at ${newUserPath(role)}.`),
+      ...secret.dynamicRoles.map((role) => `Vault creates a dedicated user for it at ${newUserPath(role)}.`),
       ...consumers.map(consumerLine),
       ...others.map(otherLine),
       ...staleCacheNotes,
@@ -67,7 +67,7 @@ export function usesCard(
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),
       `Path: ${secret.where}`,
-      'What reads Vault without External Secrets, or from another cluster, can’t be seen from here.',
+      'Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.',
     ],
     actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
   };
@@ -82,7 +82,7 @@ function titleOf(
     return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
   return readers.length === 0
     ? `Nothing in this cluster reads ${subject}`
-    : `No workload was seen to use ${subject}`;
+    : `Found no workload that uses ${subject}`;
 }
 
 function isPlanned(reader: SyncedSecret, planned: readonly ReaderProgress[]): boolean {
@@ -101,8 +101,8 @@ function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
   if (plan.why !== undefined) return plan.why;
   const [unprovable] = reader.unprovable;
   return unprovable === undefined
-    ? 'would be synced, and proven'
-    : `would be synced; not provable: ${unprovable}`;
+    ? 'would be synced and verified'
+    : `would be synced, but can’t be verified: ${unprovable}`;
 }
 
 function otherLine({ kind, namespace, name, why }: OtherHolder): string {
@@ -110,7 +110,7 @@ function otherLine({ kind, namespace, name, why }: OtherHolder): string {
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
-  return `${server}’s user ${user} logs in with it: ${why ?? `${operator} would set the new one`}`;
+  return `${server} user ${user} logs in with it: ${why ?? `${operator} would set the new password`}`;
 }
 
 export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
@@ -118,11 +118,11 @@ export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
   const say = (names: readonly PropertyName[], what: string): readonly string[] =>
     [...new Set(names)].map((name) => `${name}: ${what}.`);
   return [
-    ...say(ofApps, 'the app’s init container would set the new one in PostgreSQL'),
-    ...say(ofServers, 'the database would take the new one at its restart'),
-    ...say(byHand, 'the database takes a new one when you restart it'),
-    ...say(ofSuperuser, 'nothing sets it for PostgreSQL’s superuser, so it would not be rotated'),
-    ...say(takenOnce, 'the database took it when it was new, and takes no other, so it would not be rotated'),
+    ...say(ofApps, 'the app’s init container would set the new password in PostgreSQL'),
+    ...say(ofServers, 'the database would load the new password when it restarts'),
+    ...say(byHand, 'the database loads a new password when you restart it'),
+    ...say(ofSuperuser, 'nothing would update the PostgreSQL superuser password, so it would not be rotated'),
+    ...say(takenOnce, 'the database only reads it when it is first initialized, so it would not be rotated'),
   ];
 }
 
@@ -134,7 +134,7 @@ function consumerLine(consumer: ConsumerProgress): string {
         ? `${reconciler.deployer} would be asked to reconcile it`
         : 'would be restarted',
     reloader: 'would be restarted by Reloader',
-    flux: 'Flux would reconcile it by itself',
+    flux: 'Flux would reconcile it automatically',
     nobody: consumer.why ?? 'would not be restarted',
   };
   const how = consumer.uses.join(', ') || 'listed for Reloader';

@@ -20,8 +20,8 @@ import { readersInUse, startupLines, usesCard } from './uses-cards.ts';
 
 export const uses = defineCommand({
   name: 'secret uses',
-  notDone: (target) => `What uses ${target} can’t be shown`,
-  summary: 'Show who uses a secret, and what a rotation would restart',
+  notDone: (target) => `Can’t show what uses ${target}`,
+  summary: 'Show what uses a secret and what a rotation restarts',
   examples: ['secret uses media/jellyfin'],
   permission: 'read',
   writes: false,

@@ -32,17 +32,12 @@ export function accessCard(state: AccessState, { phase, fault }: OperationStatus
 function requestCard(state: AccessState): Card {
   const { asker, role, length, approvers, askedUntil, possibleLogins } = state;
   const howToApprove: readonly Text[] = [
-    [
-      ...namesOf(approvers),
-      ' can approve it until ',
-      { time: askedUntil },
-      ', with their own login to Vault:',
-    ],
+    [...namesOf(approvers), ' can approve it until ', { time: askedUntil }, ', using their own Vault login:'],
     [{ code: approveCommand(state) }],
   ];
   const request = `${formatRole(role)} for ${describeLength(length)}`;
   if (possibleLogins === undefined)
-    return { state: 'waiting', title: [{ person: asker }, ` asks for ${request}`], lines: howToApprove };
+    return { state: 'waiting', title: [{ person: asker }, ` requested ${request}`], lines: howToApprove };
   return {
     state: 'waiting',
     title: [{ person: asker }, ` requested ${request}, and may already have logged in`],
@@ -65,8 +60,8 @@ function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly 
     };
   return {
     state: 'warning',
-    title: `When access to ${name} ends can’t be seen`,
-    lines: [...why, `Vault ends it by itself, ${describeLength(length)} after the login.`],
+    title: `Can’t track when access to ${name} expires`,
+    lines: [...why, `Vault revokes it automatically ${describeLength(length)} after the login.`],
   };
 }
 
@@ -74,9 +69,14 @@ export function approvedCard(state: AccessState): Card {
   const { asker, role, fetchUntil = '' } = state;
   return {
     state: 'waiting',
-    title: `${formatRole(role)}: approved, not fetched yet`,
+    title: `${formatRole(role)}: approved, waiting for login`,
     lines: [
-      [{ person: asker }, ', fetch it until ', { time: fetchUntil }, ', with your own login to Vault:'],
+      [
+        { person: asker },
+        ', fetch your credentials by ',
+        { time: fetchUntil },
+        ', using your own Vault login:',
+      ],
       [{ code: fetchCommand(state) }],
     ],
   };
@@ -86,28 +86,30 @@ function activeCard(state: AccessState, fields: Fields): Card {
   const { asker, role, login, possibleLogins, fetchUntil, endsAt, isOverdue, mayHaveEnded } = state;
   const latest = possibleLogins === undefined ? '' : ' at the latest';
   const until: Text =
-    endsAt === undefined ? 'Vault ends it.' : ['Vault ends it at ', { time: endsAt }, `${latest}.`];
+    endsAt === undefined
+      ? 'Vault revokes it when it expires.'
+      : ['Vault revokes it at ', { time: endsAt }, `${latest}.`];
   const revoke = {
     code: (possibleLogins ?? [login])
       .map((each) => `bao lease revoke auth/lease/${formatRole(role)}/login/${each}`)
       .join('; '),
   };
   const shared: readonly Text[] =
-    possibleLogins === undefined ? [] : ['That command may also end someone else’s access.'];
+    possibleLogins === undefined ? [] : ['That command may also revoke someone else’s access.'];
   if (isOverdue === true) {
     return {
       state: 'warning',
       title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
       lines: [
-        'Its time is over, but Vault hasn’t said that it has ended: it does that as soon as it is unsealed and reaches the database.',
-        ['If it doesn’t, a Vault administrator can: ', revoke],
+        'The access has expired, but Vault hasn’t confirmed that it was revoked. Vault revokes it as soon as it is unsealed and can reach the database.',
+        ['If that doesn’t happen, a Vault admin can run ', revoke],
         ...shared,
       ],
       fields,
       actions: [{ label: 'Vault status', command: 'vault status' }],
     };
   }
-  const details: readonly Text[] = [['A Vault administrator can end it now: ', revoke], ...shared];
+  const details: readonly Text[] = [['To revoke it now, a Vault admin can run ', revoke], ...shared];
   if (fetchUntil === undefined || mayHaveEnded === true) {
     const why =
       fetchUntil === undefined
@@ -124,7 +126,7 @@ function activeCard(state: AccessState, fields: Fields): Card {
   return {
     state: 'working',
     title: [{ person: asker }, ` has access to ${formatRole(role)}`],
-    lines: [until, ['Done earlier? In the same shell: ', { code: 'bao token revoke -self' }]],
+    lines: [until, ['If you finish early, run this in the same shell: ', { code: 'bao token revoke -self' }]],
     fields,
     details,
   };
@@ -145,7 +147,7 @@ function endedCard(state: AccessState, fields: Fields): Card {
 
 function askAgain({ role, length }: AccessState): Action {
   return {
-    label: 'Ask again',
+    label: 'Request again',
     command: `secret lease ${formatRole(role)} --for ${length}`,
     opensForm: true,
   };
@@ -157,7 +159,7 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
   readonly line: string;
 } {
   const name = formatRole(role);
-  const again = 'Ask again if it is still needed.';
+  const again = 'Request access again if you still need it.';
   switch (outcome) {
     case 'ended':
       return login === undefined
@@ -166,13 +168,13 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
             line: `The approval is gone from Vault, and no login was seen. It expired, was withdrawn, or was used for a login that has already ended. ${again}`,
           }
         : {
-            title: ` has no access to ${name} any more`,
-            line: 'Vault has ended the login, and removes the credentials that it had fetched.',
+            title: ` no longer has access to ${name}`,
+            line: 'Vault has revoked the login, and removes the credentials that were fetched with it.',
           };
     case 'not used':
       return {
-        title: ` got no access to ${name}`,
-        line: `It was approved, and nobody logged in with it in time. ${again}`,
+        title: ` did not use the access to ${name}`,
+        line: `The request was approved, but no one logged in before the approval expired. ${again}`,
       };
     // The wording is cautious, because an approval, a login and its end can all fall between two checks.
     case 'not approved':
@@ -185,7 +187,7 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
 
 /** Formats names like `@bob or @carol`. */
 function namesOf(approvers: readonly Actor[]): readonly Inline[] {
-  if (approvers.length === 0) return ['Anybody else who has access to it'];
+  if (approvers.length === 0) return ['Anyone else with access to this role'];
   return approvers.flatMap((person, index): Inline[] => [
     ...(index === 0 ? [] : [index === approvers.length - 1 ? ' or ' : ', ']),
     { person },

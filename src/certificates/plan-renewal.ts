@@ -45,7 +45,7 @@ export async function planRenewal(
 function assertNotBeingIssued(certificate: Certificate): void {
   const { issuing } = certificate;
   if (!issuing.now) return;
-  const wrong = `cert-manager is issuing it already${issuing.message === '' ? '' : `: ${issuing.message}`}`;
+  const wrong = `cert-manager is already issuing it${issuing.message === '' ? '' : `: ${issuing.message}`}`;
   const next = `To check its progress, run ${commandExample(`/secret status ${formatObjectName(certificate)}`)}.`;
   throw refusal(certificate, 'already-at-work', wrong, next);
 }
@@ -53,8 +53,8 @@ function assertNotBeingIssued(certificate: Certificate): void {
 function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
   // A negative age means that the clocks disagree, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
-  const wrong = `its issuer was asked ${describeDuration(age)} ago, and the pause between two is ${describeDuration(pauseMs)}`;
-  const next = 'Wait that long: issuers refuse clients that ask too often.';
+  const wrong = `it was last requested ${describeDuration(age)} ago, and the minimum interval is ${describeDuration(pauseMs)}`;
+  const next = 'Wait before you try again. Issuers rate-limit frequent requests.';
   throw refusal(certificate, 'limit-reached', wrong, next);
 }
 
@@ -69,8 +69,8 @@ function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[])
   const issuer = findIssuer(certificate, issuers);
   if (issuer === undefined || (issuer !== 'missing' && issuer.ready.status === 'True')) return;
   const why =
-    issuer === 'missing' ? 'is not there' : `is not Ready (${issuer.ready.reason || 'it says nothing yet'})`;
+    issuer === 'missing' ? 'doesn’t exist' : `is not Ready (${issuer.ready.reason || 'no status yet'})`;
   const wrong = `its issuer ${describeIssuer(certificate)} ${why}`;
-  const next = 'Fix the issuer first: the certificate that is there goes on meanwhile.';
+  const next = 'Fix the issuer first. The current certificate stays in use in the meantime.';
   throw refusal(certificate, 'not-rotatable', wrong, next);
 }

@@ -42,9 +42,9 @@ function stepOf({ progress, revision }: RenewState): Step {
   const before = `was revision ${revision}`;
   switch (progress.state) {
     case 'waiting':
-      return { text: 'ask cert-manager to issue it again', state: 'waiting' };
+      return { text: 'ask cert-manager to reissue it', state: 'waiting' };
     case 'requested':
-      return { text: `cert-manager was asked to issue it again, ${before}`, state: 'working' };
+      return { text: `asked cert-manager to reissue it, ${before}`, state: 'working' };
     case 'renewed':
       return { text: `cert-manager issued revision ${progress.revision}, ${before}`, state: 'done' };
     case 'failed':
@@ -52,7 +52,7 @@ function stepOf({ progress, revision }: RenewState): Step {
     case 'late':
       return { text: progress.what, state: 'unsure' };
     case 'gone':
-      return { text: 'the Certificate is gone, or was made anew', state: 'failed' };
+      return { text: 'the Certificate was deleted or recreated', state: 'failed' };
   }
 }
 
@@ -60,13 +60,13 @@ function endedCard(
   { progress, why, secret }: RenewState,
   name: string,
 ): Pick<Card, 'state' | 'title' | 'lines'> {
-  const because = why === undefined ? [] : [`Its CertificateRequest says “${why}”.`];
-  const unchanged = `The old one in ${secret} stays in use until it expires.`;
+  const because = why === undefined ? [] : [`Its CertificateRequest reports “${why}”.`];
+  const unchanged = `The old certificate in ${secret} stays in use until it expires.`;
   switch (progress.state) {
     case 'renewed':
       return {
         state: 'success',
-        title: `Certificate ${name} is renewed`,
+        title: `Renewed certificate ${name}`,
         lines: [
           [
             'Valid until ',
@@ -80,22 +80,25 @@ function endedCard(
         state: 'failure',
         title: `Certificate ${name} was not renewed`,
         lines: [
-          `cert-manager says “${progress.message}”.`,
+          `cert-manager reports “${progress.message}”.`,
           ...because,
-          `${unchanged} cert-manager tries again by itself, at first after an hour.`,
+          `${unchanged} cert-manager retries automatically, starting in an hour.`,
         ],
       };
     case 'gone':
       return {
         state: 'warning',
-        title: `Certificate ${name} was deleted or replaced meanwhile`,
-        lines: ['So nobody can say whether it was renewed. Look at who changed it.'],
+        title: `Certificate ${name} was deleted or replaced during the renewal`,
+        lines: ['Chatelaine can’t tell whether it was renewed. Check who changed it.'],
       };
     default:
       return {
         state: 'warning',
-        title: `Certificate ${name} is not issued yet`,
-        lines: [...because, `cert-manager goes on by itself: don’t ask again. ${unchanged}`],
+        title: `Certificate ${name} has not been issued yet`,
+        lines: [
+          ...because,
+          `cert-manager is still working on it, so don’t run the command again. ${unchanged}`,
+        ],
       };
   }
 }

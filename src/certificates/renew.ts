@@ -31,9 +31,9 @@ export async function renewCertificate(
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `renewing certificate ${name}`,
-      wrong: `cert-manager issues certificates, and takes no ${notApplicable.join(', ')}`,
+      wrong: `${notApplicable.join(', ')} can’t be used with a certificate, because cert-manager issues it`,
       state: 'Nothing changed.',
-      next: say`Renew it: ${suggest(`/secret rotate ${name}`)}`,
+      next: say`To renew it, run ${suggest(`/secret rotate ${name}`)}`,
     });
   }
   const state = await planRenewal(context, certificate, reason);

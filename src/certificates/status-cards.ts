@@ -36,13 +36,13 @@ async function describeIssuerStatus(
   const name = describeIssuer(certificate);
   try {
     const issuer = findIssuer(certificate, await certificates.issuers(call));
-    if (issuer === 'missing') return `${name}, which is not there`;
+    if (issuer === 'missing') return `${name} (not found)`;
     if (issuer === undefined) return name;
     const { type, ready } = issuer;
     return `${name} (${type}), ${ready.status === 'True' ? 'Ready' : `not Ready: ${ready.message || ready.reason}`}`;
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return `${name}, not known: ${error.wrong}`;
+    return `${name} (status unknown: ${error.wrong})`;
   }
 }
 
@@ -50,7 +50,8 @@ function titleOf({ ready, issuing, revision, notAfter }: Certificate, name: stri
   if (issuing.now) return `Certificate ${name} is being issued`;
   if (notAfter !== undefined && left <= 0)
     return `Certificate ${name} expired ${describeDuration(-left)} ago`;
-  if (ready.status !== 'True') return `Certificate ${name} is not Ready (${ready.reason || 'nothing known'})`;
+  if (ready.status !== 'True')
+    return `Certificate ${name} is not Ready (${ready.reason || 'no reason given'})`;
   return `Certificate ${name} is Ready as revision ${revision}, valid for ${describeDuration(left)}`;
 }
 
@@ -76,8 +77,8 @@ async function problemLines(
     throw error;
   });
   return [
-    ...(ready.message === '' ? [] : [`cert-manager says “${ready.message}”`]),
-    ...(issuing.message === '' ? [] : [`Of the issuance it says “${issuing.message}”`]),
-    ...(request?.why === undefined ? [] : [`Its request says “${request.why}”`]),
+    ...(ready.message === '' ? [] : [`cert-manager reports “${ready.message}”`]),
+    ...(issuing.message === '' ? [] : [`Issuance status: “${issuing.message}”`]),
+    ...(request?.why === undefined ? [] : [`Its CertificateRequest reports “${request.why}”`]),
   ];
 }

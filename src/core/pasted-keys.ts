@@ -22,19 +22,19 @@ export function containsAgeIdentity(text: string): boolean {
 export function ageKeyRefusal(): Card {
   return {
     state: 'failure',
-    title: 'That looks like the private key of an age recipient: nothing of it was read, kept or logged here',
+    title: 'That looks like an age private key. Chatelaine didn’t use, store or log it',
     lines: [
-      'Treat it as exposed: it has been where it was typed, and stays there until it is deleted. Delete it. Whoever has it decrypts every file that was ever encrypted to its recipient, in the history of Git too.',
+      'Treat the key as exposed, and delete it from where you typed it. Anyone who has it can decrypt every file that was ever encrypted to it, including files in Git history.',
       [
-        'Make a new one (',
+        'Generate a new key (',
         { code: 'age-keygen' },
         ', or ',
         { command: '/secret new NAME --kind age' },
-        '), encrypt the files to it with ',
+        '), re-encrypt the files with ',
         { code: 'sops updatekeys FILE' },
-        ', then change the secrets that are in them.',
+        ', then change the secrets in those files.',
       ],
-      'No private key is ever needed here: files are encrypted to recipients, which are public.',
+      'Chatelaine never needs a private key. It encrypts files with public keys.',
     ],
   };
 }
@@ -130,9 +130,9 @@ function isRandom(part: string): boolean {
 export function shareRefusal(): Card {
   return {
     state: 'failure',
-    title: 'That looks like an unseal share: nothing of it was read, kept or logged here',
+    title: 'That looks like an unseal key. Chatelaine didn’t use, store or log it',
     lines: [
-      'Treat it as exposed: it has been where it was typed, and stays there until it is deleted. Delete it, and tell the other holders.',
+      'Treat the key as exposed. Delete it from where you typed it, and tell the other key holders.',
       [
         'To replace the unseal keys, log in as a Vault admin and run ',
         { code: 'bao operator rotate-keys -init -key-shares=5 -key-threshold=3' },
@@ -142,12 +142,8 @@ export function shareRefusal(): Card {
         { code: 'vault operator rekey' },
         ' for both steps.',
       ],
-      [
-        'Shares are typed into the prompt of the command that ',
-        { command: '/vault unseal' },
-        ' shows, and nowhere else.',
-      ],
-      'If it was none: 43 characters or more that look random are refused here, whatever they are.',
+      ['Only enter unseal keys at the prompt of the command shown by ', { command: '/vault unseal' }, '.'],
+      'If it wasn’t an unseal key: Chatelaine rejects any random-looking text of 43 characters or more.',
     ],
   };
 }

@@ -31,7 +31,7 @@ export function typedName(minLength: number) {
 
 export function secretProperties() {
   return z.array(PropertyName).max(50).meta({
-    title: 'Properties',
+    title: 'Keys',
     description: 'Keys of the secret',
     field: 'property',
   });

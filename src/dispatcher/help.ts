@@ -27,7 +27,7 @@ export function helpFor(command: Command): Card {
   };
 }
 
-/** Returns the usage line: `/secret rotate SECRET [PROPERTIES…] [--length N]`. */
+/** Returns the usage line: `/secret rotate SECRET [KEYS…] [--length N]`. */
 export function usageOf(command: Command): CommandLine {
   const fields = fieldsOf(command);
   const positional = command.positional

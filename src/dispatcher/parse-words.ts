@@ -31,7 +31,7 @@ export function parseWords(
   words: readonly string[],
   isQuoted: IsQuoted = () => false,
 ): ParsedWords {
-  if (words.length > maxWords) return { rawArgs: {}, errors: [`more than ${maxWords} words`] };
+  if (words.length > maxWords) return { rawArgs: {}, errors: [`more than ${maxWords} arguments`] };
   const reader = new WordParser(command, (remaining) => isQuoted(words.length - remaining.length - 1));
   reader.read(words);
   return { rawArgs: reader.rawArgs(), errors: reader.errors };
@@ -84,10 +84,10 @@ class WordParser {
         this.#fields.flatMap((each) => each.flag ?? []),
       );
       this.errors.push(
-        `there is no flag ${quote(`--${name}`)}${likely === undefined ? '' : `; did you mean --${likely}`}`,
+        `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : `; did you mean --${likely}`}`,
       );
     } else if (field.kind === 'flag') {
-      if (at >= 0) this.errors.push(`--${name} takes no value`);
+      if (at >= 0) this.errors.push(`--${name} doesn’t take a value`);
       else this.#set(field, plain !== undefined);
     } else {
       this.#flagWithValue(field, name, { inline: at < 0 ? undefined : text.slice(at + 1), remaining });
@@ -143,7 +143,7 @@ class WordParser {
     const field = this.#fields.find((each) => each.key === key);
     if (this.#readExtraSecret(word, field)) return;
     if (field === undefined) {
-      this.errors.push(`${quote(word)} is one word too many`);
+      this.errors.push(`unexpected argument ${quote(word)}`);
       return;
     }
     if (!field.isList) this.#position += 1;
@@ -172,7 +172,7 @@ class WordParser {
       const list = Array.isArray(before) ? (before as readonly string[]) : [];
       this.#values.set(field.key, [...list, String(value)]);
     } else if (before !== undefined) {
-      this.errors.push(`${argumentName(field)} is given twice`);
+      this.errors.push(`${argumentName(field)} was specified twice`);
     } else {
       this.#values.set(field.key, typeof value === 'string' ? parseNumber(field, value) : value);
     }

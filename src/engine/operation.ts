@@ -145,10 +145,10 @@ export const maxTakeOvers = 20;
 export function takenOverTooOften(times: number) {
   return {
     code: 'internal',
-    doing: 'going on with the operation',
-    wrong: `replicas that worked on it stopped, or could not keep it, more than ${times} times`,
-    state: 'It was given up where it stood.',
-    next: 'Ask again. If that fails too, the log of the replicas says why, by the request id.',
+    doing: 'resuming the operation',
+    wrong: `the bot pods working on it stopped or lost its lease more than ${times} times`,
+    state: 'The operation was abandoned. Completed steps were not undone.',
+    next: 'Try again. If it fails again, search the bot’s logs for the request ID.',
   } as const;
 }
 

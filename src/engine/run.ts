@@ -205,8 +205,8 @@ class OperationRun {
       code: 'lease-lost',
       doing,
       wrong,
-      state: 'Nobody goes on with it. What was done until then stays as it is.',
-      next: 'Look at where things stand, then ask again if you still want to.',
+      state: 'The operation will not be resumed. Completed steps were not undone.',
+      next: 'Check the current status, then try again if you still need to.',
     };
     const endedBy = this.#journal.entry.phase === 'working' ? fault : undefined;
     const card = this.#card(endedBy);
@@ -475,9 +475,9 @@ export function assertNotExpired(
   throw new ChatelaineError({
     code: 'asked-too-long-ago',
     doing: 'starting this request',
-    wrong: `no replica was up to start it for ${describeDuration(age)}`,
+    wrong: `no bot pod was available to start it for ${describeDuration(age)}`,
     state: 'Nothing was changed.',
-    next: `Ask again if @${actor.name} still wants it.`,
+    next: `If @${actor.name} still needs it, run the command again.`,
   });
 }
 

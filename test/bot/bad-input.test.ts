@@ -59,23 +59,22 @@ async function refused(line: string, as?: string): Promise<string> {
 }
 
 const usage: Readonly<Record<string, string>> = {
-  'secret rotate': '/secret rotate SECRET [PROPERTIES…]',
+  'secret rotate': '/secret rotate SECRET [KEYS…]',
   'secret leaked': '/secret leaked',
   'secret undo': '/secret undo SECRET',
   'secret activity': '/secret activity',
   'secret list': '/secret list [NAMESPACE]',
   'secret status': '/secret status SECRET',
   'secret get': '/secret get SECRET',
-  'secret uses': '/secret uses SECRET [PROPERTIES…]',
+  'secret uses': '/secret uses SECRET [KEYS…]',
   'secret sync': '/secret sync SECRET',
   'secret policy':
-    '/secret policy SECRET [PROPERTIES…] [--location vault-only|shared|external|encryption-key] [--every TEXT] [--auto | --no-auto] [--confirm | --no-confirm]',
+    '/secret policy SECRET [KEYS…] [--location vault-only|shared|external|encryption-key] [--every TEXT] [--auto | --no-auto] [--confirm | --no-confirm]',
   'secret history': '/secret history SECRET',
-  'secret set': '/secret set SECRET [PROPERTIES…]',
-  'secret new':
-    '/secret new NAME [PROPERTIES…] [--category bootstrap|infrastructure|application|certificate]',
+  'secret set': '/secret set SECRET [KEYS…]',
+  'secret new': '/secret new NAME [KEYS…] [--category bootstrap|infrastructure|application|certificate]',
   'secret adopt': '/secret adopt SECRET PROPERTY',
-  'secret remove': '/secret remove NAME [PROPERTIES…]',
+  'secret remove': '/secret remove NAME [KEYS…]',
   'secret lease': '/secret lease ROLE [--for TEXT] --reason TEXT',
   'secret freeze': '/secret freeze [SCOPE] --reason TEXT',
   'secret thaw': '/secret thaw [SCOPE]',
@@ -93,10 +92,10 @@ test('every command is tried here', () => {
 
 describe.each(Object.entries(usage))('/%s', (name, form) => {
   test.each([
-    ['an unknown flag', '--frobnicate', 'there is no flag “--frobnicate”'],
-    ['an unknown flag with a value', '--frobnicate=1', 'there is no flag “--frobnicate”'],
-    ['a hostile flag', '--<!channel>', 'there is no flag'],
-    ['an unknown flag after words', 'media --dry-run', 'there is no flag “--dry-run”'],
+    ['an unknown flag', '--frobnicate', 'unknown flag “--frobnicate”'],
+    ['an unknown flag with a value', '--frobnicate=1', 'unknown flag “--frobnicate”'],
+    ['a hostile flag', '--<!channel>', 'unknown flag'],
+    ['an unknown flag after words', 'media --dry-run', 'unknown flag “--dry-run”'],
   ])('%s is refused with the right form', async (_, words, why) => {
     const text = await refused(`/${name} ${words}`);
     expect(text).toContain(`/${name} was not run: `);
@@ -187,31 +186,31 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin --length 1e9', '--length must be a whole number from 1 to 1024'],
     ['/secret rotate media/jellyfin --length 12.5', '--length must be a whole number from 1 to 1024'],
     ['/secret rotate media/jellyfin --length 99999999999999999999', '--length must be a whole number'],
-    ['/secret rotate media/jellyfin --length 20 --length 30', '--length is given twice'],
+    ['/secret rotate media/jellyfin --length 20 --length 30', '--length was specified twice'],
     ['/secret rotate media/jellyfin --kind rsa', '--kind must be one of password, hex,'],
     ['/secret rotate media/jellyfin --kind=', '--kind must be one of password, hex,'],
     ['/secret rotate media/jellyfin --kind __proto__', '--kind must be one of password, hex,'],
     ['/secret rotate media/jellyfin --alphabet emoji', '--alphabet must be one of alphanumeric,'],
-    ['/secret rotate media/jellyfin --restart=yes', '--restart takes no value'],
-    ['/secret rotate media/jellyfin --restart --no-restart', '--restart is given twice'],
-    ['/secret rotate media/jellyfin --no-length', 'there is no flag “--no-length”'],
+    ['/secret rotate media/jellyfin --restart=yes', '--restart doesn’t take a value'],
+    ['/secret rotate media/jellyfin --restart --no-restart', '--restart was specified twice'],
+    ['/secret rotate media/jellyfin --no-length', 'unknown flag “--no-length”'],
     ['/secret rotate media/jellyfin --reason ""', '--reason is empty'],
     [`/secret rotate media/jellyfin --reason ${'x'.repeat(301)}`, '--reason is longer than 300 characters'],
     [
       '/secret rotate media/jellyfin --location maybe',
       '--location must be one of vault-only, shared, external',
     ],
-    ['/secret rotate media/jellyfin ../other', 'Properties can only contain letters, digits and . ˍ -'],
-    ['/secret rotate media/jellyfin --target home/plex', 'there is no flag “--target”'],
-    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Properties can have at most 50 entries'],
-    [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 words'],
+    ['/secret rotate media/jellyfin ../other', 'Keys can only contain letters, digits and . ˍ -'],
+    ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
+    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Keys can have at most 50 entries'],
+    [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 arguments'],
     ['/secret rotate media/jellyfin --reason "open', 'The closing quote (") is missing'],
-    ['/secret list media home', '“home” is one word too many'],
-    ['/secret list --failing=no', '--failing takes no value'],
-    ['/secret status media/jellyfin api-key', '“api-key” is one word too many'],
-    ['/secret sync media/jellyfin now', '“now” is one word too many'],
+    ['/secret list media home', 'unexpected argument “home”'],
+    ['/secret list --failing=no', '--failing doesn’t take a value'],
+    ['/secret status media/jellyfin api-key', 'unexpected argument “api-key”'],
+    ['/secret sync media/jellyfin now', 'unexpected argument “now”'],
     ['/secret policy media/jellyfin api-key --location', '--location needs a value'],
-    ['/vault status please', '“please” is one word too many'],
+    ['/vault status please', 'unexpected argument “please”'],
     ['/secret rotate media/jellyfin --kind uuid --length 36', 'A uuid has a fixed length'],
     [
       '/secret rotate media/jellyfin --kind hex --alphabet symbols',
@@ -257,7 +256,7 @@ describe('nothing where something is needed', () => {
     ['/secret sync', 'Required: Secret.'],
     ['/secret policy', 'Required: Secret.'],
     ['/secret policy media/jellyfin', 'Required: Every.'],
-    ['/secret new', 'Required: Name, Properties.'],
+    ['/secret new', 'Required: Name, Keys.'],
     ['/secret remove', 'Required: Name.'],
     ['/secret sync plex', '2 secrets have that name: home/plex, media/plex'],
   ])('%s opens the form', async (line, why) => {
@@ -270,7 +269,7 @@ describe('nothing where something is needed', () => {
     const text = await refused('/secret rotate');
     delete world.slack.faults.failing['views.open'];
     expect(text).toContain('/secret rotate was not run: Secret is missing');
-    expect(text).toContain('/secret rotate SECRET [PROPERTIES…]');
+    expect(text).toContain('/secret rotate SECRET [KEYS…]');
   });
 });
 

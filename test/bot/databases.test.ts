@@ -120,7 +120,9 @@ test('needs no person: neither after a leak, nor when it is due', async () => {
   const leak = await ask(world, '/secret leaked home/paperless');
   expect(leak.text).toContain('Rotate 2 values in home/paperless? Nothing has changed yet');
   const policy = await ask(world, '/secret policy home/paperless db-password every 90d --auto');
-  expect(policy.text).toContain('✅ db-password of home/paperless rotates itself every 90 days');
+  expect(policy.text).toContain(
+    '✅ db-password in home/paperless will be rotated automatically every 90 days',
+  );
 });
 
 test.each([
@@ -517,11 +519,13 @@ describe('of a user that Vault makes at each read', () => {
 
   test('is listed, with who uses it and what ends it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
-    expect(text).toMatch(/Vault made its user .* ago. It expires with the Vault token .*, at most 2 h 0 min/);
+    expect(text).toMatch(
+      /Vault created its user .* ago. It expires with the Vault token .*, at most 2 h 0 min/,
+    );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
     expect(uses.text).toContain('A rotation would restart Deployment home/reports.');
-    expect(uses.text).toContain('Vault makes it a user of its own at database/creds/reports.');
+    expect(uses.text).toContain('Vault creates a dedicated user for it at database/creds/reports.');
   });
 
   test('is another one after a rotation, and the old one outlives the restart', async () => {

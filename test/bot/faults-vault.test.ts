@@ -50,7 +50,7 @@ describe('Vault', () => {
       world,
       '/secret status media/calm',
       'warning',
-      'kv/media/calm can’t be looked at: Vault is sealed.',
+      'Can’t read kv/media/calm: Vault is sealed.',
     );
     await expectCard(world, '/secret uses media/calm', 'failure', 'Vault is sealed', 'Nothing changed');
     await expectCard(
@@ -181,9 +181,9 @@ describe('Vault', () => {
 describe('names', () => {
   test.each([
     ['/secret rotate media/nothing', 'media/nothing was not rotated', '/secret list'],
-    ['/secret status nothing', 'The status of nothing can’t be shown', '/secret list'],
+    ['/secret status nothing', 'Can’t show the status of nothing', '/secret list'],
     ['/secret sync jelly', 'jelly was not synced', 'Did you mean media/jellyfin?'],
-    ['/secret uses home/jellyfin', 'What uses home/jellyfin can’t be shown', 'Did you mean media/jellyfin?'],
+    ['/secret uses home/jellyfin', 'Can’t show what uses home/jellyfin', 'Did you mean media/jellyfin?'],
   ])('%s', async (line, why, next) => {
     await expectCard(world, line, 'info', why, 'There is no secret of that name', 'Nothing changed.', next);
   });

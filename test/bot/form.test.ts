@@ -118,7 +118,7 @@ describe('/secret new', () => {
     const ofApplication = [
       'Category',
       'Name',
-      'Properties',
+      'Keys',
       'Kind',
       'Length',
       'Alphabet',
@@ -142,7 +142,7 @@ describe('/secret new', () => {
     expect(labels(await choose('kind', 'uuid'))).toEqual([
       'Category',
       'Name',
-      'Properties',
+      'Keys',
       'Kind',
       'Entered by you',
       'Reason',
@@ -159,12 +159,12 @@ describe('/secret new', () => {
 
   test('fills in what is known', async () => {
     const opened = await askForForm(world, '/secret new home/vikunja --reason new');
-    expect(formText(world, opened)).toContain('Required: Properties.');
+    expect(formText(world, opened)).toContain('Required: Keys.');
     expect(formText(world, opened)).toContain('Name: home/vikunja');
     expect(formText(world, opened)).toContain('Reason (optional): new');
     const typed = { 'field:properties': 'api-key' };
     const chosen = await choose('category', 'infrastructure', typed);
-    expect(formText(world, chosen)).toMatch(/Name: home\/vikunja\n.*Properties: api-key/);
+    expect(formText(world, chosen)).toMatch(/Name: home\/vikunja\n.*Keys: api-key/);
     world.slack.closeView(people.admin);
   });
 

@@ -23,8 +23,8 @@ test('the channel sees who asks, and when it begins and ends', async () => {
   expect(
     text.replace(/(secret_id=|Request )\w+/g, '$1ID').replace(/until .*,/, 'until TIME,'),
   ).toMatchInlineSnapshot(`
-    "⏳ @robin asks for database/readonly for 30 min
-      @ada can approve it until TIME, with their own login to Vault:
+    "⏳ @robin requested database/readonly for 30 min
+      @ada can approve it until TIME, using their own Vault login:
       bao write auth/lease/database/readonly/role/robin/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/robin/custom-secret-id secret_id=ID
       Reason  invoices
       Asked by @robin · Request ID"
@@ -33,9 +33,9 @@ test('the channel sees who asks, and when it begins and ends', async () => {
   const [asked] = access.all();
   if (asked === undefined) throw new Error('nothing was asked');
   access.approve(asked);
-  await said('approved, not fetched yet');
+  await said('approved, waiting for login');
   access.logIn(asked);
   await said('has access to database/readonly');
   access.logOut(asked);
-  await said('has no access to database/readonly any more');
+  await said('no longer has access to database/readonly');
 });

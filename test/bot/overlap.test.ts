@@ -113,7 +113,7 @@ test('undo brings back the user from before, whose password is still the same', 
 test('the password of the user that apps have is never changed under them', async () => {
   const old = login();
   const card = await ask(world, '/secret rotate home/wallabag wallabag-b');
-  expect(card.text).toContain('Apps log in with wallabag-b right now');
+  expect(card.text).toContain('Apps are currently logging in with wallabag-b');
   expect(card.text).toContain('/secret rotate home/wallabag --overlap');
   expect([login(), logsIn(old)]).toEqual([old, true]);
 });

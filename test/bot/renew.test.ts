@@ -19,7 +19,7 @@ test('a certificate is shown, and renewed by its rotation: cert-manager issues t
   expect(before.text).toMatch(issued);
   const renewed = await world.say('/secret rotate network/envoy-gateway --reason planned');
   expect(renewed.good, renewed.text).toBe(true);
-  expect(renewed.text).toMatch(/✅ Certificate network\/envoy-gateway is renewed/);
+  expect(renewed.text).toMatch(/✅ Renewed certificate network\/envoy-gateway/);
   expect(revision()).toBe(2);
 });
 

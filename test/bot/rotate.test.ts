@@ -213,7 +213,7 @@ describe('what is not rotated by one click', () => {
   test('the other answers are remembered too, and refuse', async () => {
     const question = await ask(world, '/secret rotate media/database');
     const card = await pressAndSee(world, question.entry, 'Also stored in another system');
-    expect(card.text).toContain('password of media/database: also stored in another system');
+    expect(card.text).toContain('password in media/database: also stored in another system');
     expect((await ask(world, '/secret rotate media/database')).text).toContain(
       'It must also be changed in another system',
     );
@@ -317,7 +317,7 @@ describe('a button', () => {
   test('pressed twice in a hurry is two requests, each with its own answer', async () => {
     const status = await ask(world, '/secret status media/twice', { channel: channels.media });
     const before = cardsOf(world).length;
-    await Promise.all([press(world, status.entry, 'Who uses it'), press(world, status.entry, 'Who uses it')]);
+    await Promise.all([press(world, status.entry, 'Show usage'), press(world, status.entry, 'Show usage')]);
     await world.slack.until(() => cardsOf(world).length === before + 2, 'both answers');
   });
 });

@@ -37,7 +37,7 @@ test.each(commands.map(({ name }, index) => [name, index % someSecrets().length]
     const since = world.transcript.length;
     const { text, good } = await world.say(`/${name} ${share}`);
     expect(good).toBe(false);
-    expect(text).toContain('Treat it as exposed');
+    expect(text).toContain('Treat the key as exposed');
     expectNowhere(share, since);
   },
 );
@@ -56,11 +56,9 @@ test('a form refuses them in a field of free text, and finds nothing for one in 
     });
     const refused = await world.slack.until(() => {
       const view = world.slack.modal(people.admin);
-      return view !== undefined && formText(world, view).includes('Treat it as exposed') && view;
+      return view !== undefined && formText(world, view).includes('Treat the key as exposed') && view;
     }, 'the form to refuse it');
-    expect(formText(world, refused)).toMatch(
-      /looks like (an unseal share|the private key of an age recipient)/,
-    );
+    expect(formText(world, refused)).toMatch(/looks like (an unseal key|an age private key)/);
     expectNowhere(share, since);
   }
 });

@@ -137,7 +137,7 @@ describe('text that looks like a share', () => {
 
   test('and whoever typed one is asked to treat it as exposed', () => {
     const { title, lines = [] } = shareRefusal();
-    expect([title, ...lines].map(plainText).join('\n')).toContain('Treat it as exposed');
+    expect([title, ...lines].map(plainText).join('\n')).toContain('Treat the key as exposed');
   });
 });
 
@@ -213,7 +213,7 @@ describe('the private half of an age key', () => {
 
   test('is refused calmly, with what it decrypts and what to do', () => {
     const { title, lines = [] } = ageKeyRefusal();
-    expect(plainText(title)).toContain('nothing of it was read, kept or logged');
-    expect(lines.map(plainText).join(' ')).toMatch(/Treat it as exposed.*sops updatekeys/);
+    expect(plainText(title)).toContain('didn’t use, store or log it');
+    expect(lines.map(plainText).join(' ')).toMatch(/Treat the key as exposed.*sops updatekeys/);
   });
 });

@@ -62,7 +62,7 @@ describe('a replica that dies over somebody’s access', async () => {
     const last = house.messages.flatMap((cards) => plainText(cards.at(-1)?.title ?? ''));
     // In Slack a message is found again whose place nobody had saved.
     expect(last.filter((title) => !title.includes('asks for'))).toEqual([
-      '@robin has no access to database/readonly any more',
+      '@robin no longer has access to database/readonly',
     ]);
     expect(house.replies.size).toBe(2);
   });

@@ -51,7 +51,7 @@ describe('a replica that dies over a renewal', async () => {
       const last = house.messages
         .flatMap((cards) => cards.at(-1) ?? [])
         .filter(({ state }) => state !== 'working');
-      expect(last.map(({ title }) => plainText(title))).toEqual(['Certificate media/web is renewed']);
+      expect(last.map(({ title }) => plainText(title))).toEqual(['Renewed certificate media/web']);
       // Asked for again it is the same request: the ticket names the revision that is to be replaced.
       expect(new Set(house.certificates.tickets.map((ticket) => JSON.stringify(ticket))).size).toBe(1);
       expect([...house.leases.stored.keys()].filter((name) => name.startsWith('lock-'))).toEqual([]);

@@ -68,23 +68,23 @@ describe('parsing words', () => {
   });
 
   test.each<[string, string]>([
-    ['secret rotate media/jellyfin --lenght 40', 'there is no flag “--lenght”'],
-    ['secret rotate media/jellyfin --target x', 'there is no flag “--target”'],
+    ['secret rotate media/jellyfin --lenght 40', 'unknown flag “--lenght”'],
+    ['secret rotate media/jellyfin --target x', 'unknown flag “--target”'],
     ['secret rotate media/jellyfin --length', '--length needs a value'],
-    ['secret rotate media/jellyfin --restart=yes', '--restart takes no value'],
-    ['secret rotate media/jellyfin --length 40 --length 41', '--length is given twice'],
-    ['secret rotate media/jellyfin --restart --no-restart', '--restart is given twice'],
+    ['secret rotate media/jellyfin --restart=yes', '--restart doesn’t take a value'],
+    ['secret rotate media/jellyfin --length 40 --length 41', '--length was specified twice'],
+    ['secret rotate media/jellyfin --restart --no-restart', '--restart was specified twice'],
     ['secret rotate media/jellyfin --length many', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --length 1e3', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --length -1', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --length 12.5', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --kind emoji', '--kind must be one of password, hex,'],
-    ['secret rotate media/jellyfin ../x', 'Properties can only contain letters, digits'],
-    ['secret list media home', '“home” is one word too many'],
+    ['secret rotate media/jellyfin ../x', 'Keys can only contain letters, digits'],
+    ['secret list media home', 'unexpected argument “home”'],
     ['secret list Media', 'Namespace can only contain lowercase letters'],
-    ['secret status media/jellyfin extra', '“extra” is one word too many'],
-    ['vault status now', '“now” is one word too many'],
-    [`secret status ${'x '.repeat(300)}`, 'more than 200 words'],
+    ['secret status media/jellyfin extra', 'unexpected argument “extra”'],
+    ['vault status now', 'unexpected argument “now”'],
+    [`secret status ${'x '.repeat(300)}`, 'more than 200 arguments'],
   ])('/%s is not run: %s', (line, why) => {
     const card = cardOf(line);
     expect(card.state).toBe('failure');
@@ -139,7 +139,7 @@ describe('parsing words', () => {
     const fresh = commands.find(({ name }) => name === 'secret new');
     if (fresh === undefined) throw new Error('there is no new');
     const empty = dispatcher.parseFields(fresh, {}, admin);
-    expect(empty).toMatchObject({ kind: 'ask', why: expect.stringContaining('Required: Name, Properties.') });
+    expect(empty).toMatchObject({ kind: 'ask', why: expect.stringContaining('Required: Name, Keys.') });
     expect(cardOf('secret new').title).toContain('Name is missing');
     const rawArgs = {
       category: 'certificate',

@@ -113,11 +113,11 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   const dialog = page.getByRole('dialog');
   await dialog.waitFor();
   // Most secrets are an application's, so its fields are there at once.
-  expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Properties']);
+  expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Keys']);
   await dialog.getByText('encrypted in Git, for secrets').waitFor();
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
   await page.keyboard.press('Space');
-  await dialog.getByRole('textbox', { name: 'Properties' }).waitFor();
+  await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();
   // The form was drawn anew, and the keyboard is where it was.
   for (const category of ['infrastructure', 'application', 'certificate']) {
     await page.keyboard.press('ArrowDown');
@@ -128,7 +128,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   }
   expect(await labels(page)).toEqual(['Category (optional)', 'Name', 'DNS names', 'Reason (optional)']);
   await page.keyboard.press('ArrowUp');
-  await dialog.getByRole('textbox', { name: 'Properties' }).waitFor();
+  await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();
   await page.keyboard.press('Tab');
   await page.keyboard.type('media/jellyseerr');
   await page.keyboard.press('Tab');
@@ -193,7 +193,7 @@ it('keeps what is known of a line that was typed, and shows the public key of a 
   await dialog.waitFor();
   expect(await dialog.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('media/jellyfin-vpn');
   expect(await dialog.getByRole('combobox', { name: /^Kind/ }).inputValue()).toBe('wireguard');
-  await dialog.getByRole('textbox', { name: 'Properties' }).fill('wg');
+  await dialog.getByRole('textbox', { name: 'Keys' }).fill('wg');
   await dialog.getByRole('button', { name: 'Create pull request' }).click();
   await dialog.waitFor({ state: 'hidden' });
   await page

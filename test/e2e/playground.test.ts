@@ -67,7 +67,7 @@ it('asks for what is missing by a form that is searched by typing', async (conte
   await target.pressSequentially('jelly');
   await dialog.getByRole('option', { name: 'media/jellyfin' }).waitFor();
   await target.press('Enter');
-  const properties = dialog.getByRole('combobox', { name: /^Properties/ });
+  const properties = dialog.getByRole('combobox', { name: /^Keys/ });
   await properties.click();
   await dialog.getByRole('option', { name: 'api-key' }).click();
   const before = await page.locator('article strong', { hasText: live }).count();

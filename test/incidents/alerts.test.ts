@@ -86,7 +86,7 @@ test('a share is refused wherever it is typed, and stored nowhere', async () => 
   ]) {
     const { text, good } = await world.say(line);
     expect(good).toBe(false);
-    expect(text).toContain('Treat it as exposed');
+    expect(text).toContain('Treat the key as exposed');
     // The text begins with what Ada typed.
     expect(text.slice(text.indexOf('\n'))).not.toContain(share);
   }

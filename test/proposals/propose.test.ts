@@ -375,7 +375,7 @@ describe('refused before anything is written:', () => {
       'secret new home/smtp password --category application',
       'kv/home/smtp already exists in Vault: v7',
     ],
-    ['no property', 'secret new media/jellyseerr --category application', 'Properties is missing'],
+    ['no property', 'secret new media/jellyseerr --category application', 'Keys is missing'],
     [
       'a name without a namespace',
       'secret new jellyseerr api-key --category application',
@@ -390,7 +390,7 @@ describe('refused before anything is written:', () => {
     [
       'a property of a certificate',
       'secret new media/web tls.key --category certificate --dns web.example.org',
-      'Properties can’t be used when --category is certificate',
+      'Keys can’t be used when --category is certificate',
     ],
     [
       'a DNS name of an application',

@@ -203,9 +203,9 @@ describe('a value that only a person has, for a new secret', () => {
     } as const;
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token'], { ready }));
     const status = shownText(await house.ask('secret status media/jellyseerr'));
-    expect(status).toContain('media/jellyseerr waits for its first value');
+    expect(status).toContain('media/jellyseerr is waiting for its first value');
     expect(status).toContain('enter it: /secret set');
-    expect(shownText(await house.ask('secret list media'))).toContain('waits for a value');
+    expect(shownText(await house.ask('secret list media'))).toContain('is waiting for a value');
     appliedNew(house);
     expect((await giveByPage(house, bringNew)).state).toBe('written');
     await house.follow(() => cardOf(house).state === 'success');

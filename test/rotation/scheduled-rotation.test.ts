@@ -14,7 +14,7 @@ test('due secrets are rotated once, in sequence, during the window', async () =>
   const house = openHouse();
   const days = 24 * 60 * 60_000;
   const card = await house.ask('secret policy media/jellyfin every 30d --auto');
-  expect(shownText(card)).toContain('rotates itself every');
+  expect(shownText(card)).toContain('will be rotated automatically every');
   await house.ask('secret policy home/paperless every 30d');
   expect((await house.ask('secret policy media/sonarr --auto')).title).toContain('is missing');
   const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
@@ -22,7 +22,7 @@ test('due secrets are rotated once, in sequence, during the window', async () =>
     house.cluster.add(externalSecret(name, [], { staticRoles: [role] }));
   house.vault.rotations.set('linkding', '2026-11-01T00:00:00.123456789Z');
   expect((await house.ask('secret policy home/linkding every 30d --auto')).title).toBe(
-    'The database password of home/linkding rotates itself every 30 days',
+    'The database password for home/linkding will be rotated automatically every 30 days',
   );
 
   let now = Date.parse('2099-01-01T12:00:00Z');

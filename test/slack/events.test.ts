@@ -131,7 +131,7 @@ describe('a direct message', () => {
       'the refusal',
       patience,
     );
-    expect(visibleMessages(slack, robin.user, channel)[1]).toContain('looks like an unseal share');
+    expect(visibleMessages(slack, robin.user, channel)[1]).toContain('looks like an unseal key');
     expect(dispatcher.readings).toEqual([]);
   });
 

@@ -119,7 +119,7 @@ describe('the output', () => {
     const { text } = await run(openHouse(), 'secret list --bogus');
     expect(text).toBe(
       [
-        '✗ `/secret list` was not run: there is no flag “--bogus”',
+        '✗ `/secret list` was not run: unknown flag “--bogus”',
         '  /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
         '  Nothing changed. For example: /secret list',
         '',

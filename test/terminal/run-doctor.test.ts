@@ -173,7 +173,7 @@ describe('chatelaine doctor', () => {
     expect(help.text).toContain('/vault doctor [--all | --no-all]');
     expect(help.code).toBe(exitCodes.done);
     const wrong = await run('unread', ['--everything']);
-    expect(wrong.text).toContain('there is no flag “--everything”');
+    expect(wrong.text).toContain('unknown flag “--everything”');
     expect(wrong.code).toBe(exitCodes.usage);
   });
 });

@@ -39,7 +39,7 @@ describe('the status of a certificate', () => {
     certificates.says = 'the order was refused';
     const card = await ask('secret status media/web');
     expect(card.state).toBe('warning');
-    expect(wordsOf(card)).toContain('Its request says “the order was refused”');
+    expect(wordsOf(card)).toContain('Its CertificateRequest reports “the order was refused”');
   });
 
   test('is not shown if a secret has the same name', async () => {
@@ -60,7 +60,7 @@ describe('rotating a certificate', () => {
     const opened = house();
     const card = await opened.ask('secret rotate media/web --reason planned');
     expect(card.state).toBe('success');
-    expect(card.title).toBe('Certificate media/web is renewed');
+    expect(card.title).toBe('Renewed certificate media/web');
     expect(opened.certificates.renewed).toEqual(['media/web']);
   });
 
@@ -70,17 +70,17 @@ describe('rotating a certificate', () => {
     certificates.says = 'rate limited';
     const card = await ask('secret rotate web');
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toContain('Its CertificateRequest says “rate limited”.');
+    expect(wordsOf(card)).toContain('Its CertificateRequest reports “rate limited”.');
     expect(wordsOf(card)).toContain('stays in use until it expires');
   });
 
   test('is refused if the issuer is not ready, or it is being issued', async () => {
     const { certificates, ask } = openHouse();
-    expect(wordsOf(await ask('secret rotate media/web'))).toContain('is not there');
+    expect(wordsOf(await ask('secret rotate media/web'))).toContain('doesn’t exist');
     certificates.known.push({ ...issuer, ready: { status: 'False', reason: 'Down', message: '' } });
     expect(wordsOf(await ask('secret rotate media/web'))).toContain('is not Ready (Down)');
     certificates.add(certificate('media/web', { issuing: { now: true, reason: '', message: 'soon' } }));
-    expect(wordsOf(await ask('secret rotate media/web'))).toContain('cert-manager is issuing it already');
+    expect(wordsOf(await ask('secret rotate media/web'))).toContain('cert-manager is already issuing it');
     expect(certificates.renewed).toEqual([]);
   });
 
@@ -90,14 +90,16 @@ describe('rotating a certificate', () => {
     const notBefore = new Date(Date.now() - 3_600_000).toISOString();
     opened.certificates.add(certificate('media/web', { notBefore }));
     opened.certificates.requestedAt = new Date().toISOString();
-    expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain('the pause between two is 10 min');
+    expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain('the minimum interval is 10 min');
     // By a clock that is ahead of ours.
     opened.certificates.requestedAt = new Date(Date.now() + 3_600_000).toISOString();
     expect((await opened.ask('secret rotate media/web')).state).toBe('success');
   });
 
   test('accepts no recipe', async () => {
-    expect(wordsOf(await house().ask('secret rotate media/web --length 20'))).toContain('takes no length');
+    expect(wordsOf(await house().ask('secret rotate media/web --length 20'))).toContain(
+      'Length can’t be used with a certificate',
+    );
   });
 
   test('needs the right to rotate', async () => {

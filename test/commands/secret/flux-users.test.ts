@@ -25,10 +25,10 @@ test('uses lists what Flux fills the value into, and what it would do', async ()
       A rotation would restart nothing.
       Flux would reconcile Kustomization media/apps and HelmRelease media/sonarr.
       Kustomization media/apps (substituteFrom): Flux would be asked to reconcile it
-      HelmRelease media/sonarr (valuesFrom): Flux would reconcile it by itself
-      ExternalSecret media/sonarr (data): would be synced, and proven
+      HelmRelease media/sonarr (valuesFrom): Flux would reconcile it automatically
+      ExternalSecret media/sonarr (data): would be synced and verified
       Path: kv/media/sonarr
-      What reads Vault without External Secrets, or from another cluster, can’t be seen from here.
+      Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.
       Status: /secret status media/sonarr
       Request ID
     "

@@ -108,7 +108,7 @@ describe('secret freeze and thaw', () => {
     const house = openHouse();
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
     const card = await house.ask('secret policy media/sonarr token --location external');
-    expect(wordsOf(card)).toContain('The policy of media/sonarr was not changed\nIt can’t be reached.');
+    expect(wordsOf(card)).toContain('The policy for media/sonarr was not changed\nIt can’t be reached.');
     expect(wordsOf(card)).toContain('can’t check for freezes, so nothing was changed');
     expectUntouched(house);
   });

@@ -54,8 +54,8 @@ describe('secret lease', () => {
     const one = await asked(house);
     await until('the card is shown', () => house.messages.length > 0);
     expect(stable(shown(house))).toMatchInlineSnapshot(`
-      "○ @kim asks for database/readonly for 30 min   asked by @kim
-        @U0ADMIN can approve it until TIME, with their own login to Vault:
+      "○ @kim requested database/readonly for 30 min   asked by @kim
+        @U0ADMIN can approve it until TIME, using their own Vault login:
         bao write auth/lease/database/readonly/role/kim/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/kim/custom-secret-id secret_id=TICKET
         Reason   invoices are missing
         Request ID
@@ -64,8 +64,8 @@ describe('secret lease', () => {
     access.approve(one);
     await until('the person is told', () => house.replies.size === 1);
     expect(stable([...house.replies.values()][0] as Card)).toMatchInlineSnapshot(`
-      "○ database/readonly: approved, not fetched yet
-        @kim, fetch it until TIME, with your own login to Vault:
+      "○ database/readonly: approved, waiting for login
+        @kim, fetch your credentials by TIME, using your own Vault login:
         token=$(bao write -field=token auth/lease/database/readonly/login secret_id=TICKET role_id=$(bao read -field=role_id auth/lease/database/readonly/role/kim/role-id)) && export BAO_TOKEN=$token && bao read database/creds/readonly
       "
     `);
@@ -73,23 +73,23 @@ describe('secret lease', () => {
     await until('the channel sees it begin', () => JSON.stringify(shown(house)).includes('has access'));
     expect(stable(shown(house))).toMatchInlineSnapshot(`
       "● @kim has access to database/readonly   asked by @kim
-        Vault ends it at TIME.
-        Done earlier? In the same shell: bao token revoke -self
+        Vault revokes it at TIME.
+        If you finish early, run this in the same shell: bao token revoke -self
         Reason   invoices are missing
-        A Vault administrator can end it now: bao lease revoke auth/lease/database/readonly/login/LOGIN
+        To revoke it now, a Vault admin can run bao lease revoke auth/lease/database/readonly/login/LOGIN
         Request ID
       "
     `);
     access.logOut(one);
     expect(stable(await ended)).toMatchInlineSnapshot(`
-      "✓ @kim has no access to database/readonly any more   asked by @kim
-        Vault has ended the login, and removes the credentials that it had fetched.
+      "✓ @kim no longer has access to database/readonly   asked by @kim
+        Vault has revoked the login, and removes the credentials that were fetched with it.
         Reason   invoices are missing
         Request ID
       "
     `);
     expect(stable([...house.replies.values()][1] as Card)).toMatchInlineSnapshot(`
-      "· @kim has no access to database/readonly any more
+      "· @kim no longer has access to database/readonly
       "
     `);
     expect(house.log.filter(({ message }) => message.startsWith('access '))).toEqual(
@@ -110,9 +110,9 @@ describe('secret lease', () => {
     house.vault.access.approve(one);
     one.endsAt = Date.now() - 60_000;
     const card = await ended;
-    expect(card.title).toEqual([{ person: mediaPerson }, ' got no access to database/readonly']);
+    expect(card.title).toEqual([{ person: mediaPerson }, ' did not use the access to database/readonly']);
     expect(card.actions).toEqual([
-      { label: 'Ask again', command: 'secret lease database/readonly --for 30m', opensForm: true },
+      { label: 'Request again', command: 'secret lease database/readonly --for 30m', opensForm: true },
     ]);
   });
 
@@ -164,7 +164,7 @@ describe('secret lease', () => {
     const house = openLeasing();
     const card = await resumeWith(house, {});
     expect(card?.title).toEqual([{ person: mediaPerson }, '’s request for database/readonly has expired']);
-    expect(card?.lines).toEqual(['No approval was seen in time. Ask again if it is still needed.']);
+    expect(card?.lines).toEqual(['No approval was seen in time. Request access again if you still need it.']);
   });
 
   const saying = (house: House, words: string): Promise<unknown> =>
@@ -189,7 +189,7 @@ describe('secret lease', () => {
       const ended = house.ask(asks, mediaPerson);
       const own = await asked(house);
       access.approve(own);
-      await saying(house, 'approved, not fetched');
+      await saying(house, 'approved, waiting for login');
       access.logIn(own);
       const other = someoneElseLogsIn(house);
       await saying(house, 'has access');
@@ -209,7 +209,7 @@ describe('secret lease', () => {
     await saying(house, 'may already have logged in');
     expect(shownText(shown(house))).toContain('custom-secret-id');
     access.approve(own);
-    await saying(house, 'approved, not fetched');
+    await saying(house, 'approved, waiting for login');
     access.logIn(own);
     await saying(house, 'has access');
     access.logOut(own);
@@ -230,7 +230,7 @@ describe('secret lease', () => {
     const ended = house.ask(asks, mediaPerson);
     const own = await asked(house);
     house.vault.access.approve(own);
-    await saying(house, 'approved, not fetched');
+    await saying(house, 'approved, waiting for login');
     house.vault.access.logIn(own);
     house.vault.access.logOut(own);
     expect(shownText(await ended)).toContain('· @kim may have used database/readonly');
@@ -260,8 +260,8 @@ describe('secret lease', () => {
     await until('the channel is warned', isWarned);
     expect(stable(shown(house))).toMatchInlineSnapshot(`
       "▲ @kim may still have access to database/readonly   asked by @kim
-        Its time is over, but Vault hasn’t said that it has ended: it does that as soon as it is unsealed and reaches the database.
-        If it doesn’t, a Vault administrator can: bao lease revoke auth/lease/database/readonly/login/h0
+        The access has expired, but Vault hasn’t confirmed that it was revoked. Vault revokes it as soon as it is unsealed and can reach the database.
+        If that doesn’t happen, a Vault admin can run bao lease revoke auth/lease/database/readonly/login/h0
         Reason   invoices
         Vault status: /vault status
         Request r
@@ -280,7 +280,7 @@ describe('secret lease', () => {
     house.vault.fails.set('accessTicket', fault('vault-denied', 'the policy lacks it'));
     const card = await ended;
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('Vault ends it by itself, 30 min after the login');
+    expect(shownText(card)).toContain('Vault revokes it automatically 30 min after the login');
   });
 
   test.each([
@@ -288,13 +288,13 @@ describe('secret lease', () => {
       'a role that Vault has not',
       'secret lease database/other --reason x',
       mediaPerson,
-      'has nothing by that name',
+      'has no role with that name',
     ],
     [
       'longer than Vault gives it',
       'secret lease database/readonly --for 5h --reason x',
       mediaPerson,
-      'for 4 h at most',
+      'limits this access to 4 h',
     ],
     ['for days', 'secret lease database/readonly --for 13h --reason x', mediaPerson, 'from 5m to 12h'],
     ['for a moment', 'secret lease database/readonly --for 1m --reason x', mediaPerson, 'from 5m to 12h'],
@@ -309,11 +309,11 @@ describe('secret lease', () => {
       'a command as a name',
       'secret lease database/a;reboot --reason x',
       mediaPerson,
-      'a name as Vault has it',
+      'a Vault mount and role',
     ],
     ['a path', 'secret lease database/creds/readonly --reason x', mediaPerson, 'database/readonly'],
-    ['somebody unknown to Vault', asks, syncPerson, 'doesn’t say who you are in Vault'],
-    ['a terminal', asks, shell, 'doesn’t tell who you are'],
+    ['somebody unknown to Vault', asks, syncPerson, 'Vault username is not in the configuration'],
+    ['a terminal', asks, shell, 'can’t verify your identity'],
     ['nobody with the right', asks, stranger, 'You don’t have permission to request temporary access'],
   ])('asks nobody for %s', async (_what, line, who, words) => {
     const house = openLeasing();
@@ -324,6 +324,6 @@ describe('secret lease', () => {
 
   test('asks nobody if there is nobody else', async () => {
     const house = openLeasing({ peopleInVault: { [mediaPerson.id]: RoleName.parse('kim') } });
-    expect(shownText(await house.ask(asks, mediaPerson))).toContain('Nobody else could approve it');
+    expect(shownText(await house.ask(asks, mediaPerson))).toContain('No one else could approve it');
   });
 });

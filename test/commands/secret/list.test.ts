@@ -24,7 +24,7 @@ describe('secret list', () => {
     const card = await house.ask('secret list', mediaPerson);
     expect([...(card.table?.rows ?? [])].map(([name]) => name)).toEqual(['media/jellyfin', 'media/sonarr']);
     expect(wordsOf(await house.ask('secret list home', mediaPerson))).toContain(
-      'You can see no secret in home',
+      'No secrets in home are visible to you',
     );
   });
 
@@ -37,7 +37,7 @@ describe('secret list', () => {
       title: 'Vault is sealed: no secrets are served',
     });
     expect(card.lines?.[0]).toBe(
-      'Apps keep what they have. When last synced: All 3 secrets in media are Ready.',
+      'Running apps keep their current secrets. Last synced: All 3 secrets in media are Ready.',
     );
   });
 
@@ -48,7 +48,7 @@ describe('secret list', () => {
       fault('cache-not-ready', 'ExternalSecrets are still being listed'),
     );
     expect(wordsOf(await house.ask('secret list'))).toContain(
-      'The secrets can’t be listed\nExternalSecrets are still being listed.',
+      'Can’t list secrets\nExternalSecrets are still being listed.',
     );
   });
 });

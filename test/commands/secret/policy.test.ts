@@ -8,8 +8,8 @@ describe('secret policy', () => {
   test('stores a location, and explains what it means', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token --location external');
-    expect(card.title).toBe('token of media/sonarr: issued by a vendor');
-    expect(wordsOf(card)).toContain('It can’t be rotated from here');
+    expect(card.title).toBe('token in media/sonarr: issued by a vendor');
+    expect(wordsOf(card)).toContain('Chatelaine won’t rotate it');
     expect(house.vault.writes).toEqual(['annotate media/sonarr chatelaine-locations']);
     expect(wordsOf(await house.ask('secret rotate media/sonarr'))).toContain(
       'media/sonarr was not rotated\ntoken can’t be rotated automatically.',
@@ -27,7 +27,7 @@ describe('secret policy', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
     expect(wordsOf(await house.ask('secret policy media/sonarr every 30d --auto'))).toContain(
-      'A database would keep the old token. Nothing changed.\n/secret rotate media/sonarr token says what to do instead.',
+      'A database would keep the old token. Nothing changed.\nFor instructions, run /secret rotate media/sonarr token.',
     );
   });
 
@@ -51,7 +51,7 @@ describe('secret policy', () => {
       const house = withRole();
       const overdue = async (): Promise<string> => wordsOf(await house.ask('secret list --overdue'));
       await house.ask('secret policy media/linkding every 12w');
-      expect(await overdue()).toContain('linkding of media/linkding: overdue for');
+      expect(await overdue()).toContain('linkding in media/linkding: overdue for');
       expect((await house.ask('secret status media/linkding')).fields).toContainEqual({
         label: 'Rotation of linkding',
         value: expect.arrayContaining([expect.stringContaining('every 84 days, overdue for')]) as unknown,
@@ -69,7 +69,7 @@ describe('secret policy', () => {
       expect(refused.title).toBe('You don’t have permission to change policies');
       expect(house.leases.stored.size).toBe(0);
       const card = await house.ask('secret policy media/linkding linkding --location shared');
-      expect(wordsOf(card)).toContain('Vault itself sets it in a database');
+      expect(wordsOf(card)).toContain('Vault manages this database password');
     });
   });
 });

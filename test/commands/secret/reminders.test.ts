@@ -9,7 +9,7 @@ describe('rotation policies', () => {
     async (how) => {
       const house = openHouse();
       const card = await house.ask(`secret policy media/jellyfin ${how}`);
-      expect(card.title).toBe('media/jellyfin is to be rotated every 90 days');
+      expect(card.title).toBe('media/jellyfin is due for rotation every 90 days');
       const status = await house.ask('secret status media/jellyfin');
       const field = status.fields?.find(({ label }) => label === 'Rotation');
       expect(plainText(field?.value ?? '')).toMatch(/^every 90 days, due in 90 days; last \d{4}-\d\d-\d\d/);
@@ -22,7 +22,7 @@ describe('rotation policies', () => {
   test('of a property, beside its location', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token every 4w --location external');
-    expect(card.title).toBe('token of media/sonarr is to be rotated every 28 days');
+    expect(card.title).toBe('token in media/sonarr is due for rotation every 28 days');
     expect(house.vault.secrets.get('media/sonarr')?.custom).toMatchObject({
       'chatelaine-every': 'token=28d',
       'chatelaine-locations': 'token=external',
@@ -31,7 +31,7 @@ describe('rotation policies', () => {
 
   test.each([
     ['secret policy media/jellyfin', '--every is missing'],
-    ['secret policy media/jellyfin --location external', 'Properties is missing'],
+    ['secret policy media/jellyfin --location external', 'Keys is missing'],
     ['secret policy media/jellyfin every soon', '--every is not a valid duration'],
     ['secret policy media/jellyfin every', '--location is missing'],
   ])('/%s is asked for or refused', async (line, why) => {
@@ -54,13 +54,13 @@ describe('rotation policies', () => {
     const card = await house.ask('secret list --overdue');
     expect((card.lines ?? []).map(plainText)).toEqual([
       expect.stringMatching(
-        /^api-key of media\/jellyfin \(\+1\): overdue for .+, every day\. Last rotated 2026-01-01 by U1$/,
+        /^api-key in media\/jellyfin \(\+1\): overdue for .+, every day\. Last rotated 2026-01-01 by U1$/,
       ),
-      expect.stringMatching(/^secret of security\/dex: overdue for .* by U2$/),
+      expect.stringMatching(/^secret in security\/dex: overdue for .* by U2$/),
     ]);
     const theirs = await house.ask('secret list --overdue', mediaPerson);
     expect((theirs.lines ?? []).map(plainText)).toEqual([
-      expect.stringContaining('api-key of media/jellyfin: '),
+      expect.stringContaining('api-key in media/jellyfin: '),
     ]);
     await house.ask('secret rotate media/jellyfin api-key');
     expect(house.vault.secrets.get('media/jellyfin')?.custom['chatelaine-rotated']).toMatch(

@@ -11,16 +11,16 @@ describe('secret status', () => {
     const card = await house.ask('secret status jellyfin');
     expect(shownText(card).replace(/\d+ ms ago/, 'AGO')).toMatchInlineSnapshot(`
       "✓ media/jellyfin: every app has the newest version (v8)
-        v8 of kv/media/jellyfin was written AGO, asked for by U0ADMIN.
-        Properties   api-key
+        v8 of kv/media/jellyfin was written AGO, requested by U0ADMIN.
+        Keys   api-key
         home/homarr: Ready, synced AGO
         media/jellyfin: Ready, synced AGO
         Store: ClusterSecretStore vault
         api-key: only in Vault and its Secrets
         kv/media/jellyfin keeps 10 versions unless the mount says otherwise.
-        The last version seen to run everywhere was v8.
+        The last verified version was v8.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
-        Who uses it: /secret uses media/jellyfin
+        Show usage: /secret uses media/jellyfin
         History: /secret history media/jellyfin
         Request ID
       "
@@ -53,8 +53,8 @@ describe('secret status', () => {
     house.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
     const card = await house.ask('secret status media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(card.title).toBe('Whether media/jellyfin is up to date is not known');
-    expect(wordsOf(card)).toContain('kv/media/jellyfin can’t be looked at: Vault is sealed.');
+    expect(card.title).toBe('Can’t tell whether media/jellyfin is up to date');
+    expect(wordsOf(card)).toContain('Can’t read kv/media/jellyfin: Vault is sealed.');
   });
 
   test('names properties that Vault does not have, and how to set them', async () => {

@@ -16,10 +16,10 @@ describe('secret uses', () => {
         Deployment media/jellyfin (env): would be restarted
         Deployment media/sidecar (env): would be restarted by Reloader
         CronJob media/report (env): reads the new value on its next run
-        ExternalSecret home/homarr (data): would be synced, and proven
-        ExternalSecret media/jellyfin (data): would be synced, and proven
+        ExternalSecret home/homarr (data): would be synced and verified
+        ExternalSecret media/jellyfin (data): would be synced and verified
         Path: kv/media/jellyfin
-        What reads Vault without External Secrets, or from another cluster, can’t be seen from here.
+        Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.
         Status: /secret status media/jellyfin
         Request ID
       "
@@ -31,17 +31,17 @@ describe('secret uses', () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     expect(shownText(await house.ask('secret uses media/sonarr'))).toContain(
-      'token: the database took it when it was new, and takes no other, so it would not be rotated.',
+      'token: the database only reads it when it is first initialized, so it would not be rotated.',
     );
   });
 
   test('says so if nobody reads a property', async () => {
     expect(shownText(await openHouse().ask('secret uses media/jellyfin api-kye'))).toMatchInlineSnapshot(`
-      "· Nothing in this cluster reads api-kye of media/jellyfin
-        Is the name right? These are there: /secret status media/jellyfin
+      "· Nothing in this cluster reads api-kye in media/jellyfin
+        Check the key name. Available keys: /secret status media/jellyfin
         A rotation would restart nothing.
         Path: kv/media/jellyfin
-        What reads Vault without External Secrets, or from another cluster, can’t be seen from here.
+        Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.
         Status: /secret status media/jellyfin
         Request ID
       "

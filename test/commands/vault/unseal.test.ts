@@ -103,7 +103,7 @@ describe('vault unseal', () => {
   test('accepts no share', async () => {
     const house = houseWithSealed();
     const card = await house.ask(`vault unseal vault-2 ${Buffer.alloc(33, 'aZ3/x').toString('hex')}0f1e2d`);
-    expect(wordsOf(card)).toContain('Treat it as exposed');
+    expect(wordsOf(card)).toContain('Treat the key as exposed');
     expect(house.log).toEqual([]);
   });
 });

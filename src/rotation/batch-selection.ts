@@ -44,7 +44,7 @@ export function selectSecrets(
     if (found.length > 0 || mayBeEmpty.has(scope) || userOfScope(scope) !== undefined) return found;
     throw new ChatelaineError({
       code: 'no-such-secret',
-      doing: `looking for ${scope}`,
+      doing: `selecting the secrets in ${scope}`,
       wrong: `no secret that you can see matches ${scope}`,
       state: 'Nothing changed.',
       next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,

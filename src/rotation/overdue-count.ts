@@ -27,7 +27,7 @@ export class OverdueCount {
 
   loop(): Loop {
     return everyWhileLeading(this.#options, {
-      name: 'the count of overdue rotations',
+      name: 'overdue rotation count',
       everyMs: countCheckMs,
       timeoutMs: reminderTimeoutMs,
       isLeader: () => this.#options.role() === 'leader',

@@ -45,9 +45,9 @@ export function reminderCard({ overdue, unreadable }: RotationReport, now: numbe
       ...(more > 0 ? [['And ', `${more} more: `, { command: '/secret list --overdue' }]] : []),
       'This list is posted once a week.',
       [
-        'To change a policy: ',
+        'To change a policy, run ',
         { command: '/secret policy NAME --every 90d' },
-        ', or ',
+        '. To turn it off, use ',
         { code: '--every never' },
         '.',
       ],

@@ -121,7 +121,7 @@ export function scheduledBatchState(
   return {
     scope: scheduledScope,
     isLeak: false,
-    reason: 'due by its policy',
+    reason: 'scheduled rotation',
     rotations: rotations.slice(0, maxPaths),
     left: [],
     since,

@@ -104,7 +104,7 @@ async function assertNotCancelled(context: StepContext<SetByHandState>): Promise
 function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-conflict',
-    doing: `restoring ${target}`,
+    doing: `rolling back ${target}`,
     wrong: `another operation wrote v${version} of ${mount}/${path} in the meantime, and a rollback would undo that too`,
     state: 'Nothing was restored.',
     next: say`Check what changed with ${suggest(`/secret history ${target}`)}, then run ${suggest(`/secret undo ${target}`)} again.`,

@@ -12,7 +12,7 @@ const cardWords = { doing: 'Setting', done: 'set', retryVerb: 'set' };
 export function setCard(state: SetState, status: OperationStatus): Card {
   return versionCard(state, status, {
     ...cardWords,
-    value: 'entered by the person who asked',
+    value: 'entered by the requester',
     lines: state.warnings,
   });
 }
@@ -28,11 +28,11 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
   const step: Step = waiting
     ? {
         state: 'working',
-        text: `waiting for somebody to write ${where}${before === 0 ? '' : `, now v${before}`}`,
+        text: `waiting for someone to write ${where}${before === 0 ? '' : ` (currently v${before})`}`,
       }
     : {
         state: 'done',
-        text: `somebody wrote v${write.version} while this waited${before === 0 ? '' : `, was v${before}`}`,
+        text: `someone wrote v${write.version}${before === 0 ? '' : `, replacing v${before}`}`,
       };
   return versionCard(state, status, {
     ...cardWords,
@@ -41,19 +41,23 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
     isWriterKnown: true,
     lines: waiting
       ? [
-          ['Type this where you are logged in to Vault: ', { code: state.command }],
+          ['Run this command with your own Vault login: ', { code: state.command }],
           commandHelpLine(state.properties),
-          ['This waits until ', { time: state.until }, '; nothing is locked meanwhile.'],
+          [
+            'Chatelaine waits for the new version until ',
+            { time: state.until },
+            '. The secret isn’t locked in the meantime.',
+          ],
           ...state.warnings,
         ]
-      : ['Who wrote it can’t be seen from here: Vault’s audit log knows.', ...state.warnings],
+      : ['Chatelaine can’t confirm who wrote this version. The Vault audit log shows it.', ...state.warnings],
   });
 }
 
 /** Explains how the command behaves and what it requires. */
 function commandHelpLine(properties: readonly KeyChoice[]): Text {
   return [
-    `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes`,
+    `Use Bash or Zsh. The command prompts for ${plural(properties.length, 'the', 'each')} value without showing it, and keeps it out of the process list`,
     properties.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
   ];
 }

@@ -296,7 +296,7 @@ describe('a property whose value only a person has', () => {
     expect(ended).toContain(
       '✅ Set smtp-user and smtp-password in media/kavita\n  Synced v2 to media/kavita.',
     );
-    expect(ended).toContain('✓ somebody wrote v2 while this waited, was v1');
+    expect(ended).toContain('✓ someone wrote v2, replacing v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);
     expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita are applied/);
     expect(live).toContain(`as ${commit}`);

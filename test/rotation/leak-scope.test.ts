@@ -134,6 +134,22 @@ describe('keeps the old version, and is not green,', () => {
     expect(isReadable(house)).toBe(true);
   });
 
+  test.each([
+    ['shop', 'still readable: Secret shop/copy may have values from it. It is a copy.'],
+    ['gateway', 'still readable: something in a namespace that you can’t see may need it.'],
+  ])('if a copy of the Secret appears in %s during the rotation', async (namespace, expected) => {
+    const house = withShop();
+    house.vault.store.onChange(({ what }) => {
+      const copy = { kind: 'Secret', ...objectName(`${namespace}/copy`), why: 'It is a copy.' };
+      if (what === 'written') house.cluster.unverifiable.push(copy);
+    });
+    const card = await house.ask('secret leaked shop --confirm', shopPerson);
+    expect(card.state).toBe('failure');
+    expect(wordsOf(card)).toContain(expected);
+    expect(shownText(card) + reportOf(house)).not.toContain('gateway');
+    expect(isReadable(house)).toBe(true);
+  });
+
   test('if Vault accepts the deletion without carrying it out', async () => {
     const house = withShop();
     house.vault.deleteVersions = async () => undefined;

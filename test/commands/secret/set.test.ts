@@ -148,7 +148,7 @@ describe('secret set without a page', () => {
       known.currentVersion,
     );
     const card = await asked;
-    expect(shownText(card)).toContain('somebody wrote v8 while this waited, was v7');
+    expect(shownText(card)).toContain('someone wrote v8, replacing v7');
     expect(card.state).toBe('success');
     const { custom } = await house.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/^v8=\?\|/);
@@ -165,7 +165,7 @@ describe('secret set without a page', () => {
       (name) => [name as PropertyName, new SecretValue(brought)] as const,
     );
     await house.vault.patch('home/paperless' as never, new Map(values), currentVersion);
-    expect(shownText(await asked)).toContain(`somebody wrote v${currentVersion + 1} while this waited`);
+    expect(shownText(await asked)).toContain(`someone wrote v${currentVersion + 1}, replacing`);
   }, 20_000);
 
   test('counts what Reloader restarted before the version was seen', async () => {
@@ -201,12 +201,12 @@ describe('secret set without a page', () => {
     expect((await house.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
     const shown = (): string => shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
     await expect.poll(shown).toContain('bao kv patch -cas=8 -mount=kv media/jellyfin smtp=-');
-    expect(shown()).toContain('waiting for somebody to write kv/media/jellyfin, now v8');
+    expect(shown()).toContain('waiting for someone to write kv/media/jellyfin (currently v8)');
     expect((await house.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
     await expect.poll(shown).toContain('-cas=9');
     const values = new Map([['smtp' as PropertyName, new SecretValue(brought)]]);
     await house.vault.patch('media/jellyfin' as never, values, 9);
-    expect(shownText(await asked)).toContain('somebody wrote v10 while this waited');
+    expect(shownText(await asked)).toContain('someone wrote v10, replacing');
     const { custom } = await house.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/v10=\?\|.*v9=U0ADMIN\|.*v8=U0ADMIN\|/);
   }, 20_000);

@@ -22,15 +22,11 @@ export const confirm = defineCommand({
   allowedWhileFrozen: true,
   args: z.object({
     item: z.enum(confirmable).meta({ title: 'What', description: confirmable.join(', ') }),
-    note: z
-      .string()
-      .max(200)
-      .optional()
-      .meta({
-        title: 'Note',
-        description: 'Optional note, visible to everyone with read permission',
-        isFreeText: true,
-      }),
+    note: z.string().max(200).optional().meta({
+      title: 'Note',
+      description: 'Optional note, visible to everyone with read permission',
+      isFreeText: true,
+    }),
   }),
   positional: ['item'],
   async handler({ actor, recovery, call }, { item, note }) {
@@ -46,7 +42,7 @@ export const confirm = defineCommand({
       card: {
         state: 'success',
         title: `Confirmed: ${title.toLowerCase()}`,
-        lines: [`You say that ${claim}.`, ['That counts until ', { time: until }, '.']],
+        lines: [`You confirmed that ${claim}.`, ['This confirmation is valid until ', { time: until }, '.']],
         actions: [{ label: 'Readiness', command: 'vault readiness' }],
       },
     };
@@ -55,15 +51,15 @@ export const confirm = defineCommand({
 
 function noteRefused(problem: string): ChatelaineError {
   return refusal(
-    `the note can’t be kept: ${problem}`,
-    'Use plain words. If that was a secret, treat it as leaked, and delete the message it is in.',
+    `the note can’t be saved: ${problem}`,
+    'Use plain text. If the note contained a secret, treat it as leaked and delete the message that contains it.',
   );
 }
 
 function notAShareHolder(): ChatelaineError {
   return refusal(
-    'the configuration doesn’t list you as a holder of a share, and each holder confirms their own',
-    'Whoever maintains the configuration can add you to `recovery.shareHolders`.',
+    'the configuration doesn’t list you as a key holder, and each holder must confirm their own unseal key',
+    'Ask an admin to add you to `recovery.shareHolders`.',
   );
 }
 

@@ -22,7 +22,7 @@ export function doctorCard(found: readonly Finding[], all: boolean): Card {
 }
 
 function titleOf(errors: number, warnings: number): string {
-  if (errors === 0 && warnings === 0) return 'Nothing was found wrong with this installation';
+  if (errors === 0 && warnings === 0) return 'No problems found in this installation';
   const parts = [
     ...(errors > 0 ? [count(errors, 'error')] : []),
     ...(warnings > 0 ? [count(warnings, 'warning')] : []),
@@ -40,7 +40,7 @@ function uncheckedLine(amount: number): readonly Text[] {
 }
 
 function linesOf({ area, state, what, evidence, fix }: Finding): readonly Text[] {
-  const first = `${marks[state]} ${area}: ${state === 'unknown' ? 'not seen, ' : ''}${what} (${evidence})`;
+  const first = `${marks[state]} ${area}: ${state === 'unknown' ? 'not checked: ' : ''}${what} (${evidence})`;
   return fix === undefined ? [first] : [first, withArrow(fix)];
 }
 
@@ -55,5 +55,7 @@ function passedLines(passed: readonly Finding[]): readonly Text[] {
     .filter(({ amount }) => amount > 0)
     .map(({ area, amount }) => `${area} ${amount}`);
   if (parts.length === 0) return [];
-  return [[`${marks.ok} Well: ${parts.join(', ')}. Each of them: `, { command: '/vault doctor --all' }]];
+  return [
+    [`${marks.ok} Passed: ${parts.join(', ')}. To list every check: `, { command: '/vault doctor --all' }],
+  ];
 }

@@ -10,7 +10,7 @@ import { doctorCard } from './doctor-cards.ts';
 /** The checks use the bot's own credentials, and change nothing. */
 export const doctor = defineCommand({
   name: 'vault doctor',
-  notDone: () => 'The installation was not checked',
+  notDone: () => 'Couldn’t check the installation',
   summary: 'Check the installation and suggest fixes',
   details:
     'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, Flux and cert-manager. Flags missing and excessive permissions, and lists the checks you need to run yourself. Before the bot’s first start, run `chatelaine doctor` in a terminal.',

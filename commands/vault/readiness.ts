@@ -10,7 +10,7 @@ import { readinessCard } from './readiness-cards.ts';
 /** Each prerequisite is either checked by the bot or confirmed by a person. */
 export const readiness = defineCommand({
   name: 'vault readiness',
-  notDone: () => 'Whether Vault could be recovered can’t be shown',
+  notDone: () => 'Couldn’t check whether Vault can be restored',
   summary: 'Check whether Vault could be restored',
   details: `The bot checks snapshots and Vault nodes. Confirm the other prerequisites with ${commandExample('/vault confirm')}. Confirmations expire after 90 days (180 for the root token and audit device).`,
   examples: ['vault readiness'],
@@ -21,7 +21,7 @@ export const readiness = defineCommand({
   async handler({ vault, recovery, clock, call, ...ports }) {
     const [replicas, snapshots, confirmations] = await Promise.all([
       vault.replicas(call),
-      orReason(ports.snapshots?.status(call) ?? 'the configuration names no CronJob that takes them'),
+      orReason(ports.snapshots?.status(call) ?? 'no snapshot CronJob is configured'),
       orReason(recovery.confirmations.list(call)),
     ]);
     const { shareHolders, maxAgeMs } = recovery;

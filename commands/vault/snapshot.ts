@@ -28,7 +28,7 @@ export const snapshot = defineCommand({
     const { snapshots } = context;
     if (snapshots === undefined) throw notConfigured();
     const state = { cronJob: formatObjectName(snapshots.cronJob), waitMs };
-    const lock = { key: 'snapshot', what: 'a snapshot of Vault' };
+    const lock = { key: 'snapshot', what: 'a Vault snapshot' };
     return { operationCard: await start(context, takeSnapshot, state, [lock]) };
   },
 });
@@ -36,8 +36,8 @@ export const snapshot = defineCommand({
 function notConfigured(): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
-    doing: 'asking for a snapshot',
-    wrong: 'the configuration names no CronJob that takes snapshots',
+    doing: 'requesting a snapshot',
+    wrong: 'no snapshot CronJob is configured',
     state: 'Nothing changed.',
     next: 'Set `snapshots.enabled` in the chart’s values, or name your own CronJob in `config.recovery.snapshots`.',
   });

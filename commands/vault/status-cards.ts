@@ -52,7 +52,7 @@ export function vaultStatusCard(vaultStatus: VaultStatus): Card {
       `Raft: ${describeRaft(raft)}`,
       ...stores.map((store) => describeStore(store, secrets)),
       ...dueLines(secrets, now),
-      `Versions: ${[...new Set(replicas.flatMap(({ version }) => version ?? []))].join(', ') || 'not known'}`,
+      `Versions: ${[...new Set(replicas.flatMap(({ version }) => version ?? []))].join(', ') || 'unknown'}`,
     ],
   };
 }
@@ -76,7 +76,7 @@ export function jsonPartsOf({
       { label: 'Raft', value: describeRaft(raft) },
       {
         label: 'Stores',
-        value: stores.map((store) => describeStore(store, secrets)).join('; ') || 'none seen',
+        value: stores.map((store) => describeStore(store, secrets)).join('; ') || 'none found',
       },
       ...(due.length === 0 ? [] : [{ label: 'Due next', value: due }]),
     ],
@@ -88,11 +88,11 @@ function titleOf({ replicas, raft, session, stores, staleCacheNotes }: VaultStat
   const outage = describeOutage(replicas);
   if (outage !== undefined) return outage;
   const problem = describeProblem({ replicas });
-  if (problem !== '') return `${problem}, but secrets are served`;
+  if (problem !== '') return `${problem}, but Vault is still serving secrets`;
   if (session.state !== 'logged-in') return 'Vault is up, but the bot isn’t logged in';
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
-  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a replica is behind';
-  return staleCacheNotes.length > 0 ? 'Vault is up, but the cluster can’t be seen' : 'Vault is up';
+  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is lagging';
+  return staleCacheNotes.length > 0 ? 'Vault is up, but the Kubernetes API is unreachable' : 'Vault is up';
 }
 
 export function isBroken({ ready }: Store): boolean {
@@ -131,15 +131,15 @@ export function peerOf(name: string, raft: RaftView): RaftPeer | undefined {
 function describePeer(peer: RaftPeer | undefined): string {
   if (peer === undefined) return '';
   if (peer.role === 'leader') return 'leader';
-  if (peer.role === 'non-voter') return 'no vote';
+  if (peer.role === 'non-voter') return 'non-voter';
   return peer.entriesBehind === 0 ? 'up to date' : `${peer.entriesBehind} behind`;
 }
 
 function describeRaft(raft: RaftView): string {
-  if (raft.state === 'unknown') return `not seen: ${raft.why}`;
+  if (raft.state === 'unknown') return `unknown: ${raft.why}`;
   const { peers, mayLose } = raft;
   const votes = peers.filter(({ role }) => role !== 'non-voter').length;
-  return `${count(peers.length, 'peer')}, ${votes} with a vote; survives ${mayLose === 0 ? 'no loss' : `the loss of ${mayLose} more`}`;
+  return `${count(peers.length, 'peer')}, ${count(votes, 'voter')}; ${mayLose === 0 ? 'can’t tolerate a node failure' : `can tolerate ${count(mayLose, 'node failure')}`}`;
 }
 
 /** Warns about peers that couldn't replace a lost leader, and about nodes that aren't Raft peers. */
@@ -148,20 +148,20 @@ function raftLines(raft: RaftView, replicas: readonly Replica[]): readonly strin
   const { peers } = raft;
   const known = replicas.some(({ name }) => peers.some((peer) => peer.name === name));
   return [
-    ...peers.filter(({ role }) => role === 'non-voter').map(({ name }) => `${name} has no vote in Raft.`),
+    ...peers.filter(({ role }) => role === 'non-voter').map(({ name }) => `${name} is not a Raft voter.`),
     ...peers.filter(({ healthy }) => !healthy).map(laggingLine),
     // Report nodes that aren't Raft peers, but only if at least one configured node name matches a Raft node ID
     // (`known`). Otherwise the names just differ, and every node would look missing.
     ...replicas
       .filter((replica) => known && isUp(replica) && peerOf(replica.name, raft) === undefined)
-      .map(({ name }) => `${name} is unsealed, and no peer of Raft: it has to join again.`),
+      .map(({ name }) => `${name} is unsealed, but is not a Raft peer. It must rejoin the cluster.`),
   ];
 }
 
 function laggingLine({ name, entriesBehind: behind, lastContactMs: silentMs }: RaftPeer): string {
   const silent =
-    silentMs === undefined ? '' : `, and last heard of the leader ${describeDuration(silentMs)} ago`;
-  return `${name} lags in Raft: ${behind} ${behind === 1 ? 'entry' : 'entries'} behind${silent}.`;
+    silentMs === undefined ? '' : `, last contact with the leader ${describeDuration(silentMs)} ago`;
+  return `${name} is lagging in Raft: ${behind} ${behind === 1 ? 'entry' : 'entries'} behind${silent}.`;
 }
 
 function describeSession({ state, method, role, expires, why }: VaultSession): Text {
@@ -169,7 +169,7 @@ function describeSession({ state, method, role, expires, why }: VaultSession): T
   if (state !== 'logged-in') {
     return `${state === 'failing' ? 'failing' : 'not logged in'} (${as})${why === undefined ? '' : `: ${why}`}`;
   }
-  return expires === undefined ? `as ${as}` : [`as ${as}, token until `, { time: expires }];
+  return expires === undefined ? `as ${as}` : [`as ${as}, token expires `, { time: expires }];
 }
 
 export function storeName({ namespace, name }: Store): string {
@@ -183,18 +183,18 @@ function describeStore(described: Store, secrets: readonly SyncedSecret[]): stri
       store.kind === kind && store.name === name && (namespace === undefined || of === namespace),
   );
   const state = ready.status === 'True' ? 'Ready' : `not Ready: ${ready.reason}`;
-  return `${kind} ${storeName(described)} ${state}, ${count(readers.length, 'ExternalSecret')} read through it`;
+  return `${kind} ${storeName(described)} ${state}, used by ${count(readers.length, 'ExternalSecret')}`;
 }
 
 function dueLines(secrets: readonly SyncedSecret[], now: number): readonly Text[] {
   const { next, more, past } = nextRefreshes(secrets, now);
   const line: Inline[] = next.flatMap(({ name, at }, index): Inline[] => [
-    `${index === 0 ? 'Next to be synced: ' : ', '}${name}, `,
+    `${index === 0 ? 'Next to sync: ' : ', '}${name}, `,
     { time: at },
   ]);
   if (more > 0) line.push(`, and ${more} more within the hour`);
   return [
     ...(line.length === 0 ? [] : [line]),
-    ...(past === 0 ? [] : [`${count(past, 'ExternalSecret')} should have been synced already`]),
+    ...(past === 0 ? [] : [`${count(past, 'ExternalSecret')} overdue for a sync`]),
   ];
 }

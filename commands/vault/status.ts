@@ -14,7 +14,7 @@ import { isBroken, isHealthy, jsonPartsOf, peerOf, storeName, vaultStatusCard } 
 /** Queries each Vault node directly, because the Service in front of the nodes hides the sealed ones. */
 export const status = defineCommand({
   name: 'vault status',
-  notDone: () => 'The status of Vault can’t be shown',
+  notDone: () => 'Couldn’t get the Vault status',
   summary: 'Show the health of Vault and its stores',
   examples: ['vault status'],
   permission: 'read',

@@ -20,13 +20,13 @@ export function isSealed({ state }: Replica): boolean {
 export function autoUnsealCard(replicas: readonly Replica[]): Card {
   return {
     state: 'warning',
-    title: `${describeProblem({ replicas })}, and no share can help`,
+    title: `${describeProblem({ replicas })}, and unseal keys won’t help`,
     lines: [autoUnsealLine(replicas) ?? []].flat(),
     actions: [checkAgainButton],
   };
 }
 
-const checkAgainButton: Action = { label: 'Look again', command: 'vault unseal' };
+const checkAgainButton: Action = { label: 'Check again', command: 'vault unseal' };
 
 /**
  * The card for when none of the requested nodes is known to be sealed. Unreachable nodes and other nodes may still be
@@ -40,9 +40,9 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
     state: problem === '' && others === '' ? 'success' : 'warning',
     title: problem === '' ? `${name} is unsealed` : problem,
     lines: [
-      ...(problem === '' ? [] : ['It may be sealed: that can’t be seen until it answers.']),
+      ...(problem === '' ? [] : ['It may be sealed, but that can’t be checked until it responds.']),
       ...requested.map((each) => `${describeReplica(each)}.`),
-      ...(others === '' ? [] : [`Of the others: ${others}.`]),
+      ...(others === '' ? [] : [`Other nodes: ${others}.`]),
     ],
     actions: problem === '' && others === '' ? [] : [checkAgainButton],
   };
@@ -53,7 +53,7 @@ export function guideCard(replicas: readonly Replica[]): Card {
   const names = joinNames(sealed.map(({ name }) => name));
   return {
     state: 'warning',
-    title: `${names} ${plural(sealed.length, 'needs', 'need')} shares to be unsealed`,
+    title: `${names} ${plural(sealed.length, 'needs', 'need')} to be unsealed`,
     lines: [
       'Each key holder runs this command and enters their unseal key at the prompt:',
       ...sealed.map((replica): Text => {

@@ -11,7 +11,7 @@ import { autoUnsealCard, guideCard, isSealed, nothingToUnseal } from './unseal-c
 /** The command never accepts an unseal key. Input that looks like a key is refused before it is parsed. */
 export const unseal = defineCommand({
   name: 'vault unseal',
-  notDone: () => 'How to unseal Vault can’t be shown',
+  notDone: () => 'Couldn’t show the unseal instructions',
   summary: 'Show unseal instructions and progress',
   details:
     'Never give the bot an unseal key. Run the command that it shows, and enter your key at the prompt.',
@@ -20,7 +20,7 @@ export const unseal = defineCommand({
   writes: false,
   args: z.object({
     replica: z.string().min(1).max(63).optional().meta({
-      title: 'Replica',
+      title: 'Node',
       description: 'Vault node (default: all sealed nodes)',
     }),
   }),
@@ -37,9 +37,9 @@ export const unseal = defineCommand({
 function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
-    doing: 'looking for the replica',
-    wrong: `there is no replica ${quote(name)}`,
+    doing: 'looking up the Vault node',
+    wrong: `there is no Vault node named ${quote(name)}`,
     state: 'Nothing changed.',
-    next: `There is: ${all.map((each) => each.name).join(', ')}.`,
+    next: `Available nodes: ${all.map((each) => each.name).join(', ')}.`,
   });
 }

@@ -302,7 +302,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     journalState: (id, call) => readJournalState(options.records, id, call),
     claim: (request) => track(claim(request)),
     async close() {
-      stop.abort(stoppingError());
+      stop.abort(stoppingError(options.takesOver));
       await resumer.close();
       await Promise.all([...running, ...[...received.values()].map(handOver)]);
     },
@@ -388,13 +388,16 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   });
 }
 
-function stoppingError(): ChatelaineError {
+/** Only a bot pod takes operations over. Any other process is a CLI or an MCP server. */
+function stoppingError(isBotPod: boolean): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'working',
-    wrong: 'this bot pod is shutting down',
+    wrong: isBotPod ? 'this bot pod is shutting down' : 'the command was interrupted',
     state: 'Its progress is saved.',
-    next: 'Another pod will resume the work, or this one after it restarts.',
+    next: isBotPod
+      ? 'Another pod will resume the work, or this one after it restarts.'
+      : 'A bot pod will resume the work.',
     outcomeUnknown: true,
   });
 }

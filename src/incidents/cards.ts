@@ -13,7 +13,7 @@ export function lateLine(
 ): readonly Text[] {
   if (publishedAt === undefined || Date.parse(publishedAt) - Date.parse(since) < graceMs + lateAfterMs)
     return [];
-  return [['Reported late, ', { time: publishedAt }, ': Slack could not be reached before.']];
+  return [['Posted late, ', { time: publishedAt }, ', because Slack was unreachable.']];
 }
 
 /** Builds a reply for the Slack thread under an incident's alert. `now` is when the reply is posted. */
@@ -26,7 +26,7 @@ export function timelineCard(entry: Entry, now: number, lines: readonly Text[] =
     lines: [
       ...lines,
       ...(line === undefined ? [] : [line]),
-      ...(now - Date.parse(at) < lateAfterMs ? [] : [['That was ', { time: at }, '.']]),
+      ...(now - Date.parse(at) < lateAfterMs ? [] : [['Event time: ', { time: at }, '.']]),
     ],
   };
 }
@@ -35,9 +35,9 @@ export function timelineCard(entry: Entry, now: number, lines: readonly Text[] =
 export function duplicateCard({ number, since }: PublishableIncident, action: Action): Card {
   return {
     state: 'info',
-    title: 'Ignore this one: it was posted twice',
-    lines: ['The same incident goes on in another message of this channel, which is kept up to date.'],
+    title: 'Duplicate alert: you can ignore this message',
+    lines: ['Another message in this channel tracks the same incident and is kept up to date.'],
     actions: [action],
-    details: [[`Here it was incident ${number}, since `, { time: since }, '.']],
+    details: [[`This copy was incident ${number}, open since `, { time: since }, '.']],
   };
 }

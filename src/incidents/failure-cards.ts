@@ -26,15 +26,15 @@ function currentCard(incident: FailureIncident, calmMs: number): Card {
   return incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, calmMs);
 }
 
-const listFailingAction: Action = { label: 'All that fail', command: 'secret list --failing' };
+const listFailingAction: Action = { label: 'List failing secrets', command: 'secret list --failing' };
 
 function openCard(incident: FailureIncident): Card {
   const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
   const total = members.length + beyond;
   const [first] = members;
   const impact = noSecret
-    ? 'There is no Secret: pods that need it can’t start.'
-    : 'Apps keep running with what they have, and get no new values.';
+    ? 'The Secret doesn’t exist, so pods that need it can’t start.'
+    : 'Running apps keep their current values, but won’t receive new ones.';
   return {
     state: noSecret ? 'failure' : 'warning',
     title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
@@ -49,7 +49,9 @@ function openCard(incident: FailureIncident): Card {
       `Failure ${number}.`,
       ...(suppressed === 0
         ? []
-        : [`It changed ${count(changes, 'time')}; ${suppressed} of them are not reported one by one.`]),
+        : [
+            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
+          ]),
     ],
   };
 }
@@ -59,13 +61,15 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   const [first] = members;
   if (first !== undefined && missing !== undefined) {
     const names = missing.replaceAll(' ', ', ');
-    return `Vault has no ${names} for ${first.name}. Whoever looks after it generates a value, or enters the one that they have.`;
+    return `Vault has no ${names} for ${first.name}. Generate a value or enter an existing one.`;
   }
   const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
-    return formatWords(`${cause} Then External Secrets syncs all of them by itself, within minutes.`);
+    return formatWords(
+      `${cause} External Secrets will then sync all of them automatically within a few minutes.`,
+    );
   return formatWords(
-    first === undefined ? cause : `${cause} Then: ${commandExample(`/secret sync ${first.name}`)}`,
+    first === undefined ? cause : `${cause} Then run ${commandExample(`/secret sync ${first.name}`)}`,
   );
 }
 
@@ -99,7 +103,7 @@ function otherCauseCard(incident: FailureIncident): Card {
   const only = total === 1 ? members[0]?.name : undefined;
   return {
     state: 'warning',
-    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, now for another reason`,
+    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, now for a different reason`,
     lines: [`The earlier error was “${says}”. The new error may be hiding it.`],
     actions: [only === undefined ? listFailingAction : { label: 'Status', command: `secret status ${only}` }],
     details: [...(only === undefined ? [memberLine(incident)] : []), `Failure ${number}.`],
@@ -112,16 +116,18 @@ function resolvedCard(incident: FailureIncident, calmMs: number): Card {
   const ends = new Date(Date.parse(calmSince) + calmMs).toISOString();
   return {
     state: 'success',
-    title: `${lastNames ?? 'What failed'} syncs again`,
+    title: `No longer failing: ${lastNames ?? 'the affected ExternalSecrets'}`,
     lines: [
-      `It had failed${endedAt === undefined ? '' : ` for ${took}`} with “${says}”. Nothing is left to do.`,
+      `Failed${endedAt === undefined ? '' : ` for ${took}`} with “${says}”. Each affected ExternalSecret has since synced or been deleted. No action is needed.`,
     ],
     actions: [listFailingAction],
     details: [
       [`Failure ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
-      ...(endedAt === undefined ? [['Closes ', { time: ends }, ' if nothing else fails.']] : []),
-      ...(peak < 2 ? [] : [`${count(peak, 'ExternalSecret')} failed at the same time, at most.`]),
-      ...(changes < 3 ? [] : [`It changed ${changes} times.`]),
+      ...(endedAt === undefined
+        ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
+        : []),
+      ...(peak < 2 ? [] : [`Up to ${count(peak, 'ExternalSecret')} failed at the same time.`]),
+      ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
     ],
   };
 }

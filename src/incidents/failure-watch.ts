@@ -113,7 +113,7 @@ export class FailureWatch {
     if (!cluster.health().ready) return;
     const { failures, expected } = await this.#findFailures(call).catch((error: unknown) => {
       this.#failing = undefined;
-      if (isKnownError(error)) this.#problem = `it is not known which ExternalSecrets fail: ${error.wrong}`;
+      if (isKnownError(error)) this.#problem = `can’t tell which ExternalSecrets are failing: ${error.wrong}`;
       throw error;
     });
     this.#problem = undefined;

@@ -80,7 +80,7 @@ export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, 
   const suppressed = { ...changed, suppressed: incident.suppressed + 1 };
   if (recent.length > maxEntriesPerWindow) return suppressed;
   const words =
-    'It keeps changing: further changes are counted in the message, and not reported here one by one';
+    'The status keeps changing. Further changes will be counted in the alert instead of posted here';
   return addEntry(
     { ...suppressed, recent: addRecent(recent, entry.at) },
     { ...entry, words, state: 'warning' },

@@ -17,15 +17,15 @@ export function stillFailingLines({ total, live, failed, stores }: Resync): read
 /** Returns text like `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
 export function describeResyncResult({ total, live, since, endedAt = since }: Resync): string {
   const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} after the unseal`;
-  if (total === 0) return `No ExternalSecret failed meanwhile, as seen ${after}`;
+  if (total === 0) return `No ExternalSecret failed during the outage (checked ${after})`;
   return `${live} of ${count(total, 'ExternalSecret')} Ready, ${after}`;
 }
 
 export function describeResyncProgress({ total, live, stores }: Resync): string {
   if (stores !== undefined)
-    return `External Secrets hasn’t reconnected yet, which takes up to a few minutes: ${stores}. There is nothing to do meanwhile.`;
-  if (total === 0) return 'The bot looks for ExternalSecrets that failed meanwhile, and syncs them.';
-  return `Syncing what failed meanwhile: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
+    return `External Secrets hasn’t reconnected yet, which can take a few minutes: ${stores}. No action is needed.`;
+  if (total === 0) return 'Checking for ExternalSecrets that failed during the outage, to resync them.';
+  return `Resyncing after the outage: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
 }
 
 /** Returns the end of a title, like `home/paperless still fails`. */
@@ -34,6 +34,6 @@ export function stillFailingTitle({ total, live, failed }: Resync): string {
   if (open === 0) return 'a secret store is not Ready';
   const [first] = failed;
   return open === 1 && first !== undefined
-    ? `${first.name} still fails`
-    : `${count(open, 'ExternalSecret')} still ${plural(open, 'fails', 'fail')}`;
+    ? `${first.name} is still failing`
+    : `${count(open, 'ExternalSecret')} ${plural(open, 'is', 'are')} still failing`;
 }

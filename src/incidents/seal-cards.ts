@@ -72,7 +72,9 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
       `Incident ${number}.`,
       ...(suppressed === 0
         ? []
-        : [`It changed ${count(changes, 'time')}; ${suppressed} of them are not reported one by one.`]),
+        : [
+            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
+          ]),
     ],
   };
 }
@@ -80,7 +82,7 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
 function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'title' | 'isLoud'> {
   if (isDown)
     return { state: 'failure', title: describeOutage(state.replicas) ?? 'Vault has no leader', isLoud: true };
-  return { state: 'warning', title: describeProblem(state) || 'Vault is choosing a new leader' };
+  return { state: 'warning', title: describeProblem(state) || 'Vault is electing a new leader' };
 }
 
 function describeConsequences(state: SealState, { since, severity, due }: SealIncident): Text {
@@ -91,13 +93,13 @@ function describeConsequences(state: SealState, { since, severity, due }: SealIn
 
 function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
   if (leaderlessSince !== undefined)
-    return 'The others are electing a leader: secrets should be served again within seconds.';
+    return 'The other nodes are electing a leader. Vault should be available again within seconds.';
   const up = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
   const spare = up - Math.floor(replicas.length / 2) - 1;
-  if (spare < 0) return 'Secrets are served.';
+  if (spare < 0) return 'Vault is still serving secrets.';
   return spare === 0
-    ? 'Secrets are served, but not if one more replica fails.'
-    : `Secrets are served, and Vault survives the loss of ${spare} more.`;
+    ? 'Vault is still serving secrets, but can’t tolerate another node failure.'
+    : `Vault is still serving secrets, and can tolerate the loss of ${spare} more.`;
 }
 
 /** Says who has to do what first, with the exact command. */
@@ -112,7 +114,10 @@ export function instructions(
     .toSorted((a, b) => keysEntered(b) - keysEntered(a));
   if (first !== undefined) {
     const address = addresses.get(first.name);
-    const where = others.length === 0 ? `for ${first.name}` : `first for ${first.name}, then for the others`;
+    const where =
+      others.length === 0
+        ? `to unseal ${first.name}`
+        : `to unseal ${first.name}, then repeat it for the other nodes`;
     return [
       [...names, `${describeHoldersNeeded(first, people.length)} ${where}:`],
       [address === undefined ? { command: '/vault unseal' } : { code: unsealCommand(address) }],
@@ -133,11 +138,11 @@ function restartLines(
     .filter(({ state }) => state === 'sealed' || state === 'unreachable')
     .flatMap(({ name }) => podTarget(addresses.get(name) ?? '') ?? []);
   const [first] = pods;
-  if (first === undefined) return ['Vault’s log says why. Once that is fixed, restart it.'];
+  if (first === undefined) return ['Check the Vault log for the cause, fix it, then restart Vault.'];
   const names = pods.map(({ name }) => name).join(' ');
   return [
-    ['See why: ', { code: `kubectl logs -n ${first.namespace} ${first.name}` }],
-    ['Once that is fixed, restart: ', { code: `kubectl delete pod -n ${first.namespace} ${names}` }],
+    ['Find the cause: ', { code: `kubectl logs -n ${first.namespace} ${first.name}` }],
+    ['After fixing it, restart Vault: ', { code: `kubectl delete pod -n ${first.namespace} ${names}` }],
   ];
 }
 
@@ -150,16 +155,20 @@ function emptyStorageLines(
   const last = 'or restore a snapshot.';
   if (pod === undefined)
     return [
-      [...names, 'Vault’s storage is empty. Initialise it only if it is new.'],
-      `If it held secrets before, bring its volumes back, ${last}`,
+      [...names, 'Vault’s storage is empty. Initialise it only if this is a new installation.'],
+      `If it held secrets before, reattach its old volumes, ${last}`,
     ];
   const initialise = `kubectl exec -n ${pod.namespace} -it ${pod.name} -- bao operator init`;
   return [
-    [...names, 'Vault’s storage is empty. Only if it is new, initialise it: ', { code: initialise }],
     [
-      'If it held secrets before, bring its old volumes back (',
+      ...names,
+      'Vault’s storage is empty. Initialise it only if this is a new installation: ',
+      { code: initialise },
+    ],
+    [
+      'If it held secrets before, reattach its old volumes (',
       { code: `kubectl get pvc -n ${pod.namespace}` },
-      ` shows how old these are), ${last}`,
+      ` shows the age of the current ones), ${last}`,
     ],
   ];
 }
@@ -171,9 +180,9 @@ function troubleshootingLine(
 ): readonly Inline[] {
   const silent = replicas.find(({ state }) => state === 'unreachable') ?? replicas[0];
   const pod = podTarget(addresses.get(silent?.name ?? '') ?? '');
-  const stays = `If ${silent?.name ?? 'Vault'} isn’t back in 10 minutes, whoever looks after Vault finds out why`;
+  const stays = `If ${silent?.name ?? 'Vault'} isn’t back in 10 minutes, a Vault admin should investigate`;
   return pod === undefined
-    ? [`${stays}: look at its log.`]
+    ? [`${stays}, starting with its log.`]
     : [`${stays}: `, { code: `kubectl describe pod -n ${pod.namespace} ${pod.name}` }];
 }
 
@@ -182,14 +191,14 @@ function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): strin
   const left = (unseal?.needed ?? 1) - (unseal?.given ?? 0);
   if (people === 0) {
     return left === 1
-      ? 'Somebody who holds a key share runs this and enters it,'
-      : `${left} people who hold a key share run this, each with their own,`;
+      ? 'One key holder must run this command'
+      : `${left} key holders must each run this command`;
   }
-  const held = people === 1 ? 'You hold a key share' : 'Each of you holds a key share';
-  if (left === 1) return `${held}, and one is needed: run this and enter it,`;
+  const held = people === 1 ? 'You hold an unseal key' : 'Each of you holds an unseal key';
+  if (left === 1) return `${held}, and one key is required. Run this command`;
   const missing = left - people;
-  const call = missing > 0 ? `: call ${missing} more who ${plural(missing, 'has', 'have')} one` : '';
-  return `${held}, and ${left} are needed${call}. All of you run this, each with their own share,`;
+  const call = missing > 0 ? `, so contact ${missing} more key ${plural(missing, 'holder', 'holders')}` : '';
+  return `${held}, and ${left} keys are required${call}. Each key holder must run this command`;
 }
 
 type BrokenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'unsealKey'>;
@@ -208,7 +217,9 @@ function dueLines(due: SecretsDue | undefined): readonly string[] {
   const { next, more } = due;
   return [
     ...(more === 0 ? [] : [`${next.length + more} ExternalSecrets need Vault within the hour.`]),
-    ...(due.past === 0 ? [] : [`${count(due.past, 'ExternalSecret')} should have been synced already.`]),
+    ...(due.past === 0
+      ? []
+      : [`${count(due.past, 'ExternalSecret')} ${plural(due.past, 'is', 'are')} overdue for a sync.`]),
   ];
 }
 
@@ -224,7 +235,7 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
       state: 'warning',
       title: 'Vault has recovered, but the resync didn’t finish',
       lines: ['Some ExternalSecrets may still be failing.', describeRecovery(incident)],
-      actions: [{ label: 'All that fail', command: 'secret list --failing' }, statusAction],
+      actions: [{ label: 'List failing secrets', command: 'secret list --failing' }, statusAction],
       details,
     };
   }
@@ -242,11 +253,11 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
 function describeRecovery({ worst, since, calmSince = since, endedAt }: SealIncident): string {
   const impact =
     worst === 'emergency'
-      ? 'No secrets were served for a while'
-      : 'Vault was never without a leader for more than a moment';
+      ? 'Vault was temporarily unable to serve secrets'
+      : 'Vault kept serving secrets, apart from any brief leader election';
   if (endedAt === undefined) return `${impact}.`;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
-  return `${impact}; it took ${took} to recover.`;
+  return `${impact}. Recovery took ${took}.`;
 }
 
 function recoveryDetails(
@@ -256,8 +267,10 @@ function recoveryDetails(
   const ends = new Date(Date.parse(calmSince) + calmMs).toISOString();
   return [
     [`Incident ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
-    ...(endedAt === undefined ? [['Closes ', { time: ends }, ' if nothing else fails.']] : []),
-    ...(changes < 3 ? [] : [`It changed ${changes} times.`]),
+    ...(endedAt === undefined
+      ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
+      : []),
+    ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
   ];
 }
 
@@ -275,7 +288,7 @@ function repairLines(healing: Resync): readonly Text[] {
   return [
     ...stillFailingLines(healing).slice(0, 1),
     first === undefined
-      ? 'Once that is fixed, External Secrets looks again by itself, within minutes.'
+      ? 'Once that is fixed, External Secrets will retry automatically within a few minutes.'
       : ['Then: ', { command: `/secret sync ${first.name}` }],
   ];
 }
@@ -285,7 +298,7 @@ function syncActions({ failed }: Resync): readonly Action[] {
   if (first === undefined) return [];
   return others.length === 0
     ? [{ label: 'Sync', command: `secret sync ${first.name}`, style: 'primary' }]
-    : [{ label: 'All that fail', command: 'secret list --failing' }];
+    : [{ label: 'List failing secrets', command: 'secret list --failing' }];
 }
 
 /** Builds a reply for the Slack thread under the incident's alert. If things got worse, it includes instructions. */

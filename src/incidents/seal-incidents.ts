@@ -137,7 +137,7 @@ const resyncGraceMs = 15 * 60_000;
 
 function updateRecovering({ open, before, state, at }: Transition, { calmMs }: SealRules): SealIncident {
   const since = earliest(open.calmSince, isoTime(at));
-  const outcome = open.severity === 'emergency' ? servedAgain : 'All replicas of Vault are up again';
+  const outcome = open.severity === 'emergency' ? servedAgain : 'All Vault nodes are up again';
   const change = describeChange(before, state, open.calmSince === undefined ? outcome : undefined);
   const changed =
     change === undefined

@@ -98,7 +98,9 @@ export class SealWatch {
     const last = this.#incidents.isActive() ? this.#lastPoll : undefined;
     const silent = last === undefined ? 0 : clock.monotonic() - last;
     return [
-      ...(silent > 10 * pollMs + 5_000 ? [`seals were last looked at ${describeDuration(silent)} ago`] : []),
+      ...(silent > 10 * pollMs + 5_000
+        ? [`the seal status was last checked ${describeDuration(silent)} ago`]
+        : []),
       ...this.#incidents.problems(),
     ];
   }

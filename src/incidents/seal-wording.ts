@@ -7,7 +7,7 @@ import { joinNames } from './incident.ts';
 import type { ReplicaState } from './seal-state.ts';
 import { ObservedReplica, SealState } from './seal-state.ts';
 
-export const servedAgain = 'Vault serves secrets again';
+export const servedAgain = 'Vault is serving secrets again';
 
 /**
  * Words an entry for the Slack thread under an incident's alert. The entry says which Vault nodes changed state
@@ -49,13 +49,13 @@ function describeReplicaChange(
       return ['is not initialised', 'are not initialised'];
     case 'sealed':
       return isBack
-        ? ['answers again, and is sealed', 'answer again, and are sealed']
-        : ['is sealed now', 'are sealed now'];
+        ? ['is reachable again, but sealed', 'are reachable again, but sealed']
+        : ['is now sealed', 'are now sealed'];
     default:
       if (previousState === 'sealed') return ['was unsealed', 'were unsealed'];
-      if (isBack) return ['answers again', 'answer again'];
+      if (isBack) return ['is reachable again', 'are reachable again'];
       // Only the new leader is reported, not the old one.
-      return state === 'active' ? ['is the leader now', 'are leaders now'] : undefined;
+      return state === 'active' ? ['is now the leader', 'are now leaders'] : undefined;
   }
 }
 
@@ -81,20 +81,20 @@ export function describeProblem({ replicas }: ReplicaStates): string {
     .join(', ');
 }
 
-/** Returns text like `Vault is sealed: no secrets are served`, or undefined while a node is active. */
+/** Returns text like `Vault is sealed and can’t serve secrets`, or undefined while a node is active. */
 export function describeOutage(replicas: ReplicaStates['replicas']): string | undefined {
   const has = (state: ReplicaState): boolean => replicas.some((each) => each.state === state);
   if (has('active')) return undefined;
-  if (mayBeActive(replicas)) return `Vault${has('standby') ? '’s leader' : ''} can’t be reached`;
+  if (mayBeActive(replicas)) return `${has('standby') ? 'The Vault leader' : 'Vault'} can’t be reached`;
   const problem = has('sealed') ? 'is sealed' : has('uninitialised') ? 'is not initialised' : 'has no leader';
-  return `Vault ${problem}: no secrets are served`;
+  return `Vault ${problem} and can’t serve secrets`;
 }
 
 /** Describes the effect of an outage on the cluster. */
 export function describeImpact(replicas: ReplicaStates['replicas']): string {
-  const apps = 'Apps keep running with what they have.';
+  const apps = 'Running apps keep their current secrets.';
   return mayBeActive(replicas)
-    ? `If External Secrets can’t reach it either, no secrets are served. ${apps}`
+    ? `If External Secrets can’t reach it either, nothing can sync. ${apps}`
     : apps;
 }
 
@@ -109,7 +109,7 @@ function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState):
   return replicas.filter((replica) => replica.state === state).map(({ name }) => name);
 }
 
-/** Returns text like `vault-1 is sealed: 1 of 3 shares given` or `vault-2 can’t be reached: refused the connection`. */
+/** Returns text like `vault-1 is sealed: 1 of 3 unseal keys entered` or `vault-2 can’t be reached: refused the connection`. */
 export function describeReplica({ name, state, unseal, why }: SeenReplica): string {
   if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: ${why}`}`;
   const progress = describeShares({ state, unseal });
@@ -118,11 +118,11 @@ export function describeReplica({ name, state, unseal, why }: SeenReplica): stri
 
 type SeenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'why'>;
 
-/** Returns text like `1 of 3 shares given`, or nothing unless the node is waiting for unseal keys. */
+/** Returns text like `1 of 3 unseal keys entered`, or nothing unless the node is waiting for unseal keys. */
 export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unseal'>): string {
   return unseal === undefined || state !== 'sealed'
     ? ''
-    : `${unseal.given} of ${count(unseal.needed, 'share')} given`;
+    : `${unseal.given} of ${count(unseal.needed, 'unseal key')} entered`;
 }
 
 type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey'>;
@@ -140,5 +140,5 @@ export function autoUnsealLine(replicas: readonly UnsealableReplica[]): string |
   if (unsealKey === undefined) return undefined;
   // A node that can't use its key at startup exits, so it appears unreachable.
   const locked = joinNames([...namesInState(replicas, 'sealed'), ...namesInState(replicas, 'unreachable')]);
-  return `Auto-unseal failed: ${locked} can’t use the ${unsealKey}. No key shares are needed.`;
+  return `Auto-unseal failed: ${locked} can’t use the ${unsealKey}. Unseal keys won’t help.`;
 }

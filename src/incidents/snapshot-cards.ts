@@ -20,7 +20,7 @@ export function snapshotCard(
 
 const readinessAction: Action = { label: 'Readiness', command: 'vault readiness' };
 
-const snapshotAction: Action = { label: 'Take one now', command: 'vault snapshot' };
+const snapshotAction: Action = { label: 'Take a snapshot', command: 'vault snapshot' };
 
 function openCard(incident: SnapshotIncident, cronJob: string): Card {
   const { problem, lastGood, since } = incident;
@@ -30,21 +30,23 @@ function openCard(incident: SnapshotIncident, cronJob: string): Card {
     lines: [
       lastGood === undefined
         ? 'If the cluster is lost, Vault can’t be restored.'
-        : ['If the cluster is lost, so is everything that was written since ', { time: lastGood }, '.'],
+        : [
+            'If the cluster is lost, you will lose everything written to Vault since ',
+            { time: lastGood },
+            '.',
+          ],
       helpLine(problem, cronJob),
     ],
     // The bot can't take a snapshot without the CronJob.
     actions: [...(problem === 'missing' ? [] : [snapshotAction]), readinessAction],
-    details: [['Noticed ', { time: since }, '.']],
+    details: [['Detected ', { time: since }, '.']],
   };
 }
 
 function titleOf({ problem, lastGood }: SnapshotIncident): string {
-  if (problem === 'missing') return 'Vault has no snapshots: their CronJob is missing';
-  if (problem === 'suspended') return 'Snapshots of Vault are suspended';
-  return lastGood === undefined
-    ? 'No snapshot of Vault has been taken yet'
-    : 'Snapshots of Vault have stopped';
+  if (problem === 'missing') return 'Vault isn’t being backed up: the snapshot CronJob is missing';
+  if (problem === 'suspended') return 'Vault snapshots are suspended';
+  return lastGood === undefined ? 'No Vault snapshot has been taken yet' : 'Vault snapshots have stopped';
 }
 
 function helpLine(problem: SnapshotProblem, cronJob: string): Text {
@@ -54,14 +56,14 @@ function helpLine(problem: SnapshotProblem, cronJob: string): Text {
       return [
         'Set ',
         { code: 'snapshots.enabled' },
-        ' in the values of the chart, or name your CronJob in ',
+        ' in the chart values, or name your own CronJob in ',
         { code: 'config.recovery.snapshots' },
         '.',
       ];
     case 'suspended':
-      return ['Resume them: ', { code: resumeCommand('cronjob', { namespace, name }) }];
+      return ['Resume the CronJob: ', { code: resumeCommand('cronjob', { namespace, name }) }];
     case 'late':
-      return ['See why their Jobs failed: ', { code: `kubectl describe jobs -n ${namespace}` }];
+      return ['Find out why the Jobs failed: ', { code: `kubectl describe jobs -n ${namespace}` }];
   }
 }
 
@@ -69,10 +71,10 @@ function endedCard({ since, lastGood }: SnapshotIncident, endedAt: string): Card
   const took = describeDuration(Date.parse(endedAt) - Date.parse(since));
   return {
     state: 'success',
-    title: 'Snapshots of Vault are taken again',
-    lines: lastGood === undefined ? [] : [['The last good one is of ', { time: lastGood }, '.']],
+    title: 'Vault snapshots have resumed',
+    lines: lastGood === undefined ? [] : [['Last successful snapshot: ', { time: lastGood }, '.']],
     actions: [readinessAction],
-    details: [`It took ${took} from when it was noticed.`],
+    details: [`Resolved ${took} after it was detected.`],
   };
 }
 

@@ -99,7 +99,7 @@ function endIncident(
   { lastGood }: SnapshotStatus,
   now: number,
 ): SnapshotIncident {
-  const entry = { ...createEntry('Snapshots are taken again', now), state: 'success' as const };
+  const entry = { ...createEntry('Snapshots have resumed', now), state: 'success' as const };
   const updated = addEntry(incident, entry);
   return { ...updated, endedAt: isoTime(now), ...(lastGood === undefined ? {} : { lastGood }) };
 }
@@ -109,9 +109,9 @@ function createEntry(words: string, now: number): Entry {
 }
 
 const problemChanges: Readonly<Record<SnapshotProblem, string>> = {
-  late: 'The CronJob runs, and no snapshot has come of it yet',
+  late: 'The CronJob is active, but hasn’t produced a snapshot yet',
   suspended: 'The CronJob was suspended',
-  missing: 'The CronJob is gone',
+  missing: 'The CronJob no longer exists',
 };
 
 function updateOpen(
@@ -139,14 +139,14 @@ function addReminder(incident: SnapshotIncident, now: number): SnapshotIncident 
   if (now < Date.parse(incident.remindAt)) return incident;
   const reminders = incident.reminders + 1;
   const pause = reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0;
-  const entry = createEntry('Still no snapshot of Vault', now);
+  const entry = createEntry('Still no Vault snapshot', now);
   return { ...addEntry(incident, entry), reminders, remindAt: isoTime(now + pause) };
 }
 
 function addFailedJob(incident: SnapshotIncident, { runs }: SnapshotStatus, now: number): SnapshotIncident {
   const [newest] = runs;
   if (newest?.state !== 'failed' || newest.name === incident.failed) return incident;
-  const words = `Job ${newest.name} failed: ${newest.why ?? 'it does not say why'}`;
+  const words = `Job ${newest.name} failed: ${newest.why ?? 'no reason given'}`;
   return { ...addChange(incident, words, now), failed: newest.name.slice(0, 253) };
 }
 

@@ -144,7 +144,7 @@ function changedMeanwhile(name: string): ChatelaineError {
     code: 'kubernetes-conflict',
     doing: `migrating the Lease ${name}`,
     wrong: 'it changed after it was shown',
-    state: 'It was left as it is now.',
+    state: 'The Lease was left unchanged.',
     next: 'Make sure that no pod of the old release is running, then run the command again.',
   });
 }

@@ -74,7 +74,7 @@ export function describeDetails(
       const { actor, at, requestId, replyTo } = record.deletedPath;
       return [
         `Removed by ${describeActor(actor)} at ${at} (request ${requestId}). Remind: ${describePlace(replyTo)}.`,
-        'Neither answer changes anything in Vault.',
+        'Neither choice changes anything in Vault.',
       ];
     }
     case 'operation':

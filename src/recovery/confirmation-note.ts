@@ -16,7 +16,7 @@ const longWord = /[A-Za-z0-9+/_=.-]{16,}/g;
  * a person could paste the secret that they are confirming.
  */
 export function noteProblem(note: string): string | undefined {
-  if (/[^\P{C}]/u.test(note)) return 'it has line breaks or characters that can’t be seen';
+  if (/[^\P{C}]/u.test(note)) return 'it contains line breaks or invisible characters';
   if (note.length > 200) return 'it is longer than 200 characters';
   const suspicious = note.replace(harmlessText, ' ');
   if (
@@ -24,7 +24,7 @@ export function noteProblem(note: string): string | undefined {
     knownSecretFormats.test(suspicious) ||
     (suspicious.match(longWord) ?? []).some(looksRandom)
   )
-    return 'it holds something that looks like a secret';
+    return 'it contains something that looks like a secret';
   return undefined;
 }
 

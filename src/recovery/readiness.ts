@@ -31,15 +31,15 @@ export function readinessSteps(facts: ReadinessFacts): readonly Step[] {
 
 function snapshotStep({ snapshots, maxAgeMs, now }: ReadinessFacts): Step {
   const title = 'Last snapshot: ';
-  if (typeof snapshots === 'string') return { text: `${title}not seen, ${snapshots}`, state: 'unsure' };
+  if (typeof snapshots === 'string') return { text: `${title}unknown, ${snapshots}`, state: 'unsure' };
   const { cronJob, lastGood, runs } = snapshots;
   if (cronJob === undefined)
-    return { text: `${title}none, there is no CronJob that takes them`, state: 'failed' };
-  if (lastGood === undefined) return { text: `${title}none has ended well yet`, state: 'failed' };
+    return { text: `${title}none, because the snapshot CronJob doesn’t exist`, state: 'failed' };
+  if (lastGood === undefined) return { text: `${title}none has succeeded yet`, state: 'failed' };
   const age = now - Date.parse(lastGood);
   const last = runs[0];
   const warnings: readonly Inline[] = [
-    ...(last?.state === 'failed' ? [`; the newest Job failed (${last.why ?? 'it does not say why'})`] : []),
+    ...(last?.state === 'failed' ? [`; the latest Job failed (${last.why ?? 'no reason given'})`] : []),
     ...(cronJob.suspended ? ['; the CronJob is suspended'] : []),
   ];
   const text: Text = [title, { time: lastGood }, ` (${describeDuration(age)} ago)`, ...warnings];
@@ -54,7 +54,7 @@ function replicasStep({ replicas }: ReadinessFacts): Step {
   const others = replicas
     .filter((each) => !unsealed.includes(each))
     .map(({ name, state }) => `${name} is ${state}`);
-  const text = `Replicas: ${unsealed.length} of ${Math.max(replicas.length, minReplicas)} unsealed${others.map((each) => `; ${each}`).join('')}`;
+  const text = `Nodes: ${unsealed.length} of ${Math.max(replicas.length, minReplicas)} unsealed${others.map((each) => `; ${each}`).join('')}`;
   return { text, state: unsealed.length >= minReplicas && others.length === 0 ? 'done' : 'failed' };
 }
 
@@ -68,42 +68,46 @@ interface ConfirmationText {
 export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> = {
   'restore-drill': {
     title: 'Restore drill',
-    claim: 'a snapshot was restored into an empty cluster, and could be read there',
+    claim: 'a snapshot was restored into an empty cluster, and its data was readable',
     validDays: 90,
   },
   shares: {
-    title: 'Unseal shares',
-    claim: 'the share of this person is at hand, outside the cluster',
+    title: 'Unseal keys',
+    claim: 'the holder’s unseal key is available outside the cluster',
     validDays: 90,
   },
   'age-key': {
     title: 'Age key',
-    claim: 'a copy outside the cluster decrypts the secrets in Git',
+    claim: 'a copy stored outside the cluster can decrypt the secrets in Git',
     validDays: 90,
   },
-  'root-token': { title: 'Root token', claim: 'it was revoked', validDays: 180 },
-  'audit-device': { title: 'Audit device', claim: 'one is on, and its log is kept', validDays: 180 },
+  'root-token': { title: 'Root token', claim: 'the root token was revoked', validDays: 180 },
+  'audit-device': {
+    title: 'Audit device',
+    claim: 'an audit device is enabled, and its log is retained',
+    validDays: 180,
+  },
 };
 
 /** With auto-unseal, the keys are recovery keys: they can't unseal Vault, but can still generate a root token. */
 function titleOf(item: Confirmable, { replicas }: ReadinessFacts): string {
   const { unsealKey } = replicas.find((each) => each.unsealKey !== undefined) ?? {};
   return item === 'shares' && unsealKey !== undefined
-    ? `Recovery shares (a restore needs the ${unsealKey}, too)`
+    ? `Recovery keys (a restore also requires the ${unsealKey})`
     : confirmationTexts[item].title;
 }
 
 function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
   const title = titleOf(item, facts);
   if (typeof facts.confirmations === 'string')
-    return { text: `${title}: not seen, ${facts.confirmations}`, state: 'unsure' };
+    return { text: `${title}: unknown, ${facts.confirmations}`, state: 'unsure' };
   const confirmations = facts.confirmations.filter((each) => each.item === item);
   if (item === 'shares' && facts.shareHolders.length > 0) return shareHoldersStep(confirmations, facts);
   const [newest] = confirmations;
   if (newest === undefined) {
     return {
       text: [
-        `${title}: nobody has confirmed that ${confirmationTexts[item].claim}. `,
+        `${title}: no one has confirmed that ${confirmationTexts[item].claim}. `,
         { command: `/vault confirm ${item}` },
       ],
       state: 'failed',
@@ -118,7 +122,7 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
       ', ',
       { time: at },
       ...(note === undefined ? [] : [` (${quoted(note)})`]),
-      ...(expired ? [`, too long ago: it holds for ${confirmationTexts[item].validDays} days`] : []),
+      ...(expired ? [`, now expired (valid for ${confirmationTexts[item].validDays} days)`] : []),
     ],
     state: expired ? 'unsure' : 'done',
   };
@@ -143,7 +147,10 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
       ...names,
       ...(missing.length === 0
         ? []
-        : ['. Each checks that they still have theirs, then: ', { command: '/vault confirm shares' }]),
+        : [
+            '. Each holder should check that they still have their key, then run ',
+            { command: '/vault confirm shares' },
+          ]),
     ],
     state: missing.length === 0 ? 'done' : confirmed.length === 0 ? 'failed' : 'unsure',
   };

@@ -14,18 +14,18 @@ export function takeSnapshotCard(state: TakeSnapshotState, status: OperationStat
   if (status.fault !== undefined) {
     return {
       state: 'failure',
-      title: 'No snapshot of Vault was taken',
+      title: 'No Vault snapshot was taken',
       lines: errorLines(status.fault),
       steps: state.job === undefined ? [] : steps,
     };
   }
-  if (status.phase === 'working') return { state: 'working', title: 'Taking a snapshot of Vault', steps };
+  if (status.phase === 'working') return { state: 'working', title: 'Taking a Vault snapshot', steps };
   return {
     ...resultOf(state),
     actions: [{ label: 'Readiness', command: 'vault readiness' }],
     steps,
     details: [
-      `CronJob ${state.cronJob} takes them, under its own identity.`,
+      `Snapshots are taken by CronJob ${state.cronJob}, using its own identity.`,
       `Took ${describeDuration(status.tookMs)}.`,
     ],
   };
@@ -35,7 +35,7 @@ function stepsOf({ job, outcome }: TakeSnapshotState, { phase }: OperationStatus
   const createState = phase === 'working' ? 'working' : 'failed';
   return [
     {
-      text: job === undefined ? 'Job made' : `Job ${job.job} made`,
+      text: job === undefined ? 'Job created' : `Job ${job.job} created`,
       state: job === undefined ? createState : 'done',
     },
     {
@@ -64,28 +64,31 @@ function resultOf({
     case 'good':
       return {
         state: 'success',
-        title: 'A snapshot of Vault was taken',
+        title: 'Took a Vault snapshot',
         lines: ['The Job verified its checksums.'],
       };
     case 'failed':
       return {
         state: 'failure',
-        title: 'No snapshot of Vault was taken',
-        lines: [`The Job failed: ${outcome.why}. Older snapshots are still there.`, ['Its log: ', log]],
+        title: 'No Vault snapshot was taken',
+        lines: [
+          `The Job failed: ${outcome.why}. Older snapshots are not affected.`,
+          ['To see its log: ', log],
+        ],
       };
     case 'gone':
       return {
         state: 'warning',
-        title: 'A snapshot of Vault may have been taken',
+        title: 'Can’t tell whether the Vault snapshot was taken',
         lines: ['Someone deleted the Job before it finished, so the result is unknown.'],
       };
     default:
       return {
         state: 'warning',
-        title: 'The snapshot of Vault is not finished yet',
+        title: 'The Vault snapshot hasn’t finished yet',
         lines: [
-          `The Job still runs after ${describeDuration(waitMs)}. Its end shows in Readiness.`,
-          ['Its log: ', log],
+          `The Job is still running after ${describeDuration(waitMs)}. Press Readiness later to see the result.`,
+          ['To see its log: ', log],
         ],
       };
   }

@@ -37,10 +37,10 @@ function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 's
   if (snapshots !== undefined) return snapshots;
   throw new ChatelaineError({
     code: 'config-invalid',
-    doing: 'asking for a snapshot',
-    wrong: 'the configuration has no section recovery',
+    doing: 'requesting a snapshot',
+    wrong: 'the configuration has no recovery section',
     state: 'Nothing changed.',
-    next: 'Set snapshots.enabled in the values of the chart, or name a CronJob of yours in config.recovery.snapshots.',
+    next: 'Set snapshots.enabled in the chart values, or name your own CronJob in config.recovery.snapshots.',
   });
 }
 

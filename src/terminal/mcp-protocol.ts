@@ -59,9 +59,9 @@ function createServer({ tools, instructions, version }: ServeOptions): Server {
   server.setRequestHandler('tools/list', () => ({ tools: tools.map(({ definition }) => definition) }));
   server.setRequestHandler('tools/call', ({ params }, { mcpReq }) => {
     const args = ToolArguments.safeParse(params.arguments);
-    if (!args.success) throw invalidParams('a call takes the name of a tool, and its arguments by name');
+    if (!args.success) throw invalidParams('a tool call requires a tool name and named arguments');
     const tool = tools.find(({ definition }) => definition.name === params.name);
-    if (tool === undefined) throw invalidParams(`there is no tool ${quote(params.name)}`);
+    if (tool === undefined) throw invalidParams(`unknown tool ${quote(params.name)}`);
     return tool.call(args.data, mcpReq.signal);
   });
   return server;

@@ -117,7 +117,8 @@ export class ToolRunner {
 }
 
 function stillWorking(card: Card): Card {
-  const line = 'This goes on by itself. Don’t start it again: look at /secret status in a few minutes.';
+  const line =
+    'The operation is continuing in the background. Don’t start it again. Check /secret status in a few minutes.';
   return { ...card, lines: [line, ...(card.lines ?? [])] };
 }
 
@@ -131,16 +132,16 @@ function refuseUnknown(command: Command, rawArgs: RawArguments): Card | undefine
   if (unknown === undefined) return undefined;
   return {
     state: 'failure',
-    title: `/${command.name} was not run: it has no argument ${quote(unknown)}`,
-    lines: [`It takes ${known.join(', ') || 'none'}.`, 'Nothing changed.'],
+    title: `/${command.name} was not run: unknown argument ${quote(unknown)}`,
+    lines: [`Valid arguments: ${known.join(', ') || 'none'}.`, 'Nothing changed.'],
   };
 }
 
 function tooManyCalls(): Card {
   return {
     state: 'failure',
-    title: `${maxCalls} calls are at work already`,
-    lines: ['Nothing was begun. Wait until one of them is answered.'],
+    title: `${maxCalls} calls are already in progress`,
+    lines: ['Nothing was started. Wait for one of them to finish, then try again.'],
   };
 }
 
@@ -149,7 +150,7 @@ function cancelled(): ChatelaineError {
     code: 'stopping',
     doing: 'running the command',
     wrong: 'the agent cancelled it',
-    state: 'What it had begun goes on.',
-    next: 'See where things are with /secret status.',
+    state: 'Any operation that had already started will continue.',
+    next: 'Check the result with /secret status.',
   });
 }

@@ -19,7 +19,9 @@ function toolName({ name }: Command): string {
 export function toolOf(command: Command): Tool {
   const { summary, details, writes, needsPerson } = command;
   const more =
-    needsPerson?.({}) === true ? 'This takes a person: the answer is what they have to type.' : details;
+    needsPerson?.({}) === true
+      ? 'This requires a person. The response contains the command that they must run.'
+      : details;
   return {
     name: toolName(command),
     description: [`${summary}.`, more].filter(Boolean).join(' '),

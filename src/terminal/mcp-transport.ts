@@ -60,10 +60,10 @@ export class LineTransport implements Transport {
     const { InvalidRequest, ParseError } = ProtocolErrorCode;
     try {
       if (line !== undefined) return parseJSONRPCMessage(JSON.parse(line));
-      this.#sendError(InvalidRequest, `a message has at most ${maxLineBytes} bytes`);
+      this.#sendError(InvalidRequest, `the message exceeds the limit of ${maxLineBytes} bytes`);
     } catch (error) {
-      if (error instanceof SyntaxError) this.#sendError(ParseError, 'a line is not JSON');
-      else this.#sendError(InvalidRequest, 'a line is no request of JSON-RPC 2.0');
+      if (error instanceof SyntaxError) this.#sendError(ParseError, 'the line is not valid JSON');
+      else this.#sendError(InvalidRequest, 'the line is not a valid JSON-RPC 2.0 request');
     }
     return undefined;
   }
@@ -74,7 +74,7 @@ export class LineTransport implements Transport {
       if (this.#pending.has(message.id)) {
         this.#sendError(
           ProtocolErrorCode.InvalidRequest,
-          'a request with this id is not answered yet',
+          'a request with this id is still in progress',
           message.id,
         );
         return;

@@ -12,8 +12,8 @@ export interface Report extends Card {
 
 const takenOver: Card = {
   state: 'warning',
-  title: 'A replica of the bot has taken this over',
-  lines: ['It goes on by itself. See /secret status for how far it came.'],
+  title: 'A bot pod has taken over this operation',
+  lines: ['It will continue in the background. Run /secret status to check its progress.'],
 };
 
 export function reportAnswer(command: Command, answer: Answer): Report {

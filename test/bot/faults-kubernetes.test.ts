@@ -83,7 +83,7 @@ describe('Kubernetes', () => {
       world,
       '/vault status',
       'warning',
-      'Vault is up, but the cluster can’t be seen',
+      'Vault is up, but the Kubernetes API is unreachable',
       'the watch was interrupted',
     );
   });

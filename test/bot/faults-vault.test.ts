@@ -57,9 +57,9 @@ describe('Vault', () => {
       world,
       '/vault status',
       'failure',
-      'Vault is sealed: no secrets are served',
-      'Apps keep running with what they have.',
-      '3 people who hold a key share run this, each with their own, first for vault-0, then for the others:',
+      'Vault is sealed and can’t serve secrets',
+      'Running apps keep their current secrets.',
+      '3 key holders must each run this command to unseal vault-0, then repeat it for the other nodes:',
       'sealed, 0 of 3',
     );
     await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing changed');
@@ -67,14 +67,19 @@ describe('Vault', () => {
       world,
       '/secret list media',
       'warning',
-      'Vault is sealed: no secrets are served',
+      'Vault is sealed and can’t serve secrets',
       'media/calm',
     );
   });
 
   test('one replica sealed: named by /vault status, and nobody is kept from working', async () => {
     world.vault.seal('vault-0');
-    await expectCard(world, '/vault status', 'warning', 'vault-0 is sealed, but secrets are served');
+    await expectCard(
+      world,
+      '/vault status',
+      'warning',
+      'vault-0 is sealed, but Vault is still serving secrets',
+    );
     await expectCard(
       world,
       '/secret status media/calm',

@@ -10,7 +10,8 @@ test('Ctrl-C in a terminal leaves the work to a replica at once, and says so', a
       interruptAt: '"step":"sync"',
     });
     expect(ran.code).toBe(1);
-    expect(ran.err).toContain('Another pod will resume the work');
+    expect(ran.err).toContain('A bot pod will resume the work');
+    expect(ran.err).not.toContain('bot pod is shutting down');
     const journal = world.kubernetes
       .objects('Lease')
       .find(({ metadata }) => metadata.name?.startsWith('op-'));

@@ -44,7 +44,7 @@ describe('a person’s own page', () => {
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     await house.ask('secret freeze media/** --reason maintenance');
     const cards = await pageOf(house, syncPerson);
-    expect(cards[0]).toMatchObject({ isLoud: true, title: 'Vault is sealed: no secrets are served' });
+    expect(cards[0]).toMatchObject({ isLoud: true, title: 'Vault is sealed and can’t serve secrets' });
     expect(titles(cards)).toContain('Secret changes in media/** are frozen');
   });
 

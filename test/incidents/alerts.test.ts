@@ -40,10 +40,12 @@ const alerting = (text: string) =>
 test('a seal is reported in one message, with a thread and the ExternalSecrets that are due next', async () => {
   world.vault.seal('vault-1');
   await alerting('vault-1 is sealed');
-  expect(textOf(alerts()[0])).toContain('Secrets are served, but not if one more replica fails.');
+  expect(textOf(alerts()[0])).toContain(
+    'Vault is still serving secrets, but can’t tolerate another node failure.',
+  );
   world.vault.seal('vault-0');
   world.vault.seal('vault-2');
-  await alerting('Vault is sealed: no secrets are served');
+  await alerting('Vault is sealed and can’t serve secrets');
   await alerting('Next sync to fail: ');
   await waitFor(() => thread().length > 0, 'an entry in the thread', 10_000);
   expect(JSON.stringify(thread().map(({ blocks }) => blocks))).toContain(`<@${people.admin}>`);
@@ -55,7 +57,7 @@ test('a seal is reported in one message, with a thread and the ExternalSecrets t
 
 test('failed ExternalSecrets are healed after the unseal, and the message has the proof', async () => {
   for (const name of ['vault-0', 'vault-1', 'vault-2']) world.vault.seal(name);
-  await alerting('Vault is sealed: no secrets are served');
+  await alerting('Vault is sealed and can’t serve secrets');
   const ready = (kind: string, namespace: string | undefined, name: string): boolean =>
     JSON.stringify(world.kubernetes.object(kind, namespace, name)?.status).includes('"status":"True"');
   const secret = world.kubernetes.object('ExternalSecret', 'media', 'jellyfin');
@@ -111,10 +113,10 @@ async function answered(line: string, words: string): Promise<string> {
 test('/vault unseal shows the command and the progress of each sealed replica', async () => {
   world.vault.seal('vault-2');
   const [, , third] = world.vault.replicas;
-  const text = await answered('/vault unseal vault-2', 'vault-2 needs shares to be unsealed');
-  expect(text).toContain('0 of 3 shares given');
+  const text = await answered('/vault unseal vault-2', 'vault-2 needs to be unsealed');
+  expect(text).toContain('0 of 3 unseal keys entered');
   expect(text).toContain(`bao operator unseal -address=${third?.url ?? ''}`);
-  await answered('/vault unseal vault-9', 'There is no replica “vault-9”');
+  await answered('/vault unseal vault-9', 'There is no Vault node named “vault-9”');
   world.vault.unseal('vault-1');
   world.vault.unseal('vault-2');
   await answered('/vault unseal', 'Vault is unsealed');

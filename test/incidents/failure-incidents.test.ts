@@ -143,14 +143,14 @@ describe('a failure', () => {
     ];
     const state = after(looks);
     expect(state.incidents.map((each) => failureCard(each, rules))).toMatchObject([
-      { state: 'warning', title: 'media/jellyfin still can’t be synced, now for another reason' },
+      { state: 'warning', title: 'media/jellyfin still can’t be synced, now for a different reason' },
       { state: 'warning', title: 'media/jellyfin can’t be synced' },
     ]);
     expect(state.incidents[0]?.entries).toMatchObject([
       { state: 'warning', words: 'media/jellyfin now fails for another reason' },
     ]);
     const calm = after([...looks, [31, []], [35, []]]);
-    expect(shown(calm, 35)).toMatch(/^✓ media\/jellyfin syncs again/);
+    expect(shown(calm, 35)).toMatch(/^✓ No longer failing: media\/jellyfin/);
     expect(calm.incidents[0]?.endedAt).toBeUndefined();
     expect(after([...looks, [31, []], [36, []]]).incidents[0]?.endedAt).toBeDefined();
     const back = after([...looks, [31, ['media/jellyfin']]]);
@@ -163,7 +163,9 @@ describe('a failure', () => {
     ['it failed again between two checks', [3, ['media/jellyfin renamed 2.9']]],
     ['another member has recovered', [3, ['home/homarr denied']]],
   ])('is not shown as recovered when %s', (_when, look) => {
-    expect(shown(after([[2, ['media/jellyfin', 'home/homarr']], look]), 3)).not.toContain('syncs again');
+    expect(shown(after([[2, ['media/jellyfin', 'home/homarr']], look]), 3)).not.toContain(
+      'No longer failing',
+    );
   });
 
   test('is not shown as recovered when it waits for its first value', () => {

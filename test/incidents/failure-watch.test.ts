@@ -35,7 +35,7 @@ test('failing ExternalSecrets get one message per cause, which is edited in plac
   await saying('2 ExternalSecrets can’t be synced');
   await waitFor(() => thread(world.messages[0]).join().includes('home/homarr fails too'), 'the entry', 5_000);
   world.cluster.failed = [];
-  await saying('It had failed for');
+  await saying('Failed for');
   expect(world.messages).toHaveLength(1);
 });
 
@@ -62,13 +62,13 @@ test('failures that a sealed Vault causes are reported only if they outlast the 
   expect(world.messages).toHaveLength(2);
   world.cluster.failed = [failing('media/jellyfin', { bySeal: true, group: 'vault' })];
   for (const name of ['vault-0', 'vault-1', 'vault-2']) world.vault.unseal(name);
-  await saying('it took');
+  await saying('Recovery took');
   await saying('media/jellyfin can’t be synced', 2);
 });
 
 test('only the leader reports that it can’t check ExternalSecrets', async () => {
   const watch = world.startReplica('first');
-  const unseen = () => watch.problems().join().includes('it is not known which ExternalSecrets fail');
+  const unseen = () => watch.problems().join().includes('can’t tell which ExternalSecrets are failing');
   world.cluster.fails.set('failures', fault('kubernetes-unreachable'));
   await waitFor(unseen, 'the problem to be reported', 5_000);
   world.leases.away = true;

@@ -30,7 +30,7 @@ test('a replica that flaps a thousand times gets one message, whose thread stays
   world = await startWatchWorld({ pollMs: 1, leaseSeconds: 30, watched });
   world.startReplica('first');
   const message = () => says(world.messages[0]);
-  const changes = () => Number(/It changed (\d+) times/.exec(message())?.[1] ?? 0);
+  const changes = () => Number(/The status changed (\d+) times/.exec(message())?.[1] ?? 0);
   await waitFor(() => watched.left === 0, 'all flaps', 80_000);
   // The first seal opened the incident, and doesn't count as a change.
   await waitFor(() => changes() === 2 * flaps - 2, 'all changes to be counted', 10_000);
@@ -38,7 +38,7 @@ test('a replica that flaps a thousand times gets one message, whose thread stays
   expect(world.messages).toHaveLength(1);
   // Eight changes, and a last entry that says there are more.
   expect(thread(world.messages[0])).toHaveLength(9);
-  expect(thread(world.messages[0]).at(-1)).toContain('It keeps changing');
-  expect(message()).toContain(`${2 * flaps - 10} of them are not reported one by one`);
+  expect(thread(world.messages[0]).at(-1)).toContain('The status keeps changing');
+  expect(message()).toContain(`${2 * flaps - 10} of those changes were not posted individually`);
   expect(JSON.stringify(world.leases.real.stored.get('incident-seals')).length).toBeLessThan(10_000);
 });

@@ -20,7 +20,11 @@ test('says once that it keeps changing, also if people were mentioned just befor
     incident = addRateLimitedEntry(incident, entry);
   }
   const words = incident.entries.map((entry) => entry.words);
-  expect(words.slice(7)).toEqual(['change 8', 'change 9', expect.stringContaining('It keeps changing')]);
+  expect(words.slice(7)).toEqual([
+    'change 8',
+    'change 9',
+    expect.stringContaining('The status keeps changing'),
+  ]);
   expect(incident).toMatchObject({ changes: 12, suppressed: 3 });
 });
 

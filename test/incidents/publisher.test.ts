@@ -60,7 +60,7 @@ test('if another replica posted first, our message refers to the other one', asy
   await publisher.publish(signal);
   expect(world.state.incidents[0]?.messageRef).toEqual({ message: 'theirs' });
   const [duplicate] = edits.filter(({ message }) => message === 'mine');
-  expect(plainText(duplicate?.card.title ?? '')).toContain('Ignore this one');
+  expect(plainText(duplicate?.card.title ?? '')).toContain('Duplicate alert');
 });
 
 test('a waiting edit is dropped when another replica leads, and repeated when this one leads again', async () => {

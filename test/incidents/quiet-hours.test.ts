@@ -84,11 +84,11 @@ test('in quiet hours a sealed Vault is told, and what can wait comes when they e
   await until('the alert', () => told.length > 0);
   const before = looks;
   await until('more looks', () => looks > before + 20);
-  expect(told).toEqual(['Vault is sealed: no secrets are served']);
+  expect(told).toEqual(['Vault is sealed and can’t serve secrets']);
   now = Date.parse('2026-11-23T10:00:00Z');
   await until('the rest', () => told.length > 2);
   expect(told.slice(1).toSorted()).toEqual([
-    'Snapshots of Vault have stopped',
+    'Vault snapshots have stopped',
     'media/jellyfin is overdue for rotation',
   ]);
 });

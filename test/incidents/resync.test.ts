@@ -126,7 +126,7 @@ describe('after an unseal', () => {
       'the proof',
       5_000,
     );
-    await saying('it took');
+    await saying('Recovery took');
     expect(world.messages).toHaveLength(1);
   });
 
@@ -149,7 +149,7 @@ describe('after an unseal', () => {
     const gate = Promise.withResolvers<void>();
     cluster.gate = gate.promise;
     unsealAll();
-    await saying('Syncing what failed meanwhile: 0 of 60 ExternalSecrets Ready again');
+    await saying('Resyncing after the outage: 0 of 60 ExternalSecrets Ready again');
     await waitFor(() => cluster.asked.length >= 16, 'the first to be asked', 5_000);
     expect(cluster.maxRunning).toBe(16);
     gate.resolve();
@@ -202,7 +202,7 @@ describe('after an unseal', () => {
     const gate = Promise.withResolvers<void>();
     cluster.gate = gate.promise;
     unsealAll();
-    await saying('Syncing what failed meanwhile: 0 of 14 ExternalSecrets Ready again');
+    await saying('Resyncing after the outage: 0 of 14 ExternalSecrets Ready again');
     cluster.external.delete('media/app-3');
     gate.resolve();
     await saying('13 of 13 ExternalSecrets Ready,');
@@ -249,7 +249,7 @@ describe('after an unseal', () => {
     await sealAll([]);
     cluster.pointing = [];
     unsealAll();
-    await saying('No ExternalSecret failed meanwhile');
+    await saying('No ExternalSecret failed during the outage');
     expect([...cluster.looked, ...cluster.asked]).toEqual([]);
   });
 
@@ -259,8 +259,8 @@ describe('after an unseal', () => {
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
     world.vault.unseal('vault-1');
-    await saying('it took');
-    expect(says(world.messages[0])).not.toMatch(/ExternalSecrets? (?:Ready|failed)|Syncing/);
+    await saying('Recovery took');
+    expect(says(world.messages[0])).not.toMatch(/ExternalSecrets? (?:Ready|failed)|Resyncing/);
   });
 });
 

@@ -24,15 +24,17 @@ describe('an alert about seals', () => {
     world.startReplica('first');
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
-    expect(says(world.messages[0])).toContain('Secrets are served, but not if one more replica fails.');
+    expect(says(world.messages[0])).toContain(
+      'Vault is still serving secrets, but can’t tolerate another node failure.',
+    );
     expect(world.messages[0]?.cards[0]?.state).toBe('warning');
     world.vault.seal('vault-0');
     world.vault.seal('vault-2');
-    await saying('Vault is sealed: no secrets are served');
+    await saying('Vault is sealed and can’t serve secrets');
     expect(says(world.messages[0])).toContain(
-      '@ada You hold a key share, and 3 are needed: call 2 more who have one',
+      '@ada You hold an unseal key, and 3 keys are required, so contact 2 more key holders',
     );
-    await inThread('Vault is sealed: no secrets are served');
+    await inThread('Vault is sealed and can’t serve secrets');
     // Once, and where the channel sees it.
     expect(world.messages[0]?.thread.filter((each) => JSON.stringify(each).includes('"ada"'))).toHaveLength(
       1,
@@ -43,7 +45,7 @@ describe('an alert about seals', () => {
       await inThread(`${name} was unsealed`);
     }
     await saying('Vault has recovered');
-    await inThread('All replicas of Vault are up again');
+    await inThread('All Vault nodes are up again');
     expect(world.messages).toHaveLength(1);
   });
 
@@ -65,11 +67,11 @@ describe('an alert about seals', () => {
   test('shows the progress of the unseal, without an entry in the thread', async () => {
     world.startReplica('first');
     world.vault.seal('vault-1');
-    await saying('3 people who hold a key share run this');
+    await saying('3 key holders must each run this');
     const address = world.vault.replicas[1]?.url ?? '';
     const [key] = world.vault.unsealKeys;
     await fetch(`${address}/v1/sys/unseal`, { method: 'PUT', body: JSON.stringify({ key }) });
-    await saying('2 people who hold a key share run this');
+    await saying('2 key holders must each run this');
     expect(thread(world.messages[0])).toEqual([]);
     expect(JSON.stringify(world.messages)).not.toContain(key);
   });
@@ -94,7 +96,7 @@ describe('an alert about seals', () => {
     }
     expect(world.messages).toHaveLength(1);
     expect(thread(world.messages[0]).length).toBeLessThanOrEqual(9);
-    expect(thread(world.messages[0]).at(-1)).toContain('It keeps changing');
+    expect(thread(world.messages[0]).at(-1)).toContain('The status keeps changing');
   });
 
   test('ends when all replicas have been well for a while, and the next seal is a new incident', async () => {
@@ -104,7 +106,7 @@ describe('an alert about seals', () => {
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
     world.vault.unseal('vault-1');
-    await saying('it took');
+    await saying('Recovery took');
     world.vault.seal('vault-2');
     await saying('vault-2 is sealed', 1);
     expect(says(world.messages[1])).toContain('Incident 2');
@@ -150,7 +152,7 @@ describe('several replicas of the bot', () => {
     world.startReplica('second');
     await waitFor(() => leader()?.holder === 'second', 'second to lead', 5_000);
     world.vault.seal('vault-2');
-    await saying('Vault is sealed: no secrets are served');
+    await saying('Vault is sealed and can’t serve secrets');
     expect(world.messages).toHaveLength(1);
   });
 
@@ -198,7 +200,7 @@ describe('an alert does not depend on what it alerts about', () => {
     await saying('vault-1 is sealed', 1);
     world.leases.away = false;
     await waitFor(
-      () => world.messages.filter((each) => says(each).includes('Ignore this one')).length === 1,
+      () => world.messages.filter((each) => says(each).includes('Duplicate alert')).length === 1,
       'one of them to refer to the other',
       10_000,
     );
@@ -220,10 +222,10 @@ describe('an alert does not depend on what it alerts about', () => {
     world.vault.unseal('vault-1');
     world.vault.seal('vault-2');
     const saved = () => JSON.stringify(world.leases.real.stored.get('incident-seals')) ?? '';
-    await waitFor(() => saved().includes('vault-2 is sealed now'), 'the change to be seen', 5_000);
+    await waitFor(() => saved().includes('vault-2 is now sealed'), 'the change to be seen', 5_000);
     expect(world.messages).toEqual([]);
     world.slackDown = false;
-    await inThread('vault-2 is sealed now');
+    await inThread('vault-2 is now sealed');
     const since = /Since (\S+?)\. /.exec(says(world.messages[0]))?.[1] ?? '';
     expect(Date.parse(since)).toBeLessThan((world.messages[0]?.at ?? 0) - 200);
     expect(Date.parse(since)).toBeGreaterThanOrEqual(sealedAt);

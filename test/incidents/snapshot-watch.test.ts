@@ -139,14 +139,14 @@ describe('the watch for snapshots', () => {
   test('posts one message when they have stopped, and closes it after the next good one', async () => {
     await stopped();
     expect(world.messages).toHaveLength(1);
-    expect(title(world.messages[0]?.cards[0])).toBe('Snapshots of Vault have stopped');
+    expect(title(world.messages[0]?.cards[0])).toBe('Vault snapshots have stopped');
     await world.at(2);
     expect(world.messages[0]?.cards).toHaveLength(1);
     world.snapshots.sight = good(7);
     await world.at(7.1);
     expect(world.messages).toHaveLength(1);
-    expect(title(world.messages[0]?.cards.at(-1))).toBe('Snapshots of Vault are taken again');
-    expect(world.messages[0]?.thread.map(title)).toEqual(['Snapshots are taken again']);
+    expect(title(world.messages[0]?.cards.at(-1))).toBe('Vault snapshots have resumed');
+    expect(world.messages[0]?.thread.map(title)).toEqual(['Snapshots have resumed']);
     await world.at(8);
     expect(world.messages).toHaveLength(1);
   });
@@ -163,7 +163,7 @@ describe('the watch for snapshots', () => {
     world.snapshots.sight = good(-1);
     await world.at(14);
     expect(world.messages[0]?.thread.map(title)).toEqual([
-      'The CronJob runs, and no snapshot has come of it yet',
+      'The CronJob is active, but hasn’t produced a snapshot yet',
     ]);
     expect(world.messages[0]?.cards.at(-1)?.state).toBe('warning');
     world.snapshots.sight = good(15);
@@ -189,19 +189,19 @@ describe('the watch for snapshots', () => {
     for (const hours of [26, 30, 75, 80]) await world.at(hours);
     expect(world.messages[0]?.thread.map(title)).toEqual([
       'Job j-1 failed: BackoffLimitExceeded',
-      'Still no snapshot of Vault',
-      'Still no snapshot of Vault',
+      'Still no Vault snapshot',
+      'Still no Vault snapshot',
     ]);
   });
 
   test.each<[what: string, sight: SnapshotStatus, words: string]>([
-    ['no CronJob', { runs: [] }, 'Vault has no snapshots: their CronJob is missing'],
+    ['no CronJob', { runs: [] }, 'Vault isn’t being backed up: the snapshot CronJob is missing'],
     [
       'a suspended one',
       { ...good(-1), cronJob: { ...cronJob, suspended: true } },
-      'Snapshots of Vault are suspended',
+      'Vault snapshots are suspended',
     ],
-    ['none yet', { cronJob, runs: [] }, 'No snapshot of Vault has been taken yet'],
+    ['none yet', { cronJob, runs: [] }, 'No Vault snapshot has been taken yet'],
   ])('tells of %s', async (_what, sight, words) => {
     world.snapshots.sight = sight;
     world.watch();
@@ -224,10 +224,10 @@ describe('the watch for snapshots', () => {
     await world.at(3);
     expect(watch.problems()).toEqual([]);
     expect(world.messages.map(({ cards }) => title(cards[0]))).toEqual([
-      'Vault has no snapshots: their CronJob is missing',
+      'Vault isn’t being backed up: the snapshot CronJob is missing',
     ]);
     const details = world.messages[0]?.cards.at(-1)?.details ?? [];
-    expect(details.map(plainText).join('\n')).toMatch(/Reported late, 2026-11-24T14:0\d/);
+    expect(details.map(plainText).join('\n')).toMatch(/Posted late, 2026-11-24T14:0\d/);
   });
 
   test('posts nothing while the API server is unreachable or another replica leads', async () => {

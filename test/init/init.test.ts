@@ -194,7 +194,7 @@ test('the doctor finds nothing wrong with what was written', async () => {
     write: (more: string) => void (text += more),
   };
   await runDoctor({ config: file, clock: hastyClock(1), log: silentLog, version: 'test' }, context, []);
-  expect(text).toMatch(/^✓ Nothing was found wrong with this installation/);
+  expect(text).toMatch(/^✓ No problems found in this installation/);
 });
 
 describe('run again', () => {

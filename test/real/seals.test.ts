@@ -101,7 +101,7 @@ function threadOf(number: number): readonly { readonly at: number; readonly word
     .filter(({ threadTs }) => threadTs !== undefined && threadTs === ts)
     .map((entry) => {
       const words = textOf(entry);
-      const [, at = ''] = /That was (\d{4}-\S+Z)/.exec(words) ?? [];
+      const [, at = ''] = /Event time: (\d{4}-\S+Z)/.exec(words) ?? [];
       return { at: Date.parse(at), words };
     });
 }
@@ -138,26 +138,24 @@ describe('one replica', () => {
     const done = Date.now();
     await vault.seal(sealed);
     await expectSoon(1, done);
-    const text = await saying(1, `🟠 ${sealed.name} is sealed`, '0 of 3 shares given', 'Incident 1.');
-    expect(text).toContain('Secrets are served, but not if one more replica fails.');
+    const text = await saying(1, `🟠 ${sealed.name} is sealed`, '0 of 3 unseal keys entered', 'Incident 1.');
+    expect(text).toContain('Vault is still serving secrets, but can’t tolerate another node failure.');
     expect(text).toContain(`${active.name} is active.`);
     expect(text).toContain(`${third.name} is standby.`);
-    expect(text).toContain(
-      `3 people who hold a key share run this, each with their own, for ${sealed.name}:`,
-    );
+    expect(text).toContain(`3 key holders must each run this command to unseal ${sealed.name}:`);
     expect(text).toContain(`bao operator unseal -address=${sealed.address}`);
     const before = threadOf(1);
     const [first = '', second = '', last = ''] = vault.shares;
     await vault.unseal(sealed, [first]);
-    await saying(1, `${sealed.name} is sealed: 1 of 3 shares given`);
+    await saying(1, `${sealed.name} is sealed: 1 of 3 unseal keys entered`);
     await vault.unseal(sealed, [second]);
-    await saying(1, `${sealed.name} is sealed: 2 of 3 shares given`);
+    await saying(1, `${sealed.name} is sealed: 2 of 3 unseal keys entered`);
     expect(threadOf(1)).toEqual(before);
     await vault.unseal(sealed, [last]);
     await inThread(1, `${sealed.name} was unsealed`);
-    await inThread(1, 'All replicas of Vault are up again');
-    expect(await saying(1, 'Vault has recovered', 'it took')).toContain(
-      'Vault was never without a leader for more than a moment; it took ',
+    await inThread(1, 'All Vault nodes are up again');
+    expect(await saying(1, 'Vault has recovered', 'Recovery took')).toContain(
+      'Vault kept serving secrets, apart from any brief leader election. Recovery took ',
     );
     expect(JSON.stringify(site.slack.history)).not.toContain(first);
   });
@@ -170,15 +168,15 @@ describe('one replica', () => {
     await saying(
       2,
       `${active.name} can’t be reached`,
-      'Secrets are served, but not if one more replica fails.',
+      'Vault is still serving secrets, but can’t tolerate another node failure.',
     );
     expect((await vault.active()).name).not.toBe(active.name);
     await vault.start(active);
-    await inThread(2, `${active.name} answers again, and is sealed`);
+    await inThread(2, `${active.name} is reachable again, but sealed`);
     await vault.unseal(active);
     await inThread(2, `${active.name} was unsealed`);
-    await inThread(2, 'All replicas of Vault are up again');
-    await saying(2, 'Vault has recovered', 'it took');
+    await inThread(2, 'All Vault nodes are up again');
+    await saying(2, 'Vault has recovered', 'Recovery took');
     expect(alerts()).toHaveLength(2);
   });
 });
@@ -190,20 +188,21 @@ describe('all replicas', () => {
     await Promise.all(vault.replicas.map((each) => vault.restart(each)));
     await expectSoon(3, done);
     // What is due next is looked up after the alarm.
-    const consequences = 'Apps keep running with what they have. Next sync to fail: media/';
-    const text = await saying(3, '🔴 Vault is sealed: no secrets are served', consequences);
-    expect(text).toContain('@ada You hold a key share, and 3 are needed');
-    for (const { name } of vault.replicas) expect(text).toContain(`${name} is sealed: 0 of 3 shares given.`);
+    const consequences = 'Running apps keep their current secrets. Next sync to fail: media/';
+    const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
+    expect(text).toContain('@ada You hold an unseal key, and 3 keys are required');
+    for (const { name } of vault.replicas)
+      expect(text).toContain(`${name} is sealed: 0 of 3 unseal keys entered.`);
     await vault.unseal(first);
-    await saying(3, 'vault-0 is standby.', 'first for vault-1, then for the others:');
+    await saying(3, 'vault-0 is standby.', 'to unseal vault-1, then repeat it for the other nodes:');
     await vault.unseal(second);
-    await inThread(3, 'Vault serves secrets again');
+    await inThread(3, 'Vault is serving secrets again');
     await vault.unseal(third);
     await inThread(3, 'vault-2 was unsealed');
-    await inThread(3, 'All replicas of Vault are up again');
-    const last = await saying(3, 'Vault has recovered', 'it took');
-    expect(last).toContain('No secrets were served for a while');
-    expect(last).toMatch(/No ExternalSecret failed meanwhile, as seen \S+ s after the unseal\.$/m);
+    await inThread(3, 'All Vault nodes are up again');
+    const last = await saying(3, 'Vault has recovered', 'Recovery took');
+    expect(last).toContain('Vault was temporarily unable to serve secrets');
+    expect(last).toMatch(/No ExternalSecret failed during the outage \(checked \S+ s after the unseal\)\.$/m);
     expect(alerts()).toHaveLength(3);
   });
 
@@ -217,7 +216,7 @@ describe('all replicas', () => {
     const done = Date.now();
     await sealAll();
     await expectSoon(4, done);
-    await saying(4, 'Vault is sealed: no secrets are served', '@ada');
+    await saying(4, 'Vault is sealed and can’t serve secrets', '@ada');
     const before = threadOf(4).length;
 
     const away = Date.now();
@@ -265,7 +264,7 @@ describe('all replicas', () => {
     expect(times.length).toBeGreaterThan(0);
     for (const at of times) expect(at).toBeLessThan(back);
     expect(times).toEqual(times.toSorted((a, b) => a - b));
-    await saying(4, 'Vault has recovered', 'it took');
+    await saying(4, 'Vault has recovered', 'Recovery took');
     expect(alerts()).toHaveLength(4);
   });
 

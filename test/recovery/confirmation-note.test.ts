@@ -22,7 +22,7 @@ test.each([
   ['a JWT', 'eyJhbGciOiJIUzI1NiJ9.e30'],
   ['a password that a generator made', 'it is 8fK2mQ9xL4pT7vB1'],
 ])('%s is rejected', (_what, note) => {
-  expect(noteProblem(note)).toBe('it holds something that looks like a secret');
+  expect(noteProblem(note)).toBe('it contains something that looks like a secret');
 });
 
 test('line breaks and length', () => {

@@ -8,7 +8,7 @@ export function brokenLimits(message: { text: string; blocks: readonly unknown[]
     if (!ok) faults.push(fault);
   };
   check(message.text.length >= 1 && message.text.length <= 4_000, 'text: 1 to 4000');
-  check(message.blocks.length <= 50, 'a message has at most 50 blocks');
+  check(message.blocks.length <= 50, 'the message exceeds the limit of 50 blocks');
   check(textOf(message) <= 11_000, `all text: ${textOf(message)} of 11000`);
   for (const block of message.blocks) checkBlock(block as Shape, check);
   const ids = message.blocks.flatMap((block) => (block as Shape)['elements'] ?? []).map(idOf);

@@ -126,7 +126,7 @@ describe('a tool', () => {
     const house = houseWithAgent();
     const answer = await connect(house).call('secret_rotate', { target: 'home/paperless', property: 'x' });
     expect(answer.isError).toBe(true);
-    expect(answer.content[0].text).toContain('it has no argument “property”');
+    expect(answer.content[0].text).toContain('unknown argument “property”');
     expect(house.messages).toEqual([]);
   });
 

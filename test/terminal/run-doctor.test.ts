@@ -82,9 +82,7 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(
       await configured({ grants, groups: {}, alerts: undefined, recovery: {} }),
     );
-    expect(text).toMatch(
-      /^✓ Nothing was found wrong with this installation\n {2}\d more checks need your own login/,
-    );
+    expect(text).toMatch(/^✓ No problems found in this installation\n {2}\d more checks need your own login/);
     expect(code).toBe(exitCodes.done);
   });
 
@@ -135,7 +133,7 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(await configured({ vault: {}, surprise: 1 }));
     expect(text).toContain('surprise is not a known key');
     expect(text).toContain('vault.address');
-    expect(text).toContain('? Configuration: not seen, everything else');
+    expect(text).toContain('? Configuration: not checked: everything else');
     expect(code).toBe(exitCodes.failed);
   });
 
@@ -184,7 +182,7 @@ describe('/vault doctor', () => {
     removeFailing(bot);
     try {
       const told = await bot.say('/vault doctor --all');
-      expect(told.text).toContain('✅ Nothing was found wrong with this installation');
+      expect(told.text).toContain('✅ No problems found in this installation');
       expect(told.text).toContain('Slack: Socket Mode is connected');
       expect(told.good).toBe(true);
       bot.kubernetes.faults.noAdmissionPolicy = true;

@@ -40,7 +40,7 @@ async function detect(world: WatchSite, lose: Lose, fix: Lose = async () => unde
   const took = performance.now() - began;
   await fix(world, active);
   await world.vault.unseal(active);
-  await world.untilTold({ words: 'it took' });
+  await world.untilTold({ words: 'Recovery took' });
   return took;
 }
 

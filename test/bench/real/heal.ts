@@ -91,7 +91,7 @@ async function healByBot(
   const seen = await until(() => servedSince(world), { what: 'the healing to be kept' });
   await allAre(world.cluster, 'True');
   const ended = Date.now();
-  await world.untilTold({ words: 'it took' });
+  await world.untilTold({ words: 'Recovery took' });
   await bot.stop();
   return { sinceSeen: ended - seen, sinceUnseal: ended - unsealed };
 }

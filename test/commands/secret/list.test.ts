@@ -34,7 +34,7 @@ describe('secret list', () => {
     const card = await house.ask('secret list media');
     expect(card).toMatchObject({
       state: 'warning',
-      title: 'Vault is sealed: no secrets are served',
+      title: 'Vault is sealed and can’t serve secrets',
     });
     expect(card.lines?.[0]).toBe(
       'Running apps keep their current secrets. Last synced: All 3 secrets in media are Ready.',

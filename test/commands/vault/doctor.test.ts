@@ -35,8 +35,8 @@ describe('vault doctor', () => {
         ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
            → Fill it.
         1 more check needs your own login to the cluster or the Git host. Run them when you have time: /vault doctor --all
-        ? Vault: not seen, whether the audit log records the requester (reading the audit settings requires sudo)
-        ✓ Well: Vault 1, Kubernetes 1. Each of them: /vault doctor --all
+        ? Vault: not checked: whether the audit log records the requester (reading the audit settings requires sudo)
+        ✓ Passed: Vault 1, Kubernetes 1. To list every check: /vault doctor --all
         Request ID
       "
     `);
@@ -45,12 +45,12 @@ describe('vault doctor', () => {
   test.each<[string, readonly Finding[], string, string]>([
     ['warnings', [doubt, ...good], 'warning', 'This installation has 1 warning'],
     ['errors', [bad, bad], 'failure', 'This installation has 2 errors'],
-    ['nothing wrong', good, 'success', 'Nothing was found wrong with this installation'],
+    ['nothing wrong', good, 'success', 'No problems found in this installation'],
     [
       'what can not be seen',
       [unknown, unknown, ...good],
       'success',
-      'Nothing was found wrong with this installation',
+      'No problems found in this installation',
     ],
   ])('with %s the title says so, too', async (_what, found, state, title) => {
     const card = await openHouse({ inspectors: [finding(...found)] }).ask('vault doctor');
@@ -61,7 +61,7 @@ describe('vault doctor', () => {
     const house = openHouse({ inspectors: [finding(...good)] });
     const text = shownText(await house.ask('vault doctor --all'));
     expect(text).toContain('✓ Vault: the bot can log in (role chatelaine)');
-    expect(text).not.toContain('Each of them');
+    expect(text).not.toContain('To list every check');
   });
 
   test('needs its own right, because its report is a map of the defences', async () => {

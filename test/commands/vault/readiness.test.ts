@@ -34,12 +34,12 @@ describe('vault readiness', () => {
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
       "▲ 4 disaster-recovery checks to confirm
         This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.
-        ✗ Restore drill: nobody has confirmed that a snapshot was restored into an empty cluster, and could be read there. /vault confirm restore-drill
-        ✗ Root token: nobody has confirmed that it was revoked. /vault confirm root-token
-        ✗ Audit device: nobody has confirmed that one is on, and its log is kept. /vault confirm audit-device
-        ▲ Unseal shares: confirmed by 1 of 2 holders since TIME; missing: @kim. Each checks that they still have theirs, then: /vault confirm shares
+        ✗ Restore drill: no one has confirmed that a snapshot was restored into an empty cluster, and its data was readable. /vault confirm restore-drill
+        ✗ Root token: no one has confirmed that the root token was revoked. /vault confirm root-token
+        ✗ Audit device: no one has confirmed that an audit device is enabled, and its log is retained. /vault confirm audit-device
+        ▲ Unseal keys: confirmed by 1 of 2 holders since TIME; missing: @kim. Each holder should check that they still have their key, then run /vault confirm shares
         ✓ Last snapshot: TIME (AGO)
-        ✓ Replicas: 3 of 3 unsealed
+        ✓ Nodes: 3 of 3 unsealed
         ✓ Age key: confirmed by @robin, TIME (“in the safe”)
         How to restore: https://docs.example.org/chatelaine/runbooks/restore.md
         Take a snapshot: /vault snapshot
@@ -52,7 +52,7 @@ describe('vault readiness', () => {
     const house = openWith({ cronJob, lastGood: ago(2), runs: [] });
     house.vault.seen = house.vault.seen.map((each) => ({ ...each, unsealKey: 'transit key' }));
     const words = shownText(await house.ask('vault readiness'));
-    expect(words).toContain('Recovery shares (a restore needs the transit key, too): confirmed by 0 of 2');
+    expect(words).toContain('Recovery keys (a restore also requires the transit key): confirmed by 0 of 2');
   });
 
   test('succeeds once everything is checked or confirmed', async () => {
@@ -66,17 +66,17 @@ describe('vault readiness', () => {
 
   test.each<[what: string, sight: FakeSnapshots['sight'], mark: string, words: string]>([
     ['too old', { cronJob, lastGood: ago(14), runs: [] }, '✗', '✗ Last snapshot: '],
-    ['none yet', { cronJob, runs: [] }, '✗', 'none has ended well yet'],
-    ['nobody takes them', { runs: [] }, '✗', 'there is no CronJob'],
+    ['none yet', { cronJob, runs: [] }, '✗', 'none has succeeded yet'],
+    ['nobody takes them', { runs: [] }, '✗', 'the snapshot CronJob doesn’t exist'],
     [
-      'the newest Job failed',
+      'the latest Job failed',
       {
         cronJob,
         lastGood: ago(2),
         runs: [{ name: 'j', state: 'failed', startedAt: ago(1), why: 'BackoffLimitExceeded' }],
       },
       '▲',
-      'the newest Job failed (BackoffLimitExceeded)',
+      'the latest Job failed (BackoffLimitExceeded)',
     ],
     [
       'not seen',
@@ -88,7 +88,7 @@ describe('vault readiness', () => {
         next: '',
       }),
       '▲',
-      'not seen, the API server can not be reached',
+      'unknown, the API server can not be reached',
     ],
   ])('reports the last snapshot: %s', async (_what, sight, mark, words) => {
     const card = await openWith(sight).ask('vault readiness');
@@ -107,7 +107,7 @@ describe('vault readiness', () => {
     }
     const card = await house.ask('vault readiness');
     expect(wordsOf(card)).toContain('▲ Age key: ');
-    expect(shownText(card)).toContain('too long ago: it holds for 90 days');
+    expect(shownText(card)).toContain('now expired (valid for 90 days)');
   });
 });
 
@@ -128,7 +128,7 @@ describe('vault confirm', () => {
   test('refuses a note with a secret in it', async () => {
     const house = openHouse();
     const card = await house.ask('vault confirm age-key --note 8fK2mQ9xL4pT7vB1');
-    expect(shownText(card)).toContain('it holds something that looks like a secret');
+    expect(shownText(card)).toContain('it contains something that looks like a secret');
     expect(JSON.stringify([...house.leases.stored.values()])).not.toContain('8fK2mQ9xL4pT7vB1');
     expect(JSON.stringify(house.log)).not.toContain('8fK2mQ9xL4pT7vB1');
   });
@@ -139,7 +139,7 @@ describe('vault confirm', () => {
     );
     const house = openHouse({ grants });
     expect(shownText(await house.ask('vault confirm shares', stranger))).toContain(
-      'each holder confirms their own',
+      'each holder must confirm their own',
     );
     expect((await house.ask('vault confirm shares', admin)).state).toBe('success');
   });

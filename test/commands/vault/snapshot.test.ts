@@ -17,11 +17,11 @@ describe('vault snapshot', () => {
     const { house, snapshots } = openWith();
     const card = await house.ask('vault snapshot');
     expect(shownText(card).replace(/asked-[0-9a-f]{8}/, 'asked-ID')).toMatchInlineSnapshot(`
-      "✓ A snapshot of Vault was taken   asked by @robin
+      "✓ Took a Vault snapshot   asked by @robin
         The Job verified its checksums.
-        ✓ Job vault-snapshots-asked-ID made
+        ✓ Job vault-snapshots-asked-ID created
         ✓ Snapshot taken and verified
-        CronJob vault-snapshots/vault-snapshots takes them, under its own identity.
+        Snapshots are taken by CronJob vault-snapshots/vault-snapshots, using its own identity.
         Took TOOK.
         Readiness: /vault readiness
         Request ID
@@ -68,7 +68,7 @@ describe('vault snapshot', () => {
     });
     const card = await house.ask('vault snapshot');
     expect(card.state).toBe('failure');
-    expect(card.title).toBe('No snapshot of Vault was taken');
+    expect(card.title).toBe('No Vault snapshot was taken');
     expect(shownText(card)).toContain('The admission policy is not in force');
     expect(snapshots.asked).toEqual([]);
   });
@@ -88,7 +88,7 @@ describe('vault snapshot', () => {
 
   test('says what is missing if no CronJob is configured', async () => {
     const card = await openHouse().ask('vault snapshot');
-    expect(shownText(card)).toContain('The configuration names no CronJob that takes snapshots');
+    expect(shownText(card)).toContain('No snapshot CronJob is configured');
   });
 
   test('needs its own right', async () => {

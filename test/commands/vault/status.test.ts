@@ -23,17 +23,17 @@ describe('vault status', () => {
       },
     ];
     expect(shownText(await house.ask('vault status'))).toMatchInlineSnapshot(`
-      "▲ vault-2 is sealed, but secrets are served
-        2 people who hold a key share run this, each with their own, for vault-2:
+      "▲ vault-2 is sealed, but Vault is still serving secrets
+        2 key holders must each run this command to unseal vault-2:
         bao operator unseal -address=http://vault-2:8200
         Replica  State           Raft
         vault-0  active          leader
         vault-1  standby         2 behind
         vault-2  sealed, 1 of 3
         Login: as kubernetes, role chatelaine
-        Raft: 2 peers, 2 with a vote; survives no loss
-        ClusterSecretStore vault Ready, 8 ExternalSecrets read through it
-        8 ExternalSecrets should have been synced already
+        Raft: 2 peers, 2 voters; can’t tolerate a node failure
+        ClusterSecretStore vault Ready, used by 8 ExternalSecrets
+        8 ExternalSecrets overdue for a sync
         Versions: 2.3.1
         How to unseal: /vault unseal
         Request ID
@@ -49,7 +49,7 @@ describe('vault status', () => {
     expect(card.state).toBe('failure');
     expect(card.title).toBe('Vault can’t be reached');
     expect(shownText(card)).toContain('vault-0 can’t be reached at http://vault-0:8200: refused.');
-    expect(wordsOf(card)).toContain('If External Secrets can’t reach it either, no secrets are served.');
+    expect(wordsOf(card)).toContain('If External Secrets can’t reach it either, nothing can sync.');
   });
 
   test.each<[what: string, raft: RaftView, words: string]>([
@@ -63,7 +63,7 @@ describe('vault status', () => {
           { name: 'vault-1', role: 'voter', healthy: false, entriesBehind: 5_200, lastContactMs: 12_300 },
         ],
       },
-      'vault-1 lags in Raft: 5200 entries behind, and last heard of the leader 12.3 s ago.',
+      'vault-1 is lagging in Raft: 5200 entries behind, last contact with the leader 12.3 s ago.',
     ],
     [
       'a peer that lost its vote',
@@ -75,7 +75,7 @@ describe('vault status', () => {
           { name: 'vault-1', role: 'non-voter', healthy: true, entriesBehind: 0 },
         ],
       },
-      'vault-1 has no vote in Raft.',
+      'vault-1 is not a Raft voter.',
     ],
     [
       'a replica that is no peer',
@@ -84,7 +84,7 @@ describe('vault status', () => {
         mayLose: 0,
         peers: [{ name: 'vault-0', role: 'leader', healthy: true, entriesBehind: 0 }],
       },
-      'vault-1 is unsealed, and no peer of Raft: it has to join again.',
+      'vault-1 is unsealed, but is not a Raft peer. It must rejoin the cluster.',
     ],
   ])('%s is a warning', async (_what, raft, words) => {
     const house = openHouse();
@@ -99,7 +99,7 @@ describe('vault status', () => {
     house.vault.raftView = { state: 'unknown', why: 'Vault’s storage is not Raft' };
     const card = await house.ask('vault status');
     expect(card.state).toBe('success');
-    expect(shownText(card)).toContain('not seen: Vault’s storage is not Raft');
+    expect(shownText(card)).toContain('unknown: Vault’s storage is not Raft');
   });
 
   test('node ids that differ from the replicas’ names are ignored', async () => {

@@ -25,14 +25,14 @@ function houseWithSealed() {
 describe('vault unseal', () => {
   test('shows which replica, the exact command, and the shares given so far', async () => {
     expect(shownText(await houseWithSealed().ask('vault unseal'))).toMatchInlineSnapshot(`
-      "▲ vault-2 and vault-3 need shares to be unsealed
+      "▲ vault-2 and vault-3 need to be unsealed
         Each key holder runs this command and enters their unseal key at the prompt:
-        vault-2 (1 of 3 shares given): bao operator unseal -address=http://vault-2:8200
-        vault-3 (0 of 3 shares given): bao operator unseal -address=http://vault-3:8200
+        vault-2 (1 of 3 unseal keys entered): bao operator unseal -address=http://vault-2:8200
+        vault-3 (0 of 3 unseal keys entered): bao operator unseal -address=http://vault-3:8200
         Repeat until enough keys are entered. Never pass a key as an argument or paste it into a chat.
         vault-0 is active.
         vault-1 is standby.
-        Look again: /vault unseal
+        Check again: /vault unseal
         Request ID
       "
     `);
@@ -48,8 +48,8 @@ describe('vault unseal', () => {
     expect(shownText(await houseWithSealed().ask('vault unseal vault-0'))).toMatchInlineSnapshot(`
       "▲ vault-0 is unsealed
         vault-0 is active.
-        Of the others: vault-2 and vault-3 are sealed.
-        Look again: /vault unseal
+        Other nodes: vault-2 and vault-3 are sealed.
+        Check again: /vault unseal
         Request ID
       "
     `);
@@ -62,10 +62,10 @@ describe('vault unseal', () => {
     );
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 can’t be reached
-        It may be sealed: that can’t be seen until it answers.
+        It may be sealed, but that can’t be checked until it responds.
         vault-0 is active.
         vault-1 can’t be reached: it refused the connection.
-        Look again: /vault unseal
+        Check again: /vault unseal
         Request ID
       "
     `);
@@ -75,7 +75,9 @@ describe('vault unseal', () => {
   test('says if there is nothing to unseal, or no such replica', async () => {
     const house = openHouse();
     expect((await house.ask('vault unseal')).state).toBe('success');
-    expect(wordsOf(await house.ask('vault unseal vault-9'))).toContain('There is no replica “vault-9”');
+    expect(wordsOf(await house.ask('vault unseal vault-9'))).toContain(
+      'There is no Vault node named “vault-9”',
+    );
   });
 
   test('asks for no share where a key unseals Vault', async () => {
@@ -85,9 +87,9 @@ describe('vault unseal', () => {
       { name: 'vault-1', address: 'http://vault-1:8200', state: 'sealed', unsealKey: 'transit key' },
     ];
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
-      "▲ vault-1 is sealed, and no share can help
-        Auto-unseal failed: vault-1 can’t use the transit key. No key shares are needed.
-        Look again: /vault unseal
+      "▲ vault-1 is sealed, and unseal keys won’t help
+        Auto-unseal failed: vault-1 can’t use the transit key. Unseal keys won’t help.
+        Check again: /vault unseal
         Request ID
       "
     `);

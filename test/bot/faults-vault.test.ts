@@ -140,7 +140,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/deleted',
       'failure',
-      'the latest version (v1) of kv/media/deleted was deleted',
+      'The latest version (v1) of kv/media/deleted was deleted',
       'Nothing changed.',
       'bao kv undelete',
     );
@@ -155,7 +155,7 @@ describe('Vault', () => {
       'failure',
       'api-key in media/first was not rotated',
       'Someone else wrote v2 at 20',
-      'after this request was read at v1. Nothing changed.',
+      'but this request was based on v1. Nothing changed.',
       'Check who wrote it, then try again if the change is still needed.',
     );
     expect(card.entry.ephemeral).toBe(false);

@@ -4,7 +4,7 @@ import { isRecoverable } from '../../src/core/interruption.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { findDatabaseUsage } from '../../src/delivery/database-usage.ts';
 import { otherHolder } from '../../src/delivery/inventory.ts';
-import { findOtherHolders } from '../../src/delivery/other-holders.ts';
+import { findOtherHolders, uniqueHolders } from '../../src/delivery/other-holders.ts';
 import { keepsPreviousValue } from '../../src/delivery/restart-decision.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -15,6 +15,7 @@ import { isReconciled } from '../../src/ports/workloads.ts';
 import { currentLocations } from '../../src/secrets/current-locations.ts';
 import type { NewestValue, NewestVersion } from '../../src/secrets/newest-value.ts';
 import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
+import { predictVersionEffects } from '../../src/secrets/version-effects.ts';
 import type { Holder, HolderState, Inventory } from '../../src/verdict/inventory.ts';
 import type { PathStatus } from './status-reads.ts';
 
@@ -37,14 +38,16 @@ export async function takeInventory(
   secret: Secret,
   paths: readonly PathStatus[],
 ): Promise<StatusInventory> {
-  const newest = paths.flatMap((each) => each.newest ?? []);
+  const values = paths.flatMap((each) => each.newest ?? []);
+  const { versions, others, doubtAbout } = await predictVersionEffects(context, values.filter(isVersion));
+  const newest = [...versions, ...values.filter((each) => !isVersion(each))];
   const unusable = paths.filter(({ known, missing }) => !known || missing.length > 0);
   const externalSecrets = secret.readers.map((reader) => ({
     type: 'external-secret' as const,
     name: `ExternalSecret ${formatObjectName(reader)}`,
     namespace: reader.namespace,
     reader,
-    ...readerState(reader, newest, unusable.length === 0),
+    ...readerState(reader, newest, { canCompare: unusable.length === 0, doubt: doubtAbout(reader) }),
   }));
   const unverified = new Set(
     externalSecrets.filter(({ state }) => state !== 'verified').map(({ reader }) => formatObjectName(reader)),
@@ -61,7 +64,6 @@ export async function takeInventory(
       ...workloadState(uses, newest, unverified),
     })),
   );
-  const versions = newest.filter((each): each is NewestVersion => 'version' in each);
   const isCacheCurrent = staleCacheLines(context.cluster).length === 0;
   const [databases, unverifiable] = await Promise.all([
     Promise.all(versions.map((version) => databaseHolders(context, secret, version))),
@@ -73,20 +75,28 @@ export async function takeInventory(
   return {
     externalSecrets,
     workloads,
-    others: [...databases.flat(), ...unverifiable.map(otherHolder)],
+    others: [...databases.flat(), ...uniqueHolders([...others, ...unverifiable]).map(otherHolder)],
     sources,
   };
+}
+
+function isVersion(value: NewestValue): value is NewestVersion {
+  return 'version' in value;
 }
 
 type Finding = Pick<Holder, 'state' | 'why'>;
 
 /** `canCompare` is false if the newest version is unknown, so that there is nothing to compare with. */
-function readerState(reader: SyncedSecret, newest: readonly NewestValue[], canCompare: boolean): Finding {
+function readerState(
+  reader: SyncedSecret,
+  newest: readonly NewestValue[],
+  { canCompare, doubt }: { readonly canCompare: boolean; readonly doubt: string | undefined },
+): Finding {
   const pinned = newest.flatMap((each) => pinnedVersion(reader, each) ?? []);
   if (pinned.length > 0) return { state: 'stale', why: `it pins version ${pinned.join(', ')}` };
   if (newest.some((version) => !hasRead(reader, version))) return { state: 'stale' };
   if (!canCompare || reader.ready.status !== 'True') return { state: 'unverifiable' };
-  const [why] = reader.unprovable;
+  const [why = doubt] = reader.unprovable;
   return why === undefined ? { state: 'verified' } : { state: 'unverifiable', why };
 }
 

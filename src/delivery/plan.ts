@@ -65,7 +65,7 @@ export async function previewDelivery(
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret'));
   };
-  const allOthers = [...others, ...unverifiable];
+  const allOthers = uniqueHolders([...others, ...unverifiable]);
   return {
     readers: readers.map((reader) =>
       recipients.hasRefreshed?.(reader) === true
@@ -79,7 +79,7 @@ export async function previewDelivery(
       allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),
-    ...(allOthers.length > 0 && { others: allOthers }),
+    ...(allOthers.length > 0 && { others: [...allOthers] }),
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
   };

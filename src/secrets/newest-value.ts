@@ -1,5 +1,6 @@
 /** Works out whether a workload already has the newest value. */
 
+import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import { parseDuration } from '../core/time.ts';
 import type { RestartRules } from '../delivery/restart-decision.ts';
@@ -11,6 +12,7 @@ import { credentialsPath } from '../ports/vault.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { isActiveLoginVerified } from './active-login.ts';
+import { findUnverifiedWrites } from './unverified-writes.ts';
 import { readSeenSecrets, readVerifiedVersion, readVersionRecords } from './version-metadata.ts';
 
 /** The newest value of a KV path or a database role, with what is known about its delivery. */
@@ -31,6 +33,18 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isOnlyVersion?: boolean;
   /** Whether the value was verified in every workload. */
   readonly isProven: boolean;
+  /** Absent if any key may have changed. */
+  readonly partial?: PartialChange | undefined;
+}
+
+/** A change to only some keys. Anything that doesn't use them only needs the earlier version. */
+export interface PartialChange {
+  /** The version before the change. */
+  readonly base: NewestValue;
+  /** Whether the ExternalSecret's Secret may change. */
+  changes(reader: SyncedSecret): boolean;
+  /** Returns the workload with only the uses that read a changed key, or undefined if it has none. */
+  affectedUses(consumer: Consumer): Consumer | undefined;
 }
 
 export interface NewestVersion extends NewestValue {
@@ -38,9 +52,19 @@ export interface NewestVersion extends NewestValue {
   readonly version: number;
   /** For each database user, the version that its Secret had before this KV version was written. */
   readonly seenBefore: ReadonlyMap<string, string>;
+  /** The keys that the bot has written since an earlier version, without verifying them. Absent if unknown. */
+  readonly unverified?: { readonly base: NewestVersion; readonly keys: readonly PropertyName[] };
 }
 
-export function newestVersion(
+export function newestVersion(path: VaultPath, metadata: SecretMetadata): NewestVersion {
+  const newest = describeVersion(path, metadata);
+  const writes = findUnverifiedWrites(metadata);
+  if (writes === undefined) return newest;
+  const base = describeVersion(path, { ...metadata, currentVersion: writes.baseVersion });
+  return { ...newest, unverified: { base, keys: writes.keys } };
+}
+
+function describeVersion(
   path: VaultPath,
   { currentVersion: version, updatedTime, versions, custom }: SecretMetadata,
 ): NewestVersion {
@@ -172,12 +196,22 @@ function startImpliesNewValue(
 
 /** Whether a workload's pods lack the newest version: certainly (`no`) or possibly (`unknown`). */
 export function isBehind(consumer: Consumer, newest: NewestValue, answer: 'no' | 'unknown'): boolean {
-  return newest.isReadBy(consumer.reader) && hasVersion(consumer, newest) === answer;
+  return newest.isReadBy(consumer.reader) && hasUsedKeys(consumer, newest) === answer;
+}
+
+/** Whether a workload's pods have the newest value of every key that they use. */
+function hasUsedKeys(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'unknown' {
+  const whole = hasVersion(consumer, newest);
+  if (whole === 'yes' || newest.partial === undefined) return whole;
+  const affected = newest.partial.affectedUses(consumer);
+  if (affected !== undefined && hasVersion(affected, newest) !== 'yes') return whole;
+  return hasVersion(consumer, newest.partial.base);
 }
 
 /** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */
 export function hasRead(reader: SyncedSecret, newest: NewestValue): boolean {
   if (newest.isProven || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
+  if (newest.partial?.changes(reader) === false) return hasRead(reader, newest.partial.base);
   const read = Date.parse(reader.refreshTime ?? '');
   return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;
 }

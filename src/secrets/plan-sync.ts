@@ -22,6 +22,7 @@ import {
   newestVersion,
 } from './newest-value.ts';
 import { SyncState } from './sync-state.ts';
+import { predictVersionEffects } from './version-effects.ts';
 import { databaseUserKey } from './version-metadata.ts';
 
 /** Finds the ExternalSecrets to sync and the workloads to restart for a secret's newest version. Changes nothing. */
@@ -31,8 +32,11 @@ export async function planSync(
   { mode, regenerate }: { readonly mode: RestartMode; readonly regenerate?: boolean | undefined },
 ): Promise<SyncState> {
   const { vault, permissions, actor, call, clock } = context;
-  const versions = await Promise.all(
-    secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
+  const { versions, others, doubtAbout } = await predictVersionEffects(
+    context,
+    await Promise.all(
+      secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
+    ),
   );
   const activeLogin = await readActiveLogin(context, secret.target);
   const roles = activeLogin === undefined ? secret.staticRoles : [activeLogin.active.role];
@@ -63,8 +67,11 @@ export async function planSync(
     {
       readers: secret.readers,
       consumers,
+      others,
+      doubtAbout,
       locations: currentLocations(secret, [...versions, ...passwords]),
-      hasRefreshed: (reader) => hasRefreshed(reader, [...versions, ...passwords]),
+      hasRefreshed: (reader) =>
+        doubtAbout(reader) === undefined && hasRefreshed(reader, [...versions, ...passwords]),
     },
     {
       mode,

@@ -151,6 +151,12 @@ export function isRotatedSince(custom: CustomMetadata, property: string, since: 
   return recorded?.by !== undefined && Date.parse(recorded.last) >= start;
 }
 
+/** When each key was last rotated, in epoch milliseconds. NaN if its entry is malformed. */
+export function readRotationTimes(custom: CustomMetadata): ReadonlyMap<string, number> {
+  const entries = [...readEntries(custom, rotatedKey)];
+  return new Map(entries.map(([name, text]) => [name, Date.parse(text.split('|')[0] ?? '')]));
+}
+
 function recordedRotation(custom: CustomMetadata, property: string): LastRotation | undefined {
   const [at, actor] = readEntries(custom, rotatedKey).get(property)?.split('|') ?? [];
   return at === undefined || Number.isNaN(Date.parse(at)) ? undefined : { last: at, ...rotatedBy(actor) };

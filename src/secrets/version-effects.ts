@@ -1,0 +1,95 @@
+/** Predicts what the newest version of a path reaches, so that `sync` and `status` judge it like a rotation does. */
+
+import { isRecoverable } from '../core/interruption.ts';
+import type { PropertyName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
+import type { Recipients } from '../delivery/recipients.ts';
+import { recipientsOfKeys } from '../delivery/recipients.ts';
+import type { OtherHolder } from '../delivery/state.ts';
+import { formatWorkload } from '../delivery/state.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
+
+export interface VersionEffects {
+  /** The same versions, with `partial` set if they are known to have changed only some keys. */
+  readonly versions: readonly NewestVersion[];
+  /** The ExternalSecrets that may read the paths through an unknown store, and the paths that couldn't be checked. */
+  readonly others: readonly OtherHolder[];
+  /** Returns why a successful sync doesn't show that the Secret has the newest value, or undefined if it does. */
+  readonly doubtAbout: (reader: SyncedSecret) => string | undefined;
+}
+
+/** Reads key names from Vault. Changes nothing. */
+export async function predictVersionEffects(
+  context: PlanContext,
+  versions: readonly NewestVersion[],
+): Promise<VersionEffects> {
+  const all = await Promise.all(versions.map((version) => predictOne(context, version)));
+  return {
+    versions: all.map(({ version }) => version),
+    others: all.flatMap(({ others = [] }) => others).filter(({ state }) => state !== 'unaffected'),
+    doubtAbout: (reader) => all.map((each) => each.doubtAbout?.(reader)).find((why) => why !== undefined),
+  };
+}
+
+async function predictOne(
+  context: PlanContext,
+  version: NewestVersion,
+): Promise<{ readonly version: NewestVersion } & Pick<Recipients, 'others' | 'doubtAbout'>> {
+  const { path, unverified } = version;
+  try {
+    const keys = await changedKeys(context, version);
+    const recipients = await recipientsOfKeys(context, { path, keys });
+    const partial = keys && unverified && partialChange(unverified.base, recipients);
+    return { version: { ...version, partial }, others: recipients.others, doubtAbout: recipients.doubtAbout };
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    const why = `Chatelaine couldn’t check which Secrets get its keys: ${error.wrong}.`;
+    const name = `${context.vault.mount}/${path}`;
+    return { version, others: [{ kind: '', name, state: 'unverifiable', why }] };
+  }
+}
+
+/**
+ * The keys that changed since the base version, or undefined if any may have. An undo can add or remove keys without
+ * recording them, so the recorded keys are trusted only if they explain every difference between the two versions.
+ */
+async function changedKeys(
+  { vault, call }: PlanContext,
+  { path, version, unverified }: NewestVersion,
+): Promise<readonly PropertyName[] | undefined> {
+  if (unverified === undefined) return undefined;
+  const { base, keys } = unverified;
+  const otherKeysOf = async (number: number): Promise<ReadonlySet<string>> => {
+    const names = (await vault.versionKeys(path, number, call)).map((key) => key.join('.'));
+    return new Set(names.filter((name) => !keys.some((key) => name === key || name.startsWith(`${key}.`))));
+  };
+  try {
+    const [before, after] = await Promise.all([otherKeysOf(base.version), otherKeysOf(version)]);
+    return before.size === after.size && [...before].every((name) => after.has(name)) ? keys : undefined;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return undefined;
+  }
+}
+
+function partialChange(
+  base: NewestValue,
+  { readers, consumers, possibleConsumers = [] }: Recipients,
+): PartialChange {
+  const keyOf = ({ workload, reader }: Consumer): string =>
+    `${formatWorkload(workload)} ${formatObjectName(reader)}`;
+  const changedReaders = new Set(readers.map(formatObjectName));
+  const affected = new Map(
+    [...consumers, ...possibleConsumers]
+      .filter(({ workload }) => workload.isUnaffected !== true)
+      .map((each) => [keyOf(each), each]),
+  );
+  return {
+    base,
+    changes: (reader) => changedReaders.has(formatObjectName(reader)),
+    affectedUses: (consumer) => affected.get(keyOf(consumer)),
+  };
+}

@@ -1,0 +1,83 @@
+import { describe, expect, test } from 'vitest';
+import { externalSecret, objectName, workload } from '../support/fake-cluster.ts';
+import { fault } from '../support/fake-vault.ts';
+import { openHouse } from '../support/house.ts';
+import { wordsOf } from '../support/read-card.ts';
+
+const refused = { state: 'failed', reason: 'SecretSyncedError', message: 'permission denied' } as const;
+
+/** Two apps use one key each of the same Secret. The version that both of them have is verified. */
+async function twoApps() {
+  const house = openHouse();
+  house.vault.put('shop/app', { a: 'old', b: 'old' });
+  house.cluster.add(externalSecret('shop/app', ['shop/app#a', 'shop/app#b']));
+  for (const key of ['a', 'b'])
+    house.cluster.run(workload(`shop/uses-${key}`, { references: [{ use: 'env', keys: [key] }] }), 'app');
+  await house.ask('secret sync shop/app --restart');
+  house.cluster.restarted.length = 0;
+  const rotateWithoutSync = async (key: string) => {
+    house.cluster.syncs.set('shop/app', refused);
+    await house.ask(`secret rotate shop/app ${key} --location vault-only`);
+    house.cluster.syncs.clear();
+  };
+  return { house, rotateWithoutSync };
+}
+
+describe('after an unverified rotation', () => {
+  test('sync and status only concern the app that uses the rotated key', async () => {
+    const { house, rotateWithoutSync } = await twoApps();
+    await rotateWithoutSync('a');
+    const status = wordsOf(await house.ask('secret status shop/app'));
+    expect(status).toContain('uses-a');
+    expect(status).not.toContain('uses-b');
+    expect((await house.ask('secret sync shop/app')).state).toBe('success');
+    expect(house.cluster.restarted).toEqual(['shop/uses-a']);
+  });
+
+  test('sync delivers the keys of every unverified version', async () => {
+    const { house, rotateWithoutSync } = await twoApps();
+    await rotateWithoutSync('a');
+    await rotateWithoutSync('b');
+    await house.ask('secret sync shop/app');
+    expect(house.cluster.restarted.toSorted()).toEqual(['shop/uses-a', 'shop/uses-b']);
+  });
+
+  test('sync isn’t a success if another app may lack a version that someone else wrote', async () => {
+    const { house, rotateWithoutSync } = await twoApps();
+    house.vault.overwrite('shop/app', { a: 'old', b: 'new' });
+    await rotateWithoutSync('a');
+    const card = await house.ask('secret sync shop/app');
+    expect(card.state).not.toBe('success');
+    expect(wordsOf(card)).toContain('uses-b');
+  });
+
+  test('sync restarts every app if the keys of the earlier version can’t be read', async () => {
+    const { house, rotateWithoutSync } = await twoApps();
+    await rotateWithoutSync('a');
+    house.vault.fails.set('versionKeys', fault('vault-deleted'));
+    await house.ask('secret sync shop/app');
+    expect(house.cluster.restarted.toSorted()).toEqual(['shop/uses-a', 'shop/uses-b']);
+  });
+});
+
+describe.each(['status', 'sync'])('%s isn’t a success', (command) => {
+  test('if an ExternalSecret may read the path at an unknown Vault URL', async () => {
+    const { house } = await twoApps();
+    expect((await house.ask(`secret ${command} shop/app`)).state).toBe('success');
+    house.cluster.otherReaders.push(objectName('home/elsewhere'));
+    const card = await house.ask(`secret ${command} shop/app`);
+    expect(card.state).not.toBe('success');
+    expect(wordsOf(card)).toContain('home/elsewhere');
+  });
+
+  test('if the effect on a Secret is unknown', async () => {
+    const { house } = await twoApps();
+    house.cluster.predictEffects = async ({ path }) =>
+      house.cluster
+        .readersOf(path)
+        .map((reader) => ({ reader, state: 'unknown', why: 'it has a new field' }));
+    const card = await house.ask(`secret ${command} shop/app`);
+    expect(card.state).not.toBe('success');
+    expect(wordsOf(card)).toContain('has a new field');
+  });
+});

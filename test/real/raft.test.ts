@@ -84,6 +84,17 @@ async function settled(): Promise<Replica> {
   return active;
 }
 
+test('a write raises the applied index of the active node, and each standby reaches it', async () => {
+  const active = await settled();
+  const indexOf = async (node: Replica) =>
+    (await adapter.replication.appliedIndex({ ...node, state: 'standby' }, call())) ?? 0;
+  const before = await indexOf(active);
+  await adapter.vault.create(VaultPath.parse('raft/index'), passwordOf('one'), call());
+  const after = await indexOf(active);
+  expect(after).toBeGreaterThan(before);
+  for (const node of others(active)) await expect.poll(() => indexOf(node)).toBeGreaterThanOrEqual(after);
+});
+
 /** Whether the login that an app gets is the newest is up to who answers External Secrets. */
 test('the doctor names a store that reads databases’ passwords from a standby', async () => {
   const { adminApi } = cluster();

@@ -41,8 +41,9 @@ export async function predictEffects(
 }
 
 function traceWrite(tree: KeyTree | undefined, keys: VaultWrite['keys']): TracedValue {
-  if (tree === undefined) return { change: 'yes' };
-  return traceSecret(tree, keys?.map((name) => resolveKey(tree, name)) ?? [[]]);
+  if (tree === undefined) return { change: 'yes', isNew: true };
+  const secret = traceSecret(tree, keys?.map((name) => resolveKey(tree, name)) ?? [[]]);
+  return tree.size === 0 ? { ...secret, isNew: true } : secret;
 }
 
 /** A top-level key with the exact name comes before a nested one. */

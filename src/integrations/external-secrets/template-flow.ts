@@ -73,7 +73,10 @@ function traceRange(block: TemplateBlock, collection: TracedValue, scope: Scope)
     const bound = [['.', value] as const, [valueName, value] as const, [keyName, key] as const];
     const output = traceNodes(block.body, withVariables(scope, bound));
     // An unknown collection may be empty, or may get another length.
-    return fields === undefined ? derivedFrom([output, value]) : output;
+    if (fields === undefined) return derivedFrom([output, value]);
+    // A new key adds an iteration, which may print something even if it doesn't use the value.
+    const mayBeNew = value.isNew === true || text === undefined;
+    return mayBeNew ? { change: combine([output.change, derivedFrom([value]).change]) } : output;
   });
   const ifEmpty = derivedFrom([traceNodes(block.otherwise, withVariables(scope, []))]);
   return combine([...outputs, ifEmpty].map(({ change }) => change));

@@ -10,6 +10,8 @@ export interface TracedValue {
   readonly fields?: ReadonlyMap<string, TracedValue>;
   /** Set if there may be more keys than `fields` has. Says whether the write changes one of those. */
   readonly otherFields?: Change;
+  /** Set if the write may add the key that holds this value, so that the list of key names changes too. */
+  readonly isNew?: true | undefined;
   /** The text, if it is a literal in a template or the name of a key. */
   readonly text?: string;
 }
@@ -45,7 +47,8 @@ export function mergeObjects(objects: readonly TracedValue[]): TracedValue {
     const unknown = object.fields === undefined ? object.change : object.otherFields;
     if (unknown !== undefined) {
       // An unknown key may replace any earlier one.
-      for (const [name, value] of fields) fields.set(name, derivedFrom([value, { change: unknown }]));
+      for (const [name, value] of fields)
+        fields.set(name, { ...derivedFrom([value, { change: unknown }]), isNew: value.isNew });
       otherFields = combine([derivedFrom([{ change: otherFields ?? 'no' }]).change, unknown]);
     }
     for (const [name, value] of object.fields ?? []) fields.set(name, value);
@@ -59,6 +62,7 @@ export function traceSecret(tree: KeyTree, written: readonly KeyPath[]): TracedV
   const names = new Set([...tree.keys(), ...written.flatMap((key) => key.slice(0, 1))]);
   const trace = (name: string): TracedValue => {
     const inside = isReplaced ? [[]] : written.filter(([first]) => first === name).map((key) => key.slice(1));
+    if (!tree.has(name)) return { change: 'yes', isNew: true };
     const child = tree.get(name) ?? null;
     if (child !== null) return traceSecret(child, inside);
     return inside.length > 0 ? { change: 'yes' } : unchanged;

@@ -113,3 +113,13 @@ test('a store at an unknown URL is reported only for the keys that are read thro
   expect(readersOf('token')).toMatchObject([{ name: 'app', isStoreMissing: false }]);
   expect(readersOf('other')).toEqual([]);
 });
+
+test.each([
+  ['a new key', 'added', 'unknown'],
+  ['an existing key', 'token', 'unchanged'],
+])('a template that lists the key names, after a write of %s', async (_title, key, state) => {
+  const index = indexWith(templated({ data: { names: '{{ range $k, $v := . }}{{ $k }} {{ end }}' } }));
+  const call = { signal: new AbortController().signal, requestId: 'r-1' };
+  const effects = await predictEffects(index, { ...write, keys: [PropertyName.parse(key)] }, vault, call);
+  expect(effects).toMatchObject([{ state }]);
+});

@@ -54,7 +54,7 @@ describe('a person’s own page', () => {
     const [hers] = await pageOf(house, mediaPerson);
     expect(hers?.title).toBe('1 task needs your attention');
     expect(hers?.lines?.map(plainText)).toEqual([
-      'Approve pull request #1 to create api-key of media/jellyseerr. Requested by @robin.',
+      'Approve pull request #1 to create api-key in media/jellyseerr. Requested by @robin.',
     ]);
     expect(hers?.links?.map(({ label }) => label)).toEqual(['Approve #1']);
     expect(titles(await pageOf(house, admin))[0]).toBe('Nothing needs your attention');

@@ -17,7 +17,7 @@ function actAsPeople({ vault: { access }, messages, replies }: House): void {
   const [one] = access.all();
   const isTold = (words: string): boolean =>
     messages.some((cards) => plainText(cards.at(-1)?.title ?? '').includes(words));
-  if (one?.state === 'asked' && isTold('asks for')) access.approve(one);
+  if (one?.state === 'asked' && isTold('requested')) access.approve(one);
   else if (one?.state === 'approved' && replies.size === 1) access.logIn(one);
   else if (one?.state === 'open' && isTold('has access')) access.logOut(one);
 }
@@ -61,7 +61,7 @@ describe('a replica that dies over somebody’s access', async () => {
     expect(wasStruck).toBe(true);
     const last = house.messages.flatMap((cards) => plainText(cards.at(-1)?.title ?? ''));
     // In Slack a message is found again whose place nobody had saved.
-    expect(last.filter((title) => !title.includes('asks for'))).toEqual([
+    expect(last.filter((title) => !title.includes('requested'))).toEqual([
       '@robin no longer has access to database/readonly',
     ]);
     expect(house.replies.size).toBe(2);

@@ -237,7 +237,7 @@ describe('a value that was approved but can’t be written', () => {
       'somebody wrote it meanwhile',
       (house: ProposingHouse) => house.vault.overwrite('media/jellyfin', { 'another-key': 'theirs' }),
       'someone else wrote another-key in the meantime',
-      'another-key stays as it is',
+      'another-key was not overwritten',
     ],
     [
       'Vault refuses it',

@@ -249,7 +249,7 @@ describe('a key pair', () => {
       await house.follow(() => lastOf(house).state === 'success');
       expect([...dataOf(house).keys()]).toEqual(names);
       const shown = (lastOf(house).fields ?? []).filter(({ label }) => label.startsWith('Public key'));
-      expect(shown.map(({ value }) => plainText(value).split(' goes to ')[0])).toEqual(
+      expect(shown.map(({ value }) => plainText(value).split(' must be added to ')[0])).toEqual(
         shows ? [dataOf(house).get('identity.pub')] : [],
       );
     },
@@ -385,7 +385,7 @@ describe('refused before anything is written:', () => {
     [
       'a value that is easy to guess',
       'secret new media/jellyseerr pin --category application --kind digits --length 4',
-      'can be guessed',
+      'bits of entropy',
     ],
     [
       'a property of a certificate',

@@ -150,7 +150,7 @@ describe.each([
     const house = openLeasing();
     const ended = house.ask('secret lease database/readonly --for 1h --reason invoices', mediaPerson);
     const newest = (): Card | undefined => house.messages.at(-1)?.at(-1);
-    await type(await commandOn(newest, 'asks for'), 'robin');
+    await type(await commandOn(newest, 'requested'), 'robin');
     const fetch = await commandOn(() => [...house.replies.values()][0], 'approved');
     // The shell stays open meanwhile.
     const release = join(processes.folder, `${name.replace(' ', '-')}-done`);

@@ -48,7 +48,7 @@ async function refused(line: string, as?: string): Promise<string> {
   const fresh = cardsOf(world, as).filter(({ ts }) => !before.has(ts));
   expect(fresh).toHaveLength(1);
   expect(card.text).toMatch(
-    /was not|can’t be|Can’t (?:show|list)|There is no command|closing quote|the limit is|the most|Only full members|don’t have permission/,
+    /was not|can’t be|Can’t (?:show|list)|Couldn’t |There is no command|closing quote|the limit is|the most|Only full members|don’t have permission/,
   );
   expect(card.state, card.text).toBe(
     /Only full members|You don’t have permission/.test(card.text) ? 'failure' : 'info',
@@ -79,7 +79,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret freeze': '/secret freeze [SCOPE] --reason TEXT',
   'secret thaw': '/secret thaw [SCOPE]',
   'vault status': '/vault status',
-  'vault unseal': '/vault unseal [REPLICA]',
+  'vault unseal': '/vault unseal [NODE]',
   'vault doctor': '/vault doctor',
   'vault snapshot': '/vault snapshot',
   'vault readiness': '/vault readiness',

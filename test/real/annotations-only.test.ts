@@ -316,8 +316,18 @@ describe('of Flux and cert-manager the bot can’t change', () => {
       { metadata: { annotations: { x: 'y' } } },
       'may only change the annotations',
     ],
-    ['the next key', certificate, { status: { nextPrivateKeySecretName: 'jellyfin' } }, 'but its conditions'],
-    ['Ready', certificate, { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, 'but Issuing'],
+    [
+      'the next key',
+      certificate,
+      { status: { nextPrivateKeySecretName: 'jellyfin' } },
+      'only change the conditions',
+    ],
+    [
+      'Ready',
+      certificate,
+      { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
+      'only set the Issuing condition',
+    ],
   ])('%s', async (_what, path, patch, why) => {
     const answer = await asBot.patch('merge', path, patch);
     expect(answer.status, JSON.stringify(answer.body)).toBe(422);

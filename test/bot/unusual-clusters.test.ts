@@ -179,6 +179,16 @@ const setups = [
     says: /StatefulSet broker\/app/,
   },
   {
+    title: 'a key is rotated at the one extracted path that has it',
+    paths: ['notes/app'],
+    objects: app('notes/app', extracts('notes/app', 'home/plex')),
+    command: 'rotate notes/app token',
+    state: 'success',
+    changed: ['notes/app'],
+    restarted: ['notes/app'],
+    says: /Deployment notes\/app/,
+  },
+  {
     title: 'a key with a dot in its name is rotated',
     paths: ['maps/app'],
     key: 'session.token',
@@ -277,6 +287,12 @@ test.each(setups.map((setup) => [setup.title, setup]))(
     expect(world.vault.versions(paths[0]).map((each) => each.state)).toEqual(['live', 'live']);
   },
 );
+
+test('status is not green while a reader at an unknown Vault address may have an old value', async () => {
+  const card = await ask(world, '/secret status gateway/app', { about: 'gateway/app' });
+  expect(card.state, card.text).toBe('info');
+  expect(card.text).toContain('guest/client');
+});
 
 test('a sync restarts the app of a ClusterExternalSecret once its ExternalSecret has refreshed', async () => {
   const token = () => world.kubernetes.secretValue('hooks', 'app', 'token');

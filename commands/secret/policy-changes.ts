@@ -106,8 +106,8 @@ export async function saveInterval(
     return rotations.forget(path);
   }
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
-  // Store the policy for each key by name. Otherwise a key that someone else marks as rotatable later would be
-  // rotated with this user's permissions.
+  // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
+  // instead of covering the whole path, where it would also apply to keys that someone else adds later.
   const tree = await readKeyTree(vault, path, call);
   const candidates = properties.length === 0 ? findLeaves(tree).names : properties;
   const {

@@ -122,7 +122,7 @@ async function startUndo(context: CommandContext, request: UndoRequest): Promise
 
 interface Restore {
   readonly restores: number;
-  /** The keys of both versions, because a rollback also brings back the keys that a later version dropped. */
+  /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
   readonly properties: readonly PropertyName[];
   readonly warnings: readonly string[];
 }

@@ -59,9 +59,9 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> extends Oper
    */
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
   /**
-   * For an operation whose message is reused by later operations. If a delayed edit overwrites a newer card, the bot
-   * normally shows the final card again, but that card may be outdated by then. It shows this card instead, which
-   * must stay true whatever the later operations did.
+   * Slack can apply an old edit late, and so overwrite a finished message. The bot then restores the message, normally
+   * to the operation's result. If later operations reuse the message, that result may be outdated. Such an operation
+   * defines this method, which returns content that stays true whatever happened afterwards.
    */
   lastingCard?(state: z.infer<State>): Card;
   /**

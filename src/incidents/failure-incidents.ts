@@ -24,13 +24,13 @@ export type Member = z.infer<typeof Member>;
 
 export const FailureIncident = z.strictObject({
   ...incidentFields,
-  /** The cause that its members have in common. */
+  /** Identifies the error that the incident's failing ExternalSecrets share. `says` describes it for users. */
   group: shortText,
   says: shortText,
   fix: shortText.optional(),
-  /** The keys that the first member reads but Vault lacks, such as `api-key token`. */
+  /** The keys that the first failing ExternalSecret reads but Vault lacks, such as `api-key token`. */
   missing: shortText.optional(),
-  /** Whether the Secrets of its members are missing, too. */
+  /** Whether the Secrets of the failing ExternalSecrets are missing, too. */
   noSecret: z.boolean(),
   /**
    * The ExternalSecrets that are failing now. `beyond` counts those that aren't stored by name. If `calmSince` is set

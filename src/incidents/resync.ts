@@ -32,7 +32,7 @@ export type ResyncPort = Pick<
 >;
 
 export interface ResyncTimings {
-  /** How long after the unseal new failures caused by the outage may still appear. */
+  /** How long the outage can still cause new failures after Vault is unsealed. */
   readonly settleMs: number;
   /** How long to wait for a store to become Ready in one round. */
   readonly storeTimeoutMs: number;

@@ -43,9 +43,9 @@ interface LocationList {
 }
 
 /**
- * The metadata list that stores locations. Older releases treat a location they don't know as undeclared, and would
- * overwrite the value. So an encryption key is stored here as `external`, which they refuse to rotate. A separate
- * list, `encryptionKeysKey`, says that it is an encryption key.
+ * The metadata entry that stores each key's location: what else, besides Vault, depends on its value. Older releases
+ * don't know the location `encryption-key`. They would ignore it, and let a user rotate the key. So this entry lists
+ * an encryption key as `external`, which they refuse to rotate, and the entry `encryptionKeysKey` lists it again.
  */
 const currentList: LocationList = {
   key: 'chatelaine-locations',

@@ -345,7 +345,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(code).toBe(0);
     const files = await laptop.files();
     expect(configurationIn(files.get(`${folder}/app/helmrelease.yaml`)).vault.address).toBe(
-      'http://vault.security.svc:8200',
+      without ? 'http://vault-active.security.svc:8200' : 'http://vault.security.svc:8200',
     );
     expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(without === undefined);
     expect(text.includes('the tokens for the Secret chatelaine-tokens')).toBe(without !== undefined);

@@ -30,7 +30,7 @@ function check(nodes: Replication, { server = 'http://vault.security.svc:8200', 
   });
   let now = 0;
   const clock = {
-    now: () => new Date(now),
+    now: () => now,
     monotonic: () => now,
     async sleep(ms: number) {
       now += ms;

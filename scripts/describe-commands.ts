@@ -14,27 +14,30 @@ export function commandsPage(): string {
   );
   return `# Commands
 
-In Slack they are typed with their slash; [in a terminal](cli.md) as \`chatelaine secret list\`, with
-\`--output json\` for programs. What is missing or ambiguous is asked for: by a form in Slack, by words in a terminal. A secret is named as
-\`namespace/name\` of its ExternalSecret, or by its name alone where that is unique among those that you may see.
+In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](cli.md), run \`chatelaine secret list\`, and add
+\`--output json\` for machine-readable output. If an argument is missing or ambiguous, the bot opens a form in Slack, or tells you what to
+specify in a terminal.
 
-| Command | What it does | Right |
+Identify a secret by the \`namespace/name\` of its ExternalSecret. You can omit the namespace if the name is unique among the secrets that
+you can view.
+
+| Command | Description | Permission |
 |---|---|---|
 ${overview.join('\n')}
 
-In a terminal the exit code says how it ended: 0 done or answered, 1 not done, 2 the words were wrong, 3 done in part or
-not provable.
+In a terminal, the exit code is 0 if the command succeeded, 1 if it failed or changed nothing, 2 if the arguments are invalid, and 3 if it
+partly succeeded or the result couldn't be verified.
 
 ${commands.map(section).join('\n')}
 ---
-This page is made from the commands' schemas by \`npm run docs\`.
+This page is generated from the command schemas by \`npm run docs\`.
 `;
 }
 
 function section(command: Command): string {
   const { name, summary, details, permission, writes, examples } = command;
   const fields = fieldsOf(command);
-  const shown = writes ? 'Its card is shown to everybody in the channel.' : 'The answer is for you alone.';
+  const shown = writes ? 'Everyone in the channel can see the response.' : 'Only you can see the response.';
   return `## ${name}
 
 ${summary}.${details === undefined ? '' : ` ${details}`}
@@ -43,7 +46,7 @@ ${summary}.${details === undefined ? '' : ` ${details}`}
 ${usageOf(command)}
 \`\`\`
 
-Takes the right \`${permission}\`. ${shown}
+Requires the \`${permission}\` permission. ${shown}
 ${fields.length === 0 ? '' : `\n${fieldTable(fields)}\n`}
 \`\`\`
 ${examples.map((example) => `/${example}`).join('\n')}
@@ -56,12 +59,12 @@ function fieldTable(fields: readonly FormField[]): string {
     const name = field.isPositional ? field.label.toUpperCase() : `--${field.flag}`;
     return `| \`${name}\` | ${describeRequirement(field, fields)} | ${field.hint} | ${describeValues(field)} |`;
   });
-  return ['| Argument | | What it is | What it takes |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| Argument | Usage | Description | Values |', '|---|---|---|---|', ...rows].join('\n');
 }
 
 function describeRequirement(field: FormField, fields: readonly FormField[]): string {
   const where = describeConditions(field, fields);
-  if (field.required || field.requiredIfApplicable) return `needed ${where}`.trim();
+  if (field.required || field.requiredIfApplicable) return `required ${where}`.trim();
   return where === '' ? '' : `only ${where}`;
 }
 

@@ -78,7 +78,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ['Options shown in a Slack menu', 'src/slack/build-form.ts', 'maxOptions', number],
     ['Secrets checked for the Home tab', 'src/dispatcher/home.ts', 'maxSecretsToRead', number],
     ['Time for a request to start before it is dropped', 'src/engine/run.ts', 'maxPendingMs', duration],
-    ['Times that other pods resume one operation', 'src/engine/operation.ts', 'maxTakeOvers', number],
+    ['Times an operation can be resumed by another pod', 'src/engine/operation.ts', 'maxTakeOvers', number],
     [
       'Time to approve a request for temporary access',
       'commands/secret/lease.ts',

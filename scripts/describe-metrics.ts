@@ -30,7 +30,7 @@ function metricTable(): string {
     const labels = labelNames.length === 0 ? '' : `{${labelNames.join(', ')}}`;
     return `| \`${name}${labels}\` | ${type} | ${help} |`;
   });
-  return ['| Metric | Type | What it says |', '|---|---|---|', ...rows].join('\n');
+  return ['| Metric | Type | Description |', '|---|---|---|', ...rows].join('\n');
 }
 
 function alertTable(): string {
@@ -38,43 +38,44 @@ function alertTable(): string {
   const rules = parse(readFileSync(file, 'utf8')) as readonly Rule[];
   const rows = rules.map(({ alert, labels, annotations }) => {
     const runbook = annotations.runbook_url;
-    const summary = annotations.summary.replace('{{ $labels.replica }}', 'A replica of Vault');
+    const summary = annotations.summary.replace('{{ $labels.replica }}', 'A Vault node');
     return `| \`${alert}\` | ${labels.severity} | ${summary.replace(': {{ $value }}', '')} | [${runbook}](runbooks/${runbook}) |`;
   });
-  return ['| Alert | Severity | What it says | What to do |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| Alert | Severity | Summary | Runbook |', '|---|---|---|---|', ...rows].join('\n');
 }
 
 export function metricsPage(): string {
   return `# Metrics
 
-With \`web.metrics\` in the configuration every replica serves \`/metrics\` for Prometheus, on a port of its own (8083).
-[The chart](../manifests/chart/README.md#prometheus-and-grafana) has the rest: who may read them, a ServiceMonitor, the alerts below and a
-dashboard for Grafana.
+If you set \`web.metrics\`, every bot pod serves Prometheus metrics at \`/metrics\` on a separate port (8083).
+[The Helm chart](../manifests/chart/README.md#prometheus-and-grafana) controls access to the metrics, and provides a ServiceMonitor, the
+alert rules below and a Grafana dashboard.
 
-No label has the name of a secret, a path, a namespace or a person. A scrape reads memory: it asks neither Vault nor anybody else.
+Labels never contain the name of a secret, path, namespace or person. Metrics are served from memory, so a scrape sends no requests to
+Vault or any other service.
 
 ${metricTable()}
 
-**Leader only:** one replica watches, and the others have no value. So ask for \`max(chatelaine_frozen)\`, never for a sum. What \`alerts\`, \`git\`
-or \`recovery\` would have watched is missing where the configuration lacks that section.
+**Leader only:** only the leader pod reports a value for these metrics. Aggregate them with \`max\`, as in \`max(chatelaine_frozen)\`, not with
+\`sum\`. Metrics that depend on the \`alerts\`, \`git\` or \`recovery\` section are absent if that section isn't configured.
 
-| Label | Its values |
+| Label | Values |
 |---|---|
-| \`command\` | what people type, such as \`secret rotate\` |
-| \`kind\` | of an operation, as in the log: \`rotate\`, \`set\`, \`set-by-hand\`, \`sync\`, \`renew\`, \`propose\`, \`apply\` (what follows a merge), \`snapshot\`, \`access\` (\`/secret lease\`) |
-| \`outcome\` | \`success\`, \`warning\`, \`failure\`; \`info\` for answers, and for proposals that wait |
-| \`code\` | of an error, as in the log |
-| \`replica\` | its name in \`vault.replicas\`; \`vault\` where there is only one |
+| \`command\` | The command name, such as \`secret rotate\` |
+| \`kind\` | The operation type, as in the log: \`rotate\`, \`set\`, \`set-by-hand\`, \`sync\`, \`renew\`, \`propose\`, \`apply\` (the steps after a merge), \`snapshot\`, \`access\` (\`/secret lease\`) |
+| \`outcome\` | \`success\`, \`warning\`, \`failure\`, or \`info\` for informational responses and pending pull requests |
+| \`code\` | The error code, as in the log |
+| \`replica\` | The Vault node's name in \`vault.replicas\`, or \`vault\` if there is only one node |
 
-Commands in a terminal are not counted.
+CLI commands are not counted.
 
 ## Alerts
-The bot tells all of this in Slack as well, and sooner. These are for whoever is called by Alertmanager, and for the day on which
-the bot can't reach Slack.
+The bot also reports these problems in Slack, and does so sooner. Use these rules to page someone through Alertmanager, and to get alerts
+when the bot can't reach Slack.
 
 ${alertTable()}
 
 ---
-This page is made from \`src/metrics.ts\` and \`manifests/chart/files/alerts.yaml\` by \`npm run docs\`.
+This page is generated from \`src/metrics.ts\` and \`manifests/chart/files/alerts.yaml\` by \`npm run docs\`.
 `;
 }

@@ -69,7 +69,7 @@ const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
   done: '0 | The change is complete. For a rotation, `set`, `undo` or `sync`, it was also verified.',
   warning:
     '0 | A command such as `policy` or `freeze` ended with a warning. Read the message to see what it did.',
-  answered: '0 | A read-only command answered. The answer can still be bad news: check its fields.',
+  answered: '0 | A read-only command completed. The result can still report a problem, so check its fields.',
   waiting: '0 | The request is waiting for a person, for example to merge a pull request.',
   partial: '3 | The operation finished only in part, or could not be verified. Vault may have a new value.',
   'not-started':
@@ -82,7 +82,7 @@ const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
 export function resultPage(): string {
   return `# JSON output
 
-With \`--output json\`, a terminal command prints one JSON document. Scripts should read its \`result\` object, which holds the facts
+With \`--output json\`, a terminal command prints one JSON document. Scripts should read its \`result\` object, which contains structured data
 and does not depend on the wording of messages. It never contains a secret value. [MCP tools](agents.md) return the same object as
 \`structuredContent.result\`.
 
@@ -152,7 +152,7 @@ Every other command fails with \`config-invalid\` and changes nothing.
 
 Times are in ISO 8601 format.
 
-| Field | Type | Always in its parent | Description |
+| Field | Type | Always present in parent | Description |
 |---|---|---|---|
 ${fieldRows(resultSchema(), '').join('\n')}
 

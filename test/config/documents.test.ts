@@ -136,7 +136,7 @@ test('the reference page of the commands has every command and every flag', () =
     for (const { isPositional: byPosition, flag, label } of fieldsOf(command)) {
       expect(section).toContain(byPosition ? `\`${label.toUpperCase()}\`` : `\`--${flag}\``);
     }
-    expect(section).toContain(`the right \`${command.permission}\``);
+    expect(section).toContain(`Requires the \`${command.permission}\` permission`);
     for (const example of command.examples) expect(section).toContain(`/${example}`);
   }
 });

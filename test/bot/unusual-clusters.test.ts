@@ -12,7 +12,7 @@ const homelabStore = { kind: 'ClusterSecretStore', name: 'vault' };
 const container = { name: 'app', image: 'registry.example/app:1' };
 
 function object(apiVersion: string, kind: string, fullName: string, spec: object) {
-  const [namespace, name] = fullName.split('/');
+  const [namespace = '', name = ''] = fullName.split('/');
   return { apiVersion, kind, metadata: { namespace, name }, spec };
 }
 
@@ -35,7 +35,7 @@ function withEnv(name: string) {
 
 /** By default, the pods get their environment from the Secret with the workload's name. */
 function workload(fullName: string, pod?: object, kind = 'Deployment', spec = {}) {
-  const name = fullName.split('/')[1];
+  const [, name = ''] = fullName.split('/');
   const labels = { app: name };
   const template = { metadata: { labels }, spec: pod ?? { containers: [withEnv(name)] } };
   return object('apps/v1', kind, fullName, {
@@ -135,7 +135,7 @@ const setups = [
   ...[
     ['chat', 'a', 'b'],
     ['feed', 'b', 'a'],
-  ].map(([namespace, variable, file]) => ({
+  ].map(([namespace = '', variable = '', file = '']) => ({
     title: `an app with a variable from Secret ${variable} and a file from Secret ${file} is restarted`,
     paths: [`${namespace}/app`],
     objects: variableAndFile(namespace, variable, file),
@@ -204,24 +204,26 @@ const setups = [
 ];
 
 /** The ExternalSecret that a ClusterExternalSecret creates can't be synced on request. */
-const generated = [
-  { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'hooks' } },
-  {
+function clusterExternalSecret(refreshInterval: string) {
+  const externalSecretSpec = { refreshInterval, secretStoreRef: homelabStore, ...readsToken('hooks/app') };
+  return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ClusterExternalSecret',
     metadata: { name: 'app' },
-    spec: {
-      namespaces: ['hooks'],
-      externalSecretSpec: { refreshInterval: '1h', secretStoreRef: homelabStore, ...readsToken('hooks/app') },
-    },
-  },
+    spec: { namespaces: ['hooks'], externalSecretSpec },
+  };
+}
+
+const generated = [
+  { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'hooks' } },
+  clusterExternalSecret('1h'),
   workload('hooks/app'),
 ];
 
 function vaultSecret(path: string, key = 'token') {
   return {
     path,
-    properties: { [key]: 'hex' },
+    properties: { [key]: 'hex' as const },
     version: 1,
     custom: { 'chatelaine-locations': `${key}=vault-only` },
   };
@@ -284,7 +286,7 @@ test.each(setups.map((setup) => [setup.title, setup]))(
       { state: card.state, changed: changedSecrets(), restarted: restartedWorkloads() },
       card.text,
     ).toEqual({ state, changed, restarted });
-    expect(world.vault.versions(paths[0]).map((each) => each.state)).toEqual(['live', 'live']);
+    expect(world.vault.versions(paths[0]!).map((each) => each.state)).toEqual(['live', 'live']);
   },
 );
 
@@ -305,9 +307,7 @@ test('a sync restarts the app of a ClusterExternalSecret once its ExternalSecret
   // The refresh time has whole seconds, so only a refresh in a later second shows that it came after the write.
   const writtenAt = Date.now();
   await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(writtenAt + 2_000), 5_000);
-  const parent = generated[1];
-  const externalSecretSpec = { ...parent.spec.externalSecretSpec, refreshInterval: '1s' };
-  world.kubernetes.put({ ...parent, spec: { ...parent.spec, externalSecretSpec } });
+  world.kubernetes.put(clusterExternalSecret('1s'));
   await vi.waitFor(() => expect(token()).toBe(world.vault.read('hooks/app')?.data.token), 20_000);
 
   const sync = await ask(world, '/secret sync hooks/app --restart', { about: 'hooks/app' });

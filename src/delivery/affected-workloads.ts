@@ -26,7 +26,7 @@ export function affectedWorkloads(
 }
 
 /** Returns the workload with only the uses that read these keys, or undefined if the change doesn't concern it. */
-function narrowToKeys(workload: Workload, keys: readonly string[] | undefined): Workload | undefined {
+export function narrowToKeys(workload: Workload, keys: readonly string[] | undefined): Workload | undefined {
   if (keys?.length === 0) return undefined;
   if (workload.references === undefined) return workload;
   const references = workload.references.filter((each) => readsAnyKey(each, keys));

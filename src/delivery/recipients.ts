@@ -42,10 +42,10 @@ export interface Recipients {
 export async function recipientsOfKeys(context: PlanContext, write: VaultWrite): Promise<Recipients> {
   const { secretSync, vault, call } = context;
   const all = await secretSync.predictEffects(write, vault, call);
-  const effects = all.filter(({ state }) => state !== 'unchanged' && state !== 'overridden');
+  const effects = all.filter(isRecipient);
   const byName = new Map(effects.map((effect) => [formatObjectName(effect.reader), effect]));
   const consumers = affectedWorkloads(context, effects.flatMap(certainChange));
-  const changes = effects.map(possibleChange);
+  const changes = possibleChanges(effects);
   const possible = affectedWorkloads(context, changes);
   const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
   const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
@@ -75,6 +75,15 @@ function certainChange(effect: SecretEffect): readonly SecretChange[] {
   const isRegenerated = reader.generated?.some(({ by }) => by !== 'hidden-template') === true;
   if (effect.state === 'pinned' || isRegenerated) return [{ reader, keys: undefined }];
   return effect.state === 'changed' ? [{ reader, keys: effect.keys }] : [];
+}
+
+function isRecipient({ state }: SecretEffect): boolean {
+  return state !== 'unchanged' && state !== 'overridden';
+}
+
+/** The Secrets that a write may change, each with the keys that may change. */
+export function possibleChanges(effects: readonly SecretEffect[]): readonly SecretChange[] {
+  return effects.filter(isRecipient).map(possibleChange);
 }
 
 function possibleChange(effect: SecretEffect): SecretChange {

@@ -79,6 +79,7 @@ export async function recordVerifiedVersion(
   }
 }
 
-function reasonOf(error: unknown): string {
+/** Why metadata couldn't be saved, for the card. */
+export function reasonOf(error: unknown): string {
   return isKnownError(error) ? error.wrong : 'an internal error occurred';
 }

@@ -1,10 +1,12 @@
 /** The pipeline steps of an operation that writes a KV version. */
 
+import { isInterruption } from '../core/interruption.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { SecretValues } from '../ports/vault.ts';
+import { leavesEarlierWriteUndelivered } from './earlier-writes.ts';
 import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
-import { recordAuthor, recordVerifiedVersion } from './record-version.ts';
+import { reasonOf, recordAuthor, recordVerifiedVersion } from './record-version.ts';
 import { seenSecretsPatch } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 import { writeValues } from './write-to-vault.ts';
@@ -52,6 +54,14 @@ async function recordVersion(
 async function recordVerified(context: StepContext<VersionState>): Promise<void> {
   const { write, path, lastProvenVersion } = context.state;
   if (write.version === undefined) return;
-  const unrecorded = await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
+  let unrecorded: string | undefined;
+  try {
+    // A verified version tells `status` and `sync` that every workload has every key, including the earlier ones.
+    if (await leavesEarlierWriteUndelivered(context)) return;
+    unrecorded = await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    unrecorded = reasonOf(error);
+  }
   if (unrecorded !== undefined && context.state.unrecorded === undefined) context.show({ unrecorded });
 }

@@ -60,6 +60,44 @@ describe('after an unverified rotation', () => {
   });
 });
 
+describe('a rotation after one that restarted nothing', () => {
+  const rotate = (what: string) => `secret rotate shop/app ${what} --location vault-only`;
+
+  test('of another key leaves the outdated app for status and sync to find', async () => {
+    const { house } = await twoApps();
+    await house.ask(rotate('a --no-restart'));
+    expect((await house.ask(rotate('b'))).state).toBe('success');
+    expect((await house.ask('secret status shop/app')).state).not.toBe('success');
+    expect((await house.ask('secret sync shop/app')).state).toBe('success');
+    expect(house.cluster.restarted).toEqual(['shop/uses-b', 'shop/uses-a']);
+    expect(house.vault.secrets.get('shop/app')?.custom['chatelaine-proven']).toBe('v9');
+  });
+
+  test('of another key isn’t verified if an ExternalSecret of the first key is left out', async () => {
+    const { house } = await twoApps();
+    house.cluster.add(externalSecret('shop/only-a', ['shop/app#a']));
+    house.cluster.syncs.set('shop/only-a', refused);
+    await house.ask(rotate('a'));
+    house.cluster.run(workload('shop/uses-both'), 'app');
+    house.cluster.workloads.splice(0, 2);
+    expect((await house.ask(rotate('b'))).state).toBe('success');
+    expect(house.vault.secrets.get('shop/app')?.custom['chatelaine-proven']).toBe('v7');
+  });
+
+  test.each([
+    ['of the same key', rotate('a')],
+    ['of both keys', rotate('a b')],
+    ['in a batch', 'secret rotate shop/* --confirm'],
+    ['after a leak', 'secret leaked shop/app --confirm'],
+  ])('%s is verified', async (_, command) => {
+    const { house } = await twoApps();
+    house.vault.secrets.get('shop/app')!.custom['chatelaine-locations'] = 'a=vault-only,b=vault-only';
+    await house.ask(rotate('a --no-restart'));
+    expect((await house.ask(command)).state).toBe('success');
+    expect(house.vault.secrets.get('shop/app')?.custom['chatelaine-proven']).toBe('v9');
+  });
+});
+
 describe.each(['status', 'sync'])('%s isn’t a success', (command) => {
   test('if an ExternalSecret may read the path at an unknown Vault URL', async () => {
     const { house } = await twoApps();

@@ -58,7 +58,7 @@ export async function planSync(
     // If a Kustomization's version is unknown, reconcile it, because an extra reconcile is harmless. That wouldn't
     // work for a HelmRelease, which Flux upgrades only if its values have changed.
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
-    return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
+    return mode === 'all' && isRestartable(each);
   };
   const consumers = all.filter(needsRestart);
   const login = activeLogin && unverifiedLogin(activeLogin);
@@ -93,13 +93,8 @@ export async function planSync(
     const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
     return isMark ? `${known}~${clock.now()}` : undefined;
   };
-  const unknown = all.filter(
-    (each) =>
-      !needsRestart(each) &&
-      versionFor(each, 'unknown') !== undefined &&
-      (mode !== 'all' || isRestartedByHand(each)),
-  );
-  const restartable = unknown.filter((each) => !isRestartedByHand(each));
+  const unknown = all.filter((each) => !needsRestart(each) && versionFor(each, 'unknown') !== undefined);
+  const restartable = unknown.filter(isRestartable);
   return {
     target: secret.name,
     ...delivery,
@@ -112,6 +107,11 @@ export async function planSync(
       restartable.length > 0 &&
       restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
   };
+}
+
+/** Whether `--restart` has an effect on the workload. */
+function isRestartable(consumer: Consumer): boolean {
+  return reconcilerOf(consumer.workload.kind)?.updates !== 'on-change' && !isRestartedByHand(consumer);
 }
 
 /** Allows for a difference between the clocks of Vault and External Secrets. */

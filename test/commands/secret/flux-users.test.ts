@@ -121,6 +121,15 @@ test('a sync does not wait for the upgrade of a HelmRelease that has the value',
   expect(shownText(card)).not.toContain('HelmRelease');
 });
 
+test.each(['', ' --restart'])('sync%s reports a HelmRelease whose version is unknown', async (flag) => {
+  const house = withFlux(release);
+  const card = await house.ask(`secret sync media/sonarr${flag}`);
+  expect(card.state).toBe('info');
+  expect(card.title).toContain('HelmRelease media/sonarr');
+  expect(card.actions).toEqual([]);
+  expect(house.vault.secrets.get('media/sonarr')?.custom['chatelaine-proven']).toBeUndefined();
+});
+
 test('a sync has Flux reconcile where nobody knows which value is applied, and asks nobody', async () => {
   const house = withFlux(apps);
   const card = await house.ask('secret sync media/sonarr');

@@ -5,6 +5,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
+import { count } from '../core/text.ts';
 import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
 import type { DatabaseUsage } from '../delivery/database-usage.ts';
 import { findDatabaseUsage, isSetInDatabase } from '../delivery/database-usage.ts';
@@ -91,6 +92,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const recipients = await recipientsOfKeys(context, { path, keys, tree });
   const affected = recipients.readers;
   assertSomeReaderUpdates(
+    context,
     { target, words },
     affected.map((reader) => ({ reader, updateBlocker: recipients.updateBlockerOf?.(reader) })),
   );
@@ -154,7 +156,7 @@ interface Refusal {
 
 /** Throws not-rotatable if a new key would be overwritten by another writer, or would never reach the Secret. */
 export async function assertCanAdd(
-  context: Pick<PlanContext, 'vault' | 'call'>,
+  context: Pick<PlanContext, 'vault' | 'call' | 'permissions' | 'actor'>,
   reader: SyncedSecret,
   path: VaultPath,
 ): Promise<void> {
@@ -164,7 +166,7 @@ export async function assertCanAdd(
     return { custom: {} };
   });
   assertNotManagedElsewhere({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
-  assertSomeReaderUpdates(refusal, [{ reader, updateBlocker: reader.updateBlocker }]);
+  assertSomeReaderUpdates(context, refusal, [{ reader, updateBlocker: reader.updateBlocker }]);
   assertEditKeepsValues(reader, `adding to ${refusal.target}`);
 }
 
@@ -194,20 +196,31 @@ function assertNotManagedElsewhere({
 
 /** Throws not-rotatable if none of the ExternalSecrets would sync a new value. */
 function assertSomeReaderUpdates(
+  { permissions, actor }: Pick<PlanContext, 'permissions' | 'actor'>,
   { target, words }: Pick<Refusal, 'target' | 'words'>,
   reasons: readonly { readonly reader: SyncedSecret; readonly updateBlocker: UpdateBlocker | undefined }[],
 ): void {
   if (reasons.length === 0 || reasons.some(({ updateBlocker }) => updateBlocker === undefined)) return;
+  const visible = reasons.filter(({ reader: { namespace } }) =>
+    permissions.allows(actor, 'read', { namespace }),
+  );
+  const problems = visible.map(
+    ({ reader, updateBlocker }) =>
+      `${formatObjectName(reader)} would not sync a new value: ${updateBlocker?.why}`,
+  );
+  const fixes = visible.map(
+    ({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`,
+  );
+  if (visible.length < reasons.length) {
+    const hidden = `${count(reasons.length - visible.length, 'ExternalSecret')} that you can’t see`;
+    problems.push(`${hidden} would not sync a new value`);
+    fixes.push(`ask an admin to fix the ${hidden}`);
+  }
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
-    wrong: reasons
-      .map(
-        ({ reader, updateBlocker }) =>
-          `${formatObjectName(reader)} would not sync a new value: ${updateBlocker?.why}`,
-      )
-      .join('; '),
+    wrong: problems.join('; '),
     state: 'Nothing changed.',
-    next: `Fix that in Git first: ${reasons.map(({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`).join('; ')}.`,
+    next: `Fix that in Git first: ${fixes.join('; ')}.`,
   });
 }

@@ -221,6 +221,17 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
+  test('counts the pinned ExternalSecrets that the requester can’t see', async () => {
+    const house = openHouse();
+    const pinned = { reads: [{ ...reads('media/sonarr#token'), version: '3' }] };
+    house.cluster.add(externalSecret('media/sonarr', [], pinned), externalSecret('home/hidden', [], pinned));
+    const words = wordsOf(await house.ask('secret rotate media/sonarr --location vault-only', mediaPerson));
+    expect(words).not.toContain('home/hidden');
+    expect(words).toContain('media/sonarr would not sync a new value');
+    expect(words).toContain('1 ExternalSecret that you can’t see would not sync a new value');
+    expectUntouched(house);
+  });
+
   test('asks Vault for no new database user that nobody would take', async () => {
     const house = openHouse();
     const dynamicRoles = [{ mount: VaultMount.parse('database'), name: RoleName.parse('reports') }];

@@ -166,16 +166,28 @@ function hasVersionByStartTime(
   { workload, reader }: Consumer,
   newest: NewestValue,
 ): 'yes' | 'no' | 'unknown' {
-  if (isCreatedAfterOnlyVersion({ workload, reader }, newest)) return 'yes';
   const { writtenAt, isWrittenByBot, isInSecret } = newest;
   // NaN if the start time is unknown.
   const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);
-  if (startedAfterMs > (startImpliesNewValue(workload, newest) ? 0 : parseDuration(reader.refreshInterval)))
-    return 'yes';
+  const isLateEnough =
+    isCreatedAfterOnlyVersion({ workload, reader }, newest) ||
+    startedAfterMs > (startImpliesNewValue(workload, newest) ? 0 : longestSyncDelayMs({ workload, reader }));
+  // A workload can't have a value that its ExternalSecret hasn't read, however late it started.
+  if (isLateEnough) return hasRead(reader, newest) ? 'yes' : 'no';
   if (startedAfterMs > 0) return 'unknown';
   // External Secrets also reports whole seconds, so equal times don't tell which came first.
   const isBefore = isInSecret === true ? startedAfterMs < 0 : startedAfterMs <= 0;
   return isBefore || isWrittenByBot ? 'no' : 'unknown';
+}
+
+/**
+ * How long a value may have taken to reach the Secret. There is no limit if the ExternalSecret only became Ready after
+ * the pods started, because it may have been failing ever since the write.
+ */
+function longestSyncDelayMs({ workload, reader: { ready, refreshInterval } }: Consumer): number {
+  const isReadyAfterStart =
+    ready.status === 'True' && Date.parse(ready.since ?? '') > Date.parse(workload.rolledOutAt ?? '');
+  return isReadyAfterStart ? Number.POSITIVE_INFINITY : parseDuration(refreshInterval);
 }
 
 /**

@@ -120,6 +120,20 @@ describe('secret sync', () => {
       expect((await house.ask('secret sync media/sonarr --restart')).state).toBe('success');
       expect(house.cluster.restarted).toEqual(['media/sonarr']);
     });
+
+    const readySince = (milliseconds: number) =>
+      ({ status: 'True', reason: 'SecretSynced', message: '', since: since(milliseconds) }) as const;
+    test.each([
+      ['before its ExternalSecret read the version', { refreshTime: since(-3 * hour) }, 1, 'success'],
+      ['before its ExternalSecret recovered', { refreshTime: since(0), ready: readySince(0) }, 0, 'info'],
+      ['after its ExternalSecret recovered', { ready: readySince(-1.5 * hour) }, 0, 'success'],
+    ])('and a workload that rolled out %s', async (_, more, restarts, state) => {
+      const house = openHouse();
+      house.cluster.add(externalSecret('media/sonarr', ['media/sonarr#token'], more));
+      house.cluster.run(workload('media/sonarr', { rolledOutAt: since(-hour / 2) }));
+      expect((await house.ask('secret sync media/sonarr')).state).toBe(state);
+      expect(house.cluster.restarted).toHaveLength(restarts);
+    });
   });
 
   test.each([

@@ -272,7 +272,7 @@ export async function actByLine(
       );
     });
   } catch (error) {
-    write(`The Git host says: ${error instanceof Error ? error.message : 'no'}`);
+    write(`Git host error: ${error instanceof Error ? error.message : 'no'}`);
     return false;
   }
 }

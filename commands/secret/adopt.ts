@@ -14,7 +14,7 @@ export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t adopt the password in ${target}`,
   summary: 'Make a database read its password from a secret',
-  details: `For CloudNativePG, which updates a user’s password whenever its Secret changes. The Secret needs a label, a username and a password. This command adds what is missing in one pull request, and leaves the password unchanged. After the merge, ${commandExample('/secret rotate')} changes it in both places. Use --overlap for a password that the Vault database engine sets.`,
+  details: `Works with CloudNativePG, which updates a user’s password whenever its Secret changes. The Secret needs a label, a username and a password. This command adds what is missing in one pull request, and leaves the password unchanged. After the merge, ${commandExample('/secret rotate')} changes it in both places. Use --overlap for a password that the Vault database engine sets.`,
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',

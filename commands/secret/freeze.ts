@@ -25,7 +25,7 @@ import {
 export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
-  summary: 'Block all changes until someone thaws them',
+  summary: 'Block changes to secrets until the freeze is lifted',
   details:
     'The scope is a namespace (media), a secret or path (media/jellyfin), or a pattern (media/**). A change is blocked if it affects anything in the scope. Running operations stop before their next change, within about a second. External Secrets keeps syncing.',
   examples: [

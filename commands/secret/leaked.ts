@@ -15,7 +15,7 @@ export const leaked = defineCommand({
   details:
     'Shows a preview of what Chatelaine can replace, what needs manual action, and what it can’t fix. ' +
     'A scope is a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a user (@U024BE7LH). ' +
-    'A user selects everything that their grants cover.',
+    'If you specify a user, the scope is everything that their grants cover.',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,

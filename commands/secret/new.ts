@@ -63,7 +63,7 @@ export const newSecret = defineCommand({
   notDone: (target) => `Couldn’t open a pull request for ${target}`,
   summary: 'Open a pull request that adds a secret',
   details:
-    'Values are generated, or entered by you, and reach the cluster after the pull request is approved and merged. The application and infrastructure categories add an ExternalSecret, or add keys to an existing one, and write the values to Vault after the merge. The certificate category adds a cert-manager Certificate. The bootstrap category adds a SOPS-encrypted file; to change an existing file, use sops.',
+    'The bot generates the values, or you enter them. They reach the cluster after the pull request is approved and merged. The application and infrastructure categories add an ExternalSecret, or add keys to an existing one, and write the values to Vault after the merge. The certificate category adds a cert-manager Certificate. The bootstrap category adds a SOPS-encrypted file; to change an existing file, use sops.',
   examples: [
     'secret new media/jellyseerr api-key',
     'secret new home/mealie db-password --database paperless-db',

@@ -42,7 +42,7 @@ const args = z
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
-      description: 'Confirm that no stored data depends on a suspected or marked encryption key',
+      description: 'Confirm that the key doesn’t encrypt any stored data',
       isAskedLater: true,
     }),
     path: pathArgument(),
@@ -67,8 +67,8 @@ export const policy = defineCommand({
   notDone: (target) => `The policy for ${target} was not changed`,
   summary: 'Set a secret’s rotation schedule and location',
   details:
-    'Locations: vault-only: only apps have it, and they read it from their Secrets. shared: it is also stored in another system, such as a database. external: a vendor issued it. ' +
-    'encryption-key: an app keeps it or encrypts stored data with it, so it is never rotated. ' +
+    'Use vault-only if apps read the value only from their Secrets. Use shared if another system, such as a database, also stores it. Use external if a vendor issued it. ' +
+    'Use encryption-key if an app encrypts stored data with it or keeps its own copy; such a key is never rotated. ' +
     `To list overdue rotations, run ${commandExample('/secret list --overdue')}. They are also posted weekly in the alerts channel.`,
   examples: [
     'secret policy home/paperless db-password --location shared',

@@ -32,7 +32,7 @@ export const undo = defineCommand({
   details:
     'Chatelaine can’t read values, so it shows a rollback command for you to run with your own Vault login. ' +
     'The command restores every key of the path. Chatelaine then delivers the new version. ' +
-    'For a dual login, it switches the apps back to the previous database user, and you run no command.',
+    'For a dual login, it switches the apps back to the previous database user. No rollback command is needed.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,

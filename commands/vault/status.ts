@@ -15,7 +15,7 @@ import { isBroken, isHealthy, jsonPartsOf, peerOf, storeName, vaultStatusCard } 
 export const status = defineCommand({
   name: 'vault status',
   notDone: () => 'Couldn’t get the Vault status',
-  summary: 'Show the health of Vault and its stores',
+  summary: 'Show the health of Vault and the secret stores',
   examples: ['vault status'],
   permission: 'read',
   writes: false,

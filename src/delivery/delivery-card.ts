@@ -145,7 +145,7 @@ function concludeIncomplete(
   ].filter((each): each is string => Boolean(each));
   return {
     state: 'warning',
-    title: problem.title,
+    title: problem.isAboutOthers === true ? `${target}: ${problem.title}` : problem.title,
     lines: [
       ...explanation,
       ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),

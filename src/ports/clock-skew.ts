@@ -33,7 +33,7 @@ export function checkClock(findings: Findings, whose: string, reading: ClockRead
   const skew = clockSkew(reading);
   const way = `${describeDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'}`;
   const evidence = `it says ${new Date(reading.server).toISOString()}, here it is ${new Date(reading.after).toISOString()}`;
-  const fix = 'Have both machines keep time by NTP: look at chronyc tracking or timedatectl on each.';
+  const fix = 'Synchronise both clocks with NTP. Check each with chronyc tracking or timedatectl.';
   if (Math.abs(skew) > errorSkewMs)
     return findings.error(`the clock of ${whose} is ${way} ours`, evidence, fix);
   if (Math.abs(skew) > warningSkewMs)

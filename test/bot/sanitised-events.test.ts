@@ -19,5 +19,7 @@ test('a sync says what to check, and the status names the missing key', async ()
   expect(state).not.toBe('success');
   expect(text).toContain('gives no reason that the bot recognises');
   expect(text).toContain('/vault status');
-  expect((await ask(world, '/secret status media/jellyfin')).text).toContain("/secret set media/jellyfin api-key");
+  expect((await ask(world, '/secret status media/jellyfin')).text).toContain(
+    '/secret set media/jellyfin api-key',
+  );
 });

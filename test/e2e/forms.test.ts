@@ -175,7 +175,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   expect(await own.locator('h1').textContent()).toBe('Enter api-key in media/jellyseerr');
   expect(await own.locator('.check').textContent()).toBe(code);
   expect(await own.locator('dl').textContent()).toContain('kv/media/jellyseerr');
-  await own.getByLabel('Value of api-key').fill(typed);
+  await own.getByLabel('Value of api-key', { exact: true }).fill(typed);
   await own.keyboard.press('Enter');
   await own.getByRole('heading', { name: 'api-key in media/jellyseerr was written as v1' }).waitFor();
   await page
@@ -224,7 +224,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   expect(await page.locator('dl').textContent()).toContain('kv/media/jellyfin');
   // In the order in which the Tab key goes: value, reveal, more ways, send.
   await page.keyboard.press('Tab');
-  const field = page.getByLabel('Value of api-key');
+  const field = page.getByLabel('Value of api-key', { exact: true });
   expect(await page.locator(':focus').getAttribute('id')).toBe('line-0');
   await page.keyboard.type(`${typed} `);
   expect(await field.getAttribute('type')).toBe('password');
@@ -291,7 +291,7 @@ it('says what a used, a made-up and a reloaded link is', async (context) => {
   // To look at it, and to reload it, uses nothing up.
   await page.goto(url);
   await page.reload();
-  await page.getByLabel('Value of api-key').fill(typed);
+  await page.getByLabel('Value of api-key', { exact: true }).fill(typed);
   await page.getByRole('button', { name: 'Write to Vault' }).click();
   await page.getByRole('heading', { name: /was written as v\d+/ }).waitFor();
   // Sent once more, as a browser does that reloads a form's answer.
@@ -312,6 +312,6 @@ it('names every control, holds on a small screen, in the dark, and shows itself'
   expect(tab.complaints.slice(complaints)).toEqual([]);
   await page.setViewportSize({ width: 820, height: 960 });
   await page.emulateMedia({ colorScheme: 'light' });
-  await page.getByLabel('Value of secret-key').fill('not a real value');
+  await page.getByLabel('Value of secret-key', { exact: true }).fill('not a real value');
   await takePicture(page, 'one-time-page');
 });

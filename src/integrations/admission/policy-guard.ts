@@ -91,7 +91,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     }
     const guard = this.#options.isCacheReady()
       ? ({ why: `there is no ${kind} to test the admission policy on`, hasNone: true } as const)
-      : { why: `the bot hasn’t found a ${kind} to test the admission policy on yet` };
+      : { why: `the bot hasn’t found any ${kind} to test the admission policy on yet` };
     return { guard: { state: 'unknown', ...guard }, cacheable: false };
   }
 

@@ -169,7 +169,7 @@ test('a cluster without External Secrets is distinguished from one that is down'
   expect(adapter.cluster.health().ready).toBe(false);
   expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
     state: 'unknown',
-    why: expect.stringContaining('not known yet') as string,
+    why: expect.stringContaining('hasn’t found any ExternalSecret') as string,
   });
 });
 

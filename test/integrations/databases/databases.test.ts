@@ -97,11 +97,7 @@ const operators: readonly Operator[] = [
     },
     key: 'db-pass',
     outcomes: [
-      [
-        condition('Ready', 'True', { reason: 'Created' }),
-        'unprovable',
-        'the status doesn’t show whether',
-      ],
+      [condition('Ready', 'True', { reason: 'Created' }), 'unprovable', 'the status doesn’t show whether'],
       [
         condition('Ready', 'False', { reason: 'Failed', message: 'ALTER USER … hunter2' }),
         'late',

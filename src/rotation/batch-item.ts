@@ -3,7 +3,9 @@
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
+import { findOtherHolders } from '../delivery/other-holders.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
+import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isActiveLoginVerified, readActiveLogin } from '../secrets/active-login.ts';
@@ -107,12 +109,16 @@ export async function findEarlierResult(
   };
 }
 
-/** Whether Vault has set a new password at or after `since`, and every ExternalSecret and workload uses it. */
+/**
+ * Whether Vault has set a new password at or after `since`, and every ExternalSecret and workload uses it. Anything
+ * that can't be verified, such as a copy of the Secret, counts as not using it.
+ */
 export async function isPasswordReplaced(
-  { vault, secretSync, secrets, call }: Pick<PlanContext, 'vault' | 'secretSync' | 'secrets' | 'call'>,
+  context: PlanContext,
   role: StaticRole,
   since: string,
 ): Promise<boolean> {
+  const { vault, secretSync, secrets, call } = context;
   const { lastRotation } = await vault.staticRole(role, call);
   if (Date.parse(lastRotation) < Date.parse(since)) return false;
   const readers = secretSync.readersOfRole(role);
@@ -120,9 +126,11 @@ export async function isPasswordReplaced(
   const login = dualLoginReader && (await readActiveLogin({ vault, call }, dualLoginReader));
   if (login !== undefined && !isActiveLoginVerified(login)) return false;
   if (login !== undefined && credentialsPath(login.idle.role) === credentialsPath(role)) return true;
+  const others = await findOtherHolders(context, recipientsOfCredentials(context, readers, role).locations);
   const newest = newestPassword(role, lastRotation, login);
   return (
-    readers.every((reader) => hasRead(reader, newest)) &&
+    others.length === 0 &&
+    readers.every((reader) => reader.unprovable.length === 0 && hasRead(reader, newest)) &&
     secrets
       .consumersOf(readers)
       .every((each) => !isBehind(each, newest, 'no') && !isBehind(each, newest, 'unknown'))

@@ -28,7 +28,7 @@ import {
 import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
-  bootstrap: 'encrypted in Git, for secrets that the cluster needs before Vault is running',
+  bootstrap: 'encrypted in Git, for secrets that are needed before Vault runs',
   infrastructure: 'in Vault, for platform services such as databases and storage',
   application: 'in Vault, for a single app’s passwords and API keys',
   certificate: 'issued by cert-manager, which also generates the key',

@@ -1,6 +1,6 @@
 /** The cards of `secret status`. */
 
-import type { Action, Card, Text } from '../../src/core/card.ts';
+import type { Action, Card, Field, Text } from '../../src/core/card.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';

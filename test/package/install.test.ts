@@ -6,7 +6,11 @@ import { tmpdir } from 'node:os';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { homelabFiles } from '../../playground/git-host/seed.ts';
+import { people } from '../../playground/slack/seed.ts';
+import { startWorld } from '../../playground/world.ts';
 import { version } from '../../src/version.ts';
+import { openLaptop } from '../init/run-init.ts';
 
 const root = join(import.meta.dirname, '../..');
 let folder = '';
@@ -79,10 +83,27 @@ describe.concurrent.each([
     });
   });
 
-  test('starts init, which asks for a repository', async () => {
-    await expect(chatelaine('init', '--yes')).rejects.toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('--repository'),
+  test('init writes the manifests for a cluster', async () => {
+    const world = await startWorld();
+    // Without .sops.yaml, init asks for no tokens, so it contacts only the mock cluster.
+    const { '.sops.yaml': _rules, ...files } = homelabFiles();
+    const laptop = await openLaptop(world, {
+      files,
+      remote: `${world.gitHost.url}/${world.gitHost.repository}`,
     });
+    try {
+      await laptop.write(
+        '../answers.yaml',
+        `{ administrators: [${people.admin}], gitHost: gitea, chart: example }`,
+      );
+      const args = ['init', '--yes', '--answers', '../answers.yaml', '--kubeconfig', laptop.kubeconfig];
+      await run(join(folder, name, 'bin', 'chatelaine'), args, laptop.clone);
+      expect([...(await laptop.files()).keys()]).toContainEqual(
+        expect.stringMatching(/chatelaine\/app\/helmrelease\.yaml$/),
+      );
+    } finally {
+      await laptop.remove();
+      await world.close();
+    }
   });
 });

@@ -268,7 +268,7 @@ test('a value that only a person has is asked for after the merge, and makes the
   await approveAndMerge(homelab, card);
   expect(await question(/^⏳ Now enter token for media\/sonarr/)).toContain('/secret set media/sonarr token');
   const shown = await asker.ask('/secret set media/sonarr token');
-  const url = pageLinkIn(await shown(/token of media\/sonarr/));
+  const url = pageLinkIn(await shown(/token in media\/sonarr/));
   expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
   expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is applied/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);

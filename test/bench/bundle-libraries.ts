@@ -8,7 +8,8 @@ import { readSources } from '../structure/read-source.ts';
 export async function bundleLibraries(directory: string): Promise<string> {
   const imports = readSources('src', 'commands').flatMap((source) => source.imports);
   const libraries = [...new Set(imports)].filter(
-    (name) => !/^(?:node:|src\/|commands\/|package\.json|@modelcontextprotocol\/|@slack\/types)/.test(name),
+    (name) =>
+      !/^(?:node:|.*\.href$|src\/|commands\/|package\.json|@modelcontextprotocol\/|@slack\/types)/.test(name),
   );
   const contents = libraries.map((name, index) => `export * as library${index} from '${name}';`).join('\n');
   const outfile = join(directory, 'libraries.js');

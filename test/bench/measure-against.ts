@@ -1,4 +1,5 @@
 /** Compares this checkout with another one, by running their bundles in turn against the same mock servers. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { freePort } from '../../playground/free-port.ts';
 import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../playground/kubernetes/seed-synthetic.ts';
@@ -89,6 +90,9 @@ async function withBot(
     rateLimits: false,
     configuration: { web: { port }, grants, alerts: undefined },
   });
+  // Earlier releases don't know that the `vault-active` Service, which the seeded store uses, is the same Vault.
+  const configuration = readFileSync(world.config, 'utf8');
+  writeFileSync(world.config, configuration.replace('//vault.security.svc', '//vault-active.security.svc'));
   const began = performance.now();
   const bot = startChild([bundle, '--config', world.config], { env: world.env });
   try {

@@ -80,6 +80,24 @@ export const Namespace = pattern(
 ).brand<'Namespace'>();
 export type Namespace = z.infer<typeof Namespace>;
 
+/** The name that the configuration gives a cluster. */
+export const ClusterName = pattern(
+  lowerLabel,
+  32,
+  'can only contain lowercase letters, digits and -, and must start and end with a letter or digit',
+).brand<'ClusterName'>();
+export type ClusterName = z.infer<typeof ClusterName>;
+
+/**
+ * A namespace that may name its cluster: `media` or `staging:media`. Journals and typed names use this schema. Anything
+ * that becomes a manifest, a file name or a Vault path uses `Namespace`. See cluster-names.ts.
+ */
+export const QualifiedNamespace = validatedString((text) => {
+  const colon = text.indexOf(':');
+  const cluster = colon < 0 ? undefined : ClusterName.safeParse(text.slice(0, colon)).error;
+  return (cluster ?? Namespace.safeParse(text.slice(colon + 1)).error)?.issues[0]?.message;
+}).brand<'Namespace'>();
+
 /** A Kubernetes object's name: an RFC 1123 subdomain. */
 export const ResourceName = pattern(
   lowerSubdomain,
@@ -134,7 +152,7 @@ export function formatObjectName(object: ObjectName): string {
 
 /** The namespace of a name that `formatObjectName` has formatted, such as `media` of `media/jellyfin`. */
 export function namespaceOf(name: string): Namespace {
-  return Namespace.parse(name.split('/')[0]);
+  return QualifiedNamespace.parse(name.split('/')[0]);
 }
 
 /**

@@ -15,6 +15,7 @@ import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';
 import type { Deployer } from '../ports/deployer.ts';
+import type { FleetLayout, ViewName } from '../ports/fleet.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
@@ -278,8 +279,22 @@ export interface Ports {
   readonly gitHost?: GitHost;
 }
 
+/** The ports and permissions for one KV mount and the clusters that read it (ports/fleet.ts). */
+export interface View extends Ports {
+  readonly permissions: Permissions;
+  /** Absent if only one cluster and one mount are configured. */
+  readonly view?: ViewName | undefined;
+}
+
+export interface Fleet extends FleetLayout {
+  /** Returns the same object for equal names. Throws config-invalid if the mount or a cluster is no longer configured. */
+  open(view: ViewName): View;
+}
+
 /** A request, and everything needed to handle it. It is independent of Slack and HTTP. */
-export interface Context extends Ports {
+export interface Context extends View {
+  /** Absent if only one cluster and one mount are configured. */
+  readonly fleet?: Fleet | undefined;
   readonly actor: Actor;
   readonly requestId: string;
   /** Where public cards are shown. */
@@ -287,7 +302,6 @@ export interface Context extends Ports {
   readonly call: Call;
   readonly clock: Clock;
   readonly log: Log;
-  readonly permissions: Permissions;
 }
 
 /** Keeps an operation from changing anything while it is frozen. */

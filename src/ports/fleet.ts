@@ -1,0 +1,59 @@
+/**
+ * Describes the configured clusters and Vault mounts, which together are called the fleet.
+ *
+ * Features don't loop over clusters. They work in a view: one KV mount, with ports that present all the clusters that
+ * read it as one cluster with qualified namespaces (core/cluster-names.ts).
+ */
+
+import { z } from 'zod';
+import { ClusterName, VaultMount } from '../core/names.ts';
+
+/** One KV mount of one Vault. */
+export interface FleetMount {
+  /** The name that the configuration gives the Vault. */
+  readonly vault: string;
+  readonly mount: VaultMount;
+  /** The clusters that use this Vault, in rollout order. Empty if the configuration lists no clusters. */
+  readonly clusters: readonly ClusterName[];
+}
+
+export interface FleetLayout {
+  /** In rollout order. Empty if there are several Vaults or mounts, but the configuration lists no clusters. */
+  readonly clusters: readonly ClusterName[];
+  /** The cluster in which the bot runs and stores its records. Undefined if `clusters` is empty. */
+  readonly home: ClusterName | undefined;
+  /** Ordered by each mount's first cluster, and then as in the configuration. */
+  readonly mounts: readonly FleetMount[];
+  /** The mount in `vault.mount`. Records that name no view belong to this mount and to the home cluster. */
+  readonly main: FleetMount;
+}
+
+/** Identifies a view in stored records. */
+export const ViewName = z.strictObject({
+  vault: z.string().max(63),
+  mount: VaultMount,
+  /**
+   * The cluster whose namespaces stay unqualified, and whose deployer and repository directories the view uses. Pull
+   * requests need this, because their manifests contain plain namespaces. If absent, every namespace is qualified.
+   */
+  focus: ClusterName.optional(),
+  /** The cluster that the user named. A delivery then leaves the other clusters alone, and reports them. */
+  only: ClusterName.optional(),
+});
+
+export type ViewName = z.infer<typeof ViewName>;
+
+/** The view of a mount in which every namespace is qualified. */
+export function viewOfMount({ vault, mount }: Pick<FleetMount, 'vault' | 'mount'>): ViewName {
+  return { vault, mount };
+}
+
+/** The view for work and records that name none, such as those from before a second cluster was configured. */
+export function defaultView({ main, home }: FleetLayout): ViewName {
+  return { ...viewOfMount(main), ...(home !== undefined && { focus: home }) };
+}
+
+/** Undefined if the mount is no longer configured. */
+export function mountOf({ mounts }: FleetLayout, view: ViewName): FleetMount | undefined {
+  return mounts.find(({ vault, mount }) => vault === view.vault && mount === view.mount);
+}

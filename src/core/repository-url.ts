@@ -1,6 +1,7 @@
 /** Compares the URLs of Git repositories. */
 
 import type { RepositoryName } from './git-names.ts';
+import { oneLine } from './sanitize.ts';
 import { trimSlashes } from './text.ts';
 
 /** Whether two URLs name the same repository, ignoring the protocol, the user and a `.git` suffix. */
@@ -42,4 +43,9 @@ export function webHostname(hostname: string): string {
 /** Whether GitHub operates this host: github.com, or GitHub Enterprise Cloud with data residency. */
 export function isGithubCloud(hostname: string): boolean {
   return /(?:^|\.)github\.com$|\.ghe\.com$/i.test(hostname);
+}
+
+/** Threat: a URL that contains a token is shown in a message or a log. */
+export function withoutCredentials(url: string): string {
+  return oneLine(url.replace(/^([a-z]+:\/\/)[^/\s]*@/i, '$1'), 500);
 }

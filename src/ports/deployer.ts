@@ -1,7 +1,8 @@
 /**
- * The port for the GitOps controller that applies the repository to the cluster, such as Flux.
+ * The port for the GitOps controller that applies the repository to the cluster: Flux or Argo CD.
  *
- * A "unit" is the controller's object that builds one directory and applies the result, such as a Flux Kustomization.
+ * A "unit" builds one directory and applies the result. It is a Flux Kustomization, or one source of an Argo CD
+ * Application.
  */
 
 import type { Call } from '../core/call.ts';
@@ -75,9 +76,54 @@ export interface GitLocation extends GitBranch {
   readonly path: string;
 }
 
+/** Identifies a unit. Proposals store it. */
+export interface UnitName extends ObjectName {
+  /**
+   * Absent for a Flux Kustomization. An ApplicationSet stands for the Application that it will generate once the
+   * directory exists.
+   */
+  readonly kind?: 'Application' | 'ApplicationSet';
+}
+
+/** Names a unit's deployer, for messages. */
+export function deployerOf({ kind }: UnitName): string {
+  return kind === undefined ? 'Flux' : 'Argo CD';
+}
+
+/** Names a unit's deployer and kind, for messages: `Flux Kustomization`, `Argo CD Application`. */
+export function unitKindOf(unit: UnitName): string {
+  return `${deployerOf(unit)} ${unit.kind ?? 'Kustomization'}`;
+}
+
+/**
+ * How Argo CD builds a directory. 'auto' means that the files decide: a Chart.yaml selects Helm, a kustomization file
+ * selects Kustomize, and anything else is a plain directory. The bot can't tell which files a 'plugin' reads.
+ */
+export type BuildTool = 'kustomize' | 'helm' | 'directory' | 'plugin' | 'auto';
+
+/** Selects the files of a plain directory. Use `isSelectedFile` in src/core/directory-filter.ts to evaluate it. */
+export interface DirectoryFilter {
+  readonly recurse: boolean;
+  /** Glob patterns for paths relative to the directory: `{*.yaml,config/*}`. */
+  readonly include?: string;
+  readonly exclude?: string;
+}
+
 /** A unit, with the settings that decide what its files become. */
 export interface DeployUnit {
-  readonly id: ObjectName;
+  readonly id: UnitName;
+  /** Absent for Flux, which uses the directory's kustomization file, or else every manifest under the directory. */
+  readonly tool?: BuildTool;
+  /** Applies if the directory is built as a plain directory. If absent, subdirectories are ignored. */
+  readonly directory?: DirectoryFilter;
+  /** The Helm value files in this repository, relative to its root. The chart's own values.yaml is not listed. */
+  readonly valueFiles?: readonly string[];
+  /** The Helm release name, if the directory is built as a chart. */
+  readonly releaseName?: string;
+  /** The namespace of objects that name none. Unlike `targetNamespace`, it doesn't override a file's namespace. */
+  readonly defaultNamespace?: Namespace;
+  /** Whether it creates `defaultNamespace` if that namespace doesn't exist. */
+  readonly createsNamespace?: boolean;
   /** The directory that it builds, relative to the repository's root. Empty for the root. */
   readonly path: string;
   /** The namespace that it sets on every object, so that its files don't need to name one. */
@@ -124,10 +170,15 @@ export interface Applier extends ObjectName {
   readonly isFromArtifact?: boolean;
   /** Absent if it doesn't build the branch in question. */
   readonly covering?: DeployUnit;
+  /**
+   * The other directories of that branch that may define the object. An Application can have several sources, and
+   * doesn't record which of them an object came from.
+   */
+  readonly alsoCovering?: readonly DeployUnit[];
 }
 
 export interface CommitToApply {
-  readonly unit: ObjectName;
+  readonly unit: UnitName;
   readonly commit: CommitId;
   /**
    * Tells whether another commit contains this one, because other changes may be merged in the meantime. Called once

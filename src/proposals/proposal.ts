@@ -88,8 +88,17 @@ export const ProposedObject = z.strictObject({
   namespace: Namespace,
   name: ResourceName,
   path: z.string().refine((text) => RepoPath.safeParse(text).success, 'is not a valid repository path'),
-  /** The deployer's unit that builds the file, if the plan found it. The file may be outside that unit's path. */
-  builtBy: z.strictObject({ namespace: Namespace, name: ResourceName }).optional(),
+  /**
+   * The deployer's unit that builds the file, if the plan found it. The file may be outside that unit's path. A Flux
+   * unit has no `kind`, so that releases without Argo CD support can read the record.
+   */
+  builtBy: z
+    .strictObject({
+      namespace: Namespace,
+      name: ResourceName,
+      kind: z.enum(['Application', 'ApplicationSet']).optional(),
+    })
+    .optional(),
 });
 
 export type ProposedObject = z.infer<typeof ProposedObject>;

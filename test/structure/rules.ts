@@ -45,6 +45,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/integrations': integration,
   'src/integrations/account': integration,
   'src/integrations/admission': integration,
+  'src/integrations/argo-cd': integration,
   'src/integrations/cert-manager': integration,
   'src/integrations/databases': [
     ...integration,
@@ -234,6 +235,7 @@ export const printsNothing: Rule = ({ path, code }) => {
 const knowsFlux = [
   'src/integrations',
   'src/clients/kubernetes',
+  'src/ports/deployer.ts',
   'src/ports/workloads.ts',
   'src/ports/cluster.ts',
   'src/init',

@@ -15,6 +15,8 @@ export const resources = {
   Kustomization: { base: '/apis/kustomize.toolkit.fluxcd.io/v1', plural: 'kustomizations' },
   HelmRelease: { base: '/apis/helm.toolkit.fluxcd.io/v2', plural: 'helmreleases' },
   GitRepository: { base: '/apis/source.toolkit.fluxcd.io/v1', plural: 'gitrepositories' },
+  Application: { base: '/apis/argoproj.io/v1alpha1', plural: 'applications' },
+  ApplicationSet: { base: '/apis/argoproj.io/v1alpha1', plural: 'applicationsets' },
   Certificate: { base: '/apis/cert-manager.io/v1', plural: 'certificates' },
   CertificateRequest: { base: '/apis/cert-manager.io/v1', plural: 'certificaterequests' },
   Issuer: { base: '/apis/cert-manager.io/v1', plural: 'issuers' },

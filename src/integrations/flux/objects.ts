@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { boundedText, Conditions, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
-import { oneLine } from '../../core/sanitize.ts';
+import { withoutCredentials } from '../../core/repository-url.ts';
 import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import { safeReadyCondition } from './explain-failure.ts';
@@ -241,11 +241,6 @@ export function readGitSource(object: unknown): GitSource | undefined {
     ready: safeReadyCondition('gitrepository', metadata, status?.conditions),
     ...omitNullish({ branch: branchOf(spec.ref ?? {}), fetched: commitOf(status?.artifact?.revision) }),
   };
-}
-
-/** Threat: a URL that contains a token is shown in a message or a log. */
-function withoutCredentials(url: string): string {
-  return oneLine(url.replace(/^([a-z]+:\/\/)[^/\s]*@/i, '$1'), 500);
 }
 
 /** Flux uses the first of these that is set: name, commit, semver, tag, branch. */

@@ -1,0 +1,405 @@
+/** Parses Argo CD Applications and ApplicationSets. */
+
+import { normalize } from 'node:path/posix';
+import { z } from 'zod';
+import { boundedText, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
+import { withoutCredentials } from '../../core/repository-url.ts';
+import { trimSlashes } from '../../core/text.ts';
+import type { AppliedObject, BuildTool, DirectoryFilter } from '../../ports/deployer.ts';
+
+/** The part of an Application that an ApplicationSet's template also has. */
+export interface ApplicationSpec {
+  readonly project: string;
+  /** With a source hydrator, this is the source that people edit. */
+  readonly sources: readonly ApplicationSource[];
+  /** Whether Argo CD applies rendered commits from another branch, instead of the source's own commits. */
+  readonly isHydrated: boolean;
+  readonly destination: Destination;
+  /** Whether Argo CD syncs without being asked. */
+  readonly isAutomated: boolean;
+  /** Whether an automated sync deletes the objects that are no longer in Git. */
+  readonly prunes: boolean;
+  readonly createsNamespace: boolean;
+}
+
+export interface Application extends ObjectName, ApplicationSpec {
+  readonly resourceVersion: string;
+  /** The name of the ApplicationSet in the same namespace that generated it. */
+  readonly generatedBy?: string;
+  /** Argo CD removes the refresh annotation after it has written the refreshed status. */
+  readonly isRefreshing: boolean;
+  /** Whether a sync has been requested or is running. */
+  readonly isSyncing: boolean;
+  /** `Synced`, `OutOfSync` or `Unknown`. */
+  readonly syncStatus: string;
+  readonly resources: readonly ManagedResource[];
+  /** The messages can quote a Secret, so they must not be shown or stored. */
+  readonly conditions: readonly { readonly type: string; readonly message: string }[];
+  readonly lastSync?: LastSync;
+}
+
+export interface ApplicationSource {
+  readonly url: string;
+  /** A branch, a tag or a commit. `HEAD` is the repository's default branch. */
+  readonly revision: string;
+  /** Relative to the repository root, and empty for the root. Absent for a Helm repository or a values-only source. */
+  readonly path?: string;
+  /** The name by which other sources refer to its files: `$values/apps/web.yaml`. */
+  readonly ref?: string;
+  readonly tool: BuildTool;
+  readonly directory?: DirectoryFilter;
+  /** As written: relative to `path`, or starting with `/` or with `$ref/`. */
+  readonly valueFiles: readonly string[];
+  readonly releaseName?: string;
+  /** The namespace that Kustomize sets on every object. */
+  readonly kustomizeNamespace?: string;
+  /** As written: relative to `path`. */
+  readonly components: readonly string[];
+  /** The commit that the cluster was last compared with. That doesn't mean that it was applied. */
+  readonly compared?: CommitId;
+  /** The commit of the last sync, whether or not it succeeded. */
+  readonly attempted?: CommitId;
+}
+
+/** A cluster is identified by either `server` or `name`. */
+export interface Destination {
+  readonly server?: string;
+  readonly name?: string;
+  readonly namespace?: string;
+}
+
+export interface ManagedResource extends AppliedObject {
+  /** `Synced`, `OutOfSync`, `Unknown`, or empty for a hook. */
+  readonly status: string;
+  /** Whether it is in the cluster but no longer in Git. */
+  readonly requiresPruning: boolean;
+}
+
+export interface LastSync {
+  /** `Running`, `Terminating`, `Succeeded`, `Failed` or `Error`. */
+  readonly phase: string;
+  /** It can quote a Secret, so it must not be shown or stored. */
+  readonly message: string;
+  readonly retries: number;
+  /** The objects that the sync left in the cluster although they are no longer in Git. */
+  readonly notPruned: readonly AppliedObject[];
+}
+
+export interface ApplicationSet extends ObjectName {
+  readonly resourceVersion: string;
+  readonly isRefreshing: boolean;
+  readonly generators: readonly GitGenerator[];
+  /** Whether the set syncs its Applications itself, in stages. */
+  readonly isRollingSync: boolean;
+  /** Whether `templatePatch` may change what the template says. */
+  readonly isPatched: boolean;
+  /** Its strings may contain `{{…}}` expressions. */
+  readonly template: ApplicationSpec & { readonly name: string };
+}
+
+/** A generator that creates one Application for each matching directory or file of a repository. */
+export interface GitGenerator {
+  readonly url: string;
+  readonly revision: string;
+  readonly directories: readonly { readonly path: string; readonly exclude: boolean }[];
+  readonly files: readonly string[];
+  /** Whether other generators, a selector or a template of its own also decide what it generates. */
+  readonly isCombined: boolean;
+}
+
+export const refreshAnnotations = {
+  Application: 'argocd.argoproj.io/refresh',
+  ApplicationSet: 'argocd.argoproj.io/application-set-refresh',
+} as const;
+
+/** Lists in a spec are cut to this length. */
+const maxItems = 100;
+
+function shortList<Item extends z.ZodType>(item: Item) {
+  return listOf(item).transform((items) => items.slice(0, maxItems));
+}
+
+/** Go omits an empty string, so absent and empty mean the same. */
+const OptionalText = boundedText()
+  .nullish()
+  .transform((text) => text || undefined);
+
+const Text = boundedText()
+  .nullish()
+  .transform((text) => text ?? '');
+
+const Flag = z
+  .boolean()
+  .nullish()
+  .transform((flag) => flag === true);
+
+const Source = z.object({
+  repoURL: Text,
+  targetRevision: OptionalText,
+  path: OptionalText,
+  chart: OptionalText,
+  ref: OptionalText,
+  directory: z.object({ recurse: Flag, include: OptionalText, exclude: OptionalText }).nullish(),
+  helm: z.object({ valueFiles: shortList(boundedText()), releaseName: OptionalText }).nullish(),
+  kustomize: z.object({ namespace: OptionalText, components: shortList(boundedText()) }).nullish(),
+  plugin: z.object({}).nullish(),
+});
+
+type Source = z.infer<typeof Source>;
+
+const Spec = z.object({
+  project: Text,
+  source: Source.nullish(),
+  sources: shortList(Source),
+  sourceHydrator: z.object({ drySource: Source }).nullish(),
+  destination: z.object({ server: OptionalText, name: OptionalText, namespace: OptionalText }),
+  syncPolicy: z
+    .object({
+      automated: z.object({ enabled: z.boolean().nullish(), prune: Flag }).nullish(),
+      syncOptions: shortList(boundedText()),
+    })
+    .nullish(),
+});
+
+type Spec = z.infer<typeof Spec>;
+
+const Metadata = z.object({
+  namespace: Namespace,
+  name: ResourceName,
+  resourceVersion: Text,
+  annotations: z.record(z.string(), z.unknown()).nullish(),
+  ownerReferences: shortList(z.object({ kind: Text, name: Text })),
+});
+
+const revisionFields = { revision: OptionalText, revisions: shortList(boundedText()) };
+
+const objectFields = { group: Text, kind: Text, namespace: Text, name: Text };
+
+const Status = z.object({
+  sourceType: OptionalText,
+  sourceTypes: shortList(boundedText()),
+  sync: z
+    .object({
+      status: Text,
+      ...revisionFields,
+      comparedTo: z.object({ source: Source.nullish(), sources: shortList(Source) }).nullish(),
+    })
+    .prefault({}),
+  resources: listOf(z.object({ ...objectFields, status: Text, requiresPruning: Flag })),
+  conditions: shortList(z.object({ type: Text, message: Text })),
+  operationState: z
+    .object({
+      phase: Text,
+      message: Text,
+      retryCount: z.number().default(0),
+      syncResult: z
+        .object({ ...revisionFields, resources: listOf(z.object({ ...objectFields, status: Text })) })
+        .prefault({}),
+    })
+    .optional(),
+  sourceHydrator: z
+    .object({ lastSuccessfulOperation: z.object({ drySHA: Text, hydratedSHA: Text }).nullish() })
+    .nullish(),
+});
+
+type Status = z.infer<typeof Status>;
+
+const ApplicationManifest = z.object({
+  metadata: Metadata,
+  spec: Spec,
+  operation: z.object({}).nullish(),
+  status: Status.prefault({}),
+});
+
+/** Undefined for anything but an Application. It also reads a manifest from Git, if that names its namespace. */
+export function readApplication(object: unknown): Application | undefined {
+  const read = ApplicationManifest.safeParse(object).data;
+  if (read === undefined) return undefined;
+  const { metadata, spec, operation, status } = read;
+  const lastSync = lastSyncOf(status);
+  return {
+    ...identityOf(metadata, 'Application'),
+    ...specOf(spec),
+    sources: sourcesOf(spec).map((source, index) => observedSource(source, index, read)),
+    generatedBy: metadata.ownerReferences.find(({ kind }) => kind === 'ApplicationSet')?.name,
+    isSyncing: operation != null || lastSync?.phase === 'Running',
+    syncStatus: status.sync.status || 'Unknown',
+    resources: status.resources,
+    conditions: status.conditions,
+    lastSync,
+  };
+}
+
+function identityOf(
+  { namespace, name, resourceVersion, annotations }: z.infer<typeof Metadata>,
+  kind: keyof typeof refreshAnnotations,
+) {
+  const isRefreshing = annotations?.[refreshAnnotations[kind]] !== undefined;
+  return { namespace, name, resourceVersion, isRefreshing };
+}
+
+function specOf(spec: Spec): ApplicationSpec {
+  const { automated, syncOptions = [] } = spec.syncPolicy ?? {};
+  const isAutomated = automated != null && automated.enabled !== false;
+  return {
+    project: spec.project,
+    sources: sourcesOf(spec).map(toSource),
+    isHydrated: spec.sourceHydrator != null,
+    destination: omitNullish(spec.destination),
+    isAutomated,
+    prunes: isAutomated && automated.prune,
+    createsNamespace: syncOptions.includes('CreateNamespace=true'),
+  };
+}
+
+/** Argo CD ignores `source` if `sources` or a hydrator is set. */
+function sourcesOf({ source, sources, sourceHydrator }: Spec): readonly Source[] {
+  if (sourceHydrator != null) return [sourceHydrator.drySource];
+  if (sources.length > 0) return sources;
+  return source == null ? [] : [source];
+}
+
+function toSource(source: Source): ApplicationSource {
+  const { directory, helm, kustomize } = source;
+  return {
+    url: withoutCredentials(source.repoURL),
+    revision: source.targetRevision ?? 'HEAD',
+    tool: declaredTool(source),
+    valueFiles: [],
+    components: kustomize?.components ?? [],
+    ...helm,
+    ...omitNullish({
+      path: pathOf(source),
+      ref: source.ref,
+      directory: directory && omitNullish(directory),
+      kustomizeNamespace: kustomize?.namespace,
+    }),
+  };
+}
+
+function pathOf({ path, chart }: Source): string | undefined {
+  return path === undefined || chart !== undefined ? undefined : repositoryPath(path);
+}
+
+/** Turns `./apps/web/` into `apps/web`. The root becomes an empty string. */
+export function repositoryPath(path: string): string {
+  return trimSlashes(normalize(`/${path}`));
+}
+
+function declaredTool(source: Source): BuildTool {
+  if (source.chart !== undefined) return 'helm';
+  return (
+    (['plugin', 'helm', 'kustomize', 'directory'] as const).find((each) => source[each] != null) ?? 'auto'
+  );
+}
+
+const reportedTools: ReadonlyMap<string | undefined, BuildTool> = new Map([
+  ['Helm', 'helm'],
+  ['Kustomize', 'kustomize'],
+  ['Directory', 'directory'],
+  ['Plugin', 'plugin'],
+]);
+
+/** Adds what the status reports about a source. A status that still describes another source is ignored. */
+function observedSource(
+  source: Source,
+  index: number,
+  { spec, status }: z.infer<typeof ApplicationManifest>,
+): ApplicationSource {
+  const declared = toSource(source);
+  if (spec.sourceHydrator != null) return { ...declared, ...hydratedCommits(status) };
+  const pick = <Value>(single: Value | undefined, several: readonly Value[] = []): Value | undefined =>
+    spec.sources.length > 0 ? several[index] : single;
+  const { comparedTo, revision, revisions } = status.sync;
+  if (!isSameSource(source, pick(comparedTo?.source ?? undefined, comparedTo?.sources))) return declared;
+  const result = status.operationState?.syncResult;
+  return {
+    ...declared,
+    tool: reportedTools.get(pick(status.sourceType, status.sourceTypes)) ?? declared.tool,
+    compared: CommitId.safeParse(pick(revision, revisions)).data,
+    attempted: CommitId.safeParse(pick(result?.revision, result?.revisions)).data,
+  };
+}
+
+function isSameSource(one: Source, other: Source | undefined): boolean {
+  return (['repoURL', 'path', 'targetRevision'] as const).every((field) => one[field] === other?.[field]);
+}
+
+/** Translates the rendered commit in the status back to the commit that it was rendered from. */
+function hydratedCommits({ sourceHydrator, sync, operationState }: Status) {
+  const last = sourceHydrator?.lastSuccessfulOperation;
+  const original = (rendered: string | undefined): CommitId | undefined =>
+    last != null && rendered === last.hydratedSHA ? CommitId.safeParse(last.drySHA).data : undefined;
+  return { compared: original(sync.revision), attempted: original(operationState?.syncResult.revision) };
+}
+
+function lastSyncOf({ operationState }: Status): LastSync | undefined {
+  if (operationState === undefined) return undefined;
+  const { phase, message, retryCount, syncResult } = operationState;
+  const notPruned = syncResult.resources.filter(({ status }) => status === 'PruneSkipped');
+  return { phase, message, retries: retryCount, notPruned };
+}
+
+const GitGeneratorSpec = z.object({
+  repoURL: Text,
+  revision: OptionalText,
+  directories: shortList(z.object({ path: Text, exclude: Flag })),
+  files: shortList(z.object({ path: Text })),
+  pathParamPrefix: OptionalText,
+  // Go writes an unset template as an object with empty fields, so only its source and destination count.
+  template: z.object({ spec: Spec.nullish().catch(undefined) }).nullish(),
+});
+
+const NestedGenerators = z.object({ generators: shortList(z.object({ git: GitGeneratorSpec.nullish() })) });
+
+const Generator = z.object({
+  git: GitGeneratorSpec.nullish(),
+  matrix: NestedGenerators.nullish(),
+  merge: NestedGenerators.nullish(),
+  selector: z.object({}).nullish(),
+});
+
+const ApplicationSetManifest = z.object({
+  metadata: Metadata,
+  spec: z.object({
+    generators: shortList(Generator),
+    strategy: z.object({ type: Text }).nullish(),
+    templatePatch: OptionalText,
+    template: z.object({ metadata: z.object({ name: Text }).prefault({}), spec: Spec }),
+  }),
+});
+
+/** Undefined for anything but an ApplicationSet. Only its Git generators are kept. */
+export function readApplicationSet(object: unknown): ApplicationSet | undefined {
+  const read = ApplicationSetManifest.safeParse(object).data;
+  if (read === undefined) return undefined;
+  const { generators, strategy, templatePatch, template } = read.spec;
+  return {
+    ...identityOf(read.metadata, 'ApplicationSet'),
+    generators: generators.flatMap(gitGeneratorsOf),
+    isRollingSync: strategy?.type === 'RollingSync',
+    isPatched: templatePatch !== undefined,
+    template: { name: template.metadata.name, ...specOf(template.spec) },
+  };
+}
+
+function gitGeneratorsOf({ git, matrix, merge, selector }: z.infer<typeof Generator>): GitGenerator[] {
+  if (git != null) return [toGenerator(git, selector != null)];
+  const nested = (matrix ?? merge)?.generators ?? [];
+  return nested.flatMap((each) => (each.git == null ? [] : toGenerator(each.git, true)));
+}
+
+function toGenerator(git: z.infer<typeof GitGeneratorSpec>, isCombined: boolean): GitGenerator {
+  const own = git.template?.spec;
+  const hasOwnTemplate =
+    own != null && (sourcesOf(own).length > 0 || Object.values(own.destination).some(Boolean));
+  return {
+    url: withoutCredentials(git.repoURL),
+    revision: git.revision ?? 'HEAD',
+    directories: git.directories,
+    files: git.files.map(({ path }) => path),
+    isCombined: isCombined || hasOwnTemplate || git.pathParamPrefix !== undefined,
+  };
+}

@@ -22,16 +22,17 @@ import { personOn } from './gitea-person.ts';
 export const gitopsServers = { flux: true, gitea: true } as const;
 export type GitopsCluster = ClusterWith<typeof gitopsServers>;
 
+/** A cluster with a Git host, whichever deployer it runs. */
+export type GitHostCluster = ClusterWith<{ readonly gitea: true }>;
+
 /** Where the apps of the repository are. */
 export const appsFolder = 'kubernetes/apps/media';
 
-/** A repository on the Git host, whose `main` takes pull requests only, and which Flux applies. */
-export interface Homelab {
+/** A repository on the Git host, whose `main` only accepts pull requests. */
+export interface HostedRepository {
   readonly repository: ForgeRepository;
   /** What the Git host itself keeps on disk. */
   readonly bare: BareRepository;
-  /** How Flux applies it. */
-  readonly applied: FluxFolder;
   readonly reviewer: Person;
   /** Whoever asks in Slack, as the account that the repository belongs to. */
   readonly owner: Person;
@@ -39,6 +40,11 @@ export interface Homelab {
   change(message: string, changes: Changes): Promise<void>;
   /** Ends a pull request as the reviewer does, without a merge. */
   closePull(number: number): Promise<void>;
+}
+
+/** A hosted repository that Flux applies. */
+export interface Homelab extends HostedRepository {
+  readonly applied: FluxFolder;
 }
 
 /** An app that is there already, its folder built by a kustomization of its own. */
@@ -134,18 +140,9 @@ export async function seedHomelab(
   cluster: GitopsCluster,
   { files, path = appsFolder, spec = {} }: HomelabOptions,
 ): Promise<Homelab> {
-  const { gitea, flux, adminApi, folder } = cluster;
-  const seed = await makeBareRepository(join(folder, 'seed.git'));
-  const begun = await seed.commit('main', 'Begin', files);
-  const repository = await gitea.push('home-ops', seed.folder);
-  const at = `repos/${repository.path}`;
-  for (const { name } of [gitea.bot, gitea.reviewer]) {
-    await gitea.admin.need('PUT', `${at}/collaborators/${name}`, { permission: 'write' });
-  }
-  await gitea.admin.need('POST', `${at}/branch_protections`, {
-    rule_name: 'main',
-    enable_push: false,
-  });
+  const { flux, adminApi } = cluster;
+  const hosted = await hostRepository(cluster, files);
+  const { repository, bare } = hosted;
   flux.source.serve(repository.url, repository.folder);
   const applied = await applyFolder(adminApi, {
     namespace: flux.namespace,
@@ -154,12 +151,31 @@ export async function seedHomelab(
     path: `./${path}`,
     spec: { targetNamespace: 'media', ...spec },
   });
-  await applied.applied(begun);
+  await applied.applied(await bare.resolve('main'));
+  return { ...hosted, applied };
+}
+
+/** Creates a repository with a protected `main`, and gives the bot and the reviewer write access. Nothing deploys it. */
+export async function hostRepository(
+  { gitea, folder }: GitHostCluster,
+  files: Changes,
+  name = 'home-ops',
+): Promise<HostedRepository> {
+  const seed = await makeBareRepository(join(folder, `seed-${name}.git`));
+  await seed.commit('main', 'Begin', files);
+  const repository = await gitea.push(name, seed.folder);
+  const at = `repos/${repository.path}`;
+  for (const account of [gitea.bot, gitea.reviewer]) {
+    await gitea.admin.need('PUT', `${at}/collaborators/${account.name}`, { permission: 'write' });
+  }
+  await gitea.admin.need('POST', `${at}/branch_protections`, {
+    rule_name: 'main',
+    enable_push: false,
+  });
   const bare = openBareRepository(repository.folder);
   return {
     repository,
     bare,
-    applied,
     async change(message, changes) {
       const committed = (): Promise<boolean> => bare.commit('main', message, changes).then(() => true);
       await until(committed, { what: `main to take: ${message}` });
@@ -171,8 +187,8 @@ export async function seedHomelab(
 }
 
 export interface GitopsSiteOptions extends SiteOptions {
-  readonly cluster: GitopsCluster;
-  readonly homelab: Homelab;
+  readonly cluster: GitHostCluster;
+  readonly homelab: HostedRepository;
   /** What `git` of the configuration has beside the usual, or in its place. */
   readonly git?: object;
 }
@@ -208,7 +224,10 @@ export async function startGitopsSite(options: GitopsSiteOptions): Promise<BotSi
 }
 
 /** Every object that the Git host keeps, branches that are gone among them, and what it tells of each pull request. */
-export async function allOfGit({ gitea }: GitopsCluster, { repository }: Homelab): Promise<readonly Place[]> {
+export async function allOfGit(
+  { gitea }: GitHostCluster,
+  { repository }: HostedRepository,
+): Promise<readonly Place[]> {
   const at = ['--git-dir', repository.folder];
   const listed = await git([...at, 'cat-file', '--batch-check', '--batch-all-objects']);
   const shas = listed

@@ -15,6 +15,7 @@ export async function buildTarget(target: Target): Promise<void> {
 }
 
 async function build(target: Target, draft: string): Promise<void> {
+  if (target.module === undefined) throw new Error(`${target.name} has no Go build`);
   const source = join(draft, 'source');
   await mkdir(source, { recursive: true });
   await mkdir(join(draft, 'bin'));
@@ -24,17 +25,17 @@ async function build(target: Target, draft: string): Promise<void> {
   const module = await download(target.module, run);
   // Without upstream's go.sum, the build fails on modules that the checksum database doesn't serve.
   await copyWritable(join(module, 'go.sum'), join(source, 'go.sum'));
-  for (const program of target.programs) {
-    const out = join(draft, 'bin', program.name);
+  for (const { name, package: main = '.' } of target.programs) {
+    const out = join(draft, 'bin', name);
     // -mod=mod completes go.mod. `go mod tidy` would also load the dependencies' test dependencies, and some are
     // unavailable.
-    await go(['build', '-mod=mod', '-buildvcs=false', ...flagsOf(target), '-o', out, program.package], run);
+    await go(['build', '-mod=mod', '-buildvcs=false', ...flagsOf(target), '-o', out, main], run);
   }
   for (const { from, to } of target.files) await copyWritable(join(module, from), join(draft, to));
   await rm(source, { recursive: true });
 }
 
-function flagsOf({ ldflags, tags }: Target): readonly string[] {
+function flagsOf({ ldflags = '', tags }: Target): readonly string[] {
   // The linker strips debug information, so the compiler needn't generate it.
   return ['-gcflags=all=-dwarf=false', '-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
 }

@@ -21,9 +21,11 @@ exit ${micromamba.exitCode}
     writeFileSync(join(home, 'micromamba'), script, { mode: 0o755 });
   }
   const env = { PATH: home, XDG_CACHE_HOME: home };
-  const args = [join(import.meta.dirname, 'build.ts'), 'age'];
+  const prepare = (target: string) =>
+    spawnSync(process.execPath, [join(import.meta.dirname, 'build.ts'), target], { env, encoding: 'utf8' });
   return {
-    prepareAge: () => spawnSync(process.execPath, args, { env, encoding: 'utf8' }),
+    prepare,
+    prepareAge: () => prepare('age'),
     cached: () => readdirSync(cache),
   };
 }
@@ -42,5 +44,18 @@ test.each([
 ])('falls back to the Go build and caches nothing if %s', (_, micromamba) => {
   const { prepareAge, cached } = machineWith(micromamba);
   expect(prepareAge()).toMatchObject({ status: 1, stderr: expect.stringContaining('no `go` was found') });
+  expect(cached()).toEqual([]);
+});
+
+test('skips a target that has no Go build if micromamba is missing, and explains how to get it', () => {
+  expect(machineWith().prepare('argo-cd')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/has no Go build.*micromamba.*its tests will be skipped/),
+  });
+});
+
+test('fails if a target that has no Go build fails to install', () => {
+  const { prepare, cached } = machineWith({ programs: [], exitCode: 1 });
+  expect(prepare('argo-cd')).toMatchObject({ status: 1, stderr: expect.stringContaining('has no Go build') });
   expect(cached()).toEqual([]);
 });

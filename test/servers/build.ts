@@ -7,7 +7,7 @@ import { buildTarget } from './build-target.ts';
 import { isBuilt } from './cache.ts';
 import { installTarget, isInstalled } from './conda.ts';
 import { requireGo } from './go.ts';
-import { type Found, find, onPath, whyNot } from './locate.ts';
+import { type Found, find, needsConda, onPath, whyNot } from './locate.ts';
 import { type Target, targets } from './targets.ts';
 
 /** A single build leaves a core idle while it links. Three builds need more memory than a small machine has. */
@@ -76,7 +76,8 @@ async function installAll(wanted: readonly Target[]): Promise<void> {
     console.log(`${target.name}: installing ${target.conda.join(', ')} from conda-forge`);
     await installTarget(target).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error);
-      console.log(`${target.name}: the install failed, falling back to the Go build.\n${reason}`);
+      const next = target.module === undefined ? '' : ', falling back to the Go build';
+      console.log(`${target.name}: the install failed${next}.\n${reason}`);
     });
   }
 }
@@ -122,7 +123,10 @@ try {
   const wanted = chosen(process.argv.slice(2));
   await installAll(wanted);
   const missing = await findMissing(wanted);
-  if (missing.length > 0) await buildAll(missing);
+  const buildable = missing.filter(({ module }) => module !== undefined);
+  if (buildable.length > 0) await buildAll(buildable);
+  const unavailable = missing.filter(({ module }) => module === undefined);
+  if (unavailable.length > 0) throw new Error(unavailable.map(needsConda).join('\n'));
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;

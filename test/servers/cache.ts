@@ -39,7 +39,7 @@ export function cacheFolder(target: Target): string {
 
 /** Whether a target was built. The directory is created by an atomic rename, so it is never incomplete. */
 export function isBuilt(target: Target): boolean {
-  return existsSync(cacheFolder(target));
+  return target.module !== undefined && existsSync(cacheFolder(target));
 }
 
 /**

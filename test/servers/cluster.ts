@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { CoreV1Api, type KubeConfig } from '@kubernetes/client-node';
 import { z } from 'zod';
 import { type Api, openApi } from './api.ts';
+import { type ArgoCd, startArgoCd } from './argo-cd.ts';
 import { startCertManager } from './cert-manager.ts';
 import { type Databases, startDatabases } from './cloudnative-pg.ts';
 import { kubeConfig, startControlPlane } from './control-plane.ts';
@@ -58,6 +59,8 @@ export interface ClusterOptions {
    */
   readonly vault?: 'dev' | 'raft' | 'hashicorp' | Vault;
   readonly flux?: boolean;
+  /** Argo CD, instead of Flux or in addition to it. `with-application-sets` also starts the ApplicationSet controller. */
+  readonly argoCd?: boolean | 'with-application-sets';
   readonly certManager?: boolean;
   /** PostgreSQL, and CloudNativePG, which sets the passwords of its roles. */
   readonly databases?: boolean;
@@ -75,6 +78,7 @@ export interface ClusterOptions {
 export type ClusterWith<O extends ClusterOptions> = RealCluster &
   (O extends { vault: 'raft' } ? { readonly vault: RaftVault } : unknown) &
   (O extends { flux: true } ? { readonly flux: Flux } : unknown) &
+  (O extends { argoCd: true | 'with-application-sets' } ? { readonly argoCd: ArgoCd } : unknown) &
   (O extends { databases: true } ? { readonly databases: Databases } : unknown) &
   (O extends { gitea: true } ? { readonly gitea: Gitea } : unknown);
 
@@ -131,8 +135,10 @@ async function start(
   );
   const reviewerToken = await accountToken({ namespace: 'security', name: 'vault' });
   const setUp = typeof options.vault === 'object' ? setUpVault : setUpNewVault;
-  const [flux, databases] = await Promise.all([
+  const applicationSets = options.argoCd === 'with-application-sets';
+  const [flux, argoCd, databases] = await Promise.all([
     options.flux ? startFlux(processes, plane, adminApi) : undefined,
+    options.argoCd ? startArgoCd(processes, plane, adminApi, { applicationSets }) : undefined,
     options.databases ? startDatabases(processes, plane, adminApi) : undefined,
     options.certManager ? startCertManager(processes, plane, adminApi) : undefined,
     // Apply the store last. If it exists before Vault's login is set up, it fails and is only revalidated seconds
@@ -156,9 +162,7 @@ async function start(
     tokenOf: accountToken,
     kubeConfigOf: async (account) => kubeConfig({ url, ca, token: await accountToken(account) }),
     apiOf: async (account) => openApi({ url, ca, token: await accountToken(account) }),
-    ...(flux && { flux }),
-    ...(databases && { databases }),
-    ...(gitea && { gitea }),
+    ...Object.fromEntries(Object.entries({ flux, argoCd, databases, gitea }).filter(([, server]) => server)),
   };
 }
 

@@ -43,6 +43,7 @@ export async function programPath(name: string): Promise<string> {
   const program = target?.programs.find((each) => each.name === name);
   if (!target || !program) throw new Error(`no target builds a program called ${name}`);
   const found = await find(target, program);
+  if (!found && target.module === undefined) throw new Error(needsConda(target));
   if (!found) {
     throw new Error(
       `${name} is not built yet: run \`npm run servers\` first, or name one in ${program.variable}`,
@@ -82,8 +83,16 @@ function targetNamed(name: string): Target {
 export async function whyNot(name: string): Promise<string | false> {
   const target = targetNamed(name);
   const found = await Promise.all(target.programs.map((program) => find(target, program)));
-  if (!target.cgo || found.every((each) => each !== undefined) || (await hasCompiler())) return false;
-  return `${name} ${target.version} is not built: it has C in it, and there is no C compiler`;
+  if (found.every((each) => each !== undefined)) return false;
+  if (target.module === undefined) return (await onPath('micromamba')) ? false : needsConda(target);
+  if (!target.cgo || (await hasCompiler())) return false;
+  return `${name} ${target.version} is not built: it requires a C compiler, and none was found`;
+}
+
+/** Explains how to get a target that has no Go build. */
+export function needsConda({ name, version, programs }: Target): string {
+  const variables = programs.map(({ variable }) => variable).join(', ');
+  return `${name} ${version} is not installed, and has no Go build. Run \`npm run servers\` with micromamba on the PATH, or set ${variables}`;
 }
 
 /** Whether there is a C compiler, by the names that Go looks for. */

@@ -4,7 +4,7 @@
 export interface Program {
   readonly name: string;
   /** The main package, as passed to `go build`. `.` means our own main.go, next to the go.mod. */
-  readonly package: string;
+  readonly package?: string;
   /** The program's version, if it differs from its target's. */
   readonly version?: string;
   /** The environment variable that names a program to use instead of building one. */
@@ -28,9 +28,9 @@ export interface Target {
   readonly conda?: readonly string[];
   /** The target whose go.mod is used, if this target has none of its own. */
   readonly goModOf?: string;
-  /** The module whose go.sum covers all of the target's dependencies. */
-  readonly module: Module;
-  readonly ldflags: string;
+  /** The module whose go.sum covers all of the target's dependencies. Without it, the target has no Go build. */
+  readonly module?: Module;
+  readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
   /** The target needs cgo. Without a C compiler it isn't built, and its tests are skipped with that reason. */
@@ -226,6 +226,49 @@ export const targets: readonly Target[] = [
     files: [{ from: 'config/crd/bases', to: 'crds' }],
     filesVariable: 'CHATELAINE_TEST_CLOUDNATIVE_PG_FILES',
     minutes: 5,
+  },
+  {
+    // Recent releases can't be built from the published module, because it depends on an unpublished one.
+    name: 'argo-cd',
+    version: '3.4.3',
+    conda: ['argocd-cli=3.4.3', 'kustomize=5.8.1', 'redis-server=8.8.0'],
+    programs: [
+      {
+        name: 'argocd',
+        variable: 'CHATELAINE_TEST_ARGOCD',
+        says: { args: ['version', '--client', '--short'], version: /argocd: v3\.4\./ },
+      },
+      {
+        name: 'kustomize',
+        version: '5.8.1',
+        variable: 'CHATELAINE_TEST_KUSTOMIZE',
+        says: { args: ['version'], version: /v5\./ },
+      },
+      {
+        name: 'redis-server',
+        version: '8.8.0',
+        variable: 'CHATELAINE_TEST_REDIS_SERVER',
+        says: { args: ['--version'], version: /v=[78]\./ },
+      },
+    ],
+    files: [],
+    minutes: 0,
+  },
+  {
+    name: 'argo-cd-crds',
+    version: '3.4.3',
+    module: {
+      path: 'github.com/argoproj/argo-cd/v3',
+      version: 'v3.4.3',
+      sum: 'h1:JiVWV6WfA0SlLhN+9ppMMutKDBEnf283YLmZEQq1ivc=',
+    },
+    programs: [],
+    files: ['application', 'applicationset', 'appproject'].map((kind) => ({
+      from: `manifests/crds/${kind}-crd.yaml`,
+      to: `${kind}s.yaml`,
+    })),
+    filesVariable: 'CHATELAINE_TEST_ARGO_CD_FILES',
+    minutes: 1,
   },
   {
     name: 'kubectl',

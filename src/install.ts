@@ -116,7 +116,7 @@ async function runVaultSetup(options: InstallOptions, session: Session): Promise
   const { vault } = configuration;
   const settings = openVaultSettings(options, vault.namespace);
   const login = 'kubernetes' in vault.auth ? vault.auth.kubernetes.mount : 'kubernetes';
-  const target = { mount: vault.mount, login, namespace };
+  const target = { mount: vault.mount, login, namespace, address: vault.address };
   try {
     const isDone = await setUpVault({ prompt, settings, target, call });
     return isDone ? exitCodes.done : exitCodes.failed;

@@ -2,41 +2,12 @@
 
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
-import type { Namespace } from '../core/names.ts';
-import type { VaultProduct } from '../core/vault-cli.ts';
 import { commandFor } from '../core/vault-cli.ts';
 import { textOf } from '../proposals/manifests/yaml.ts';
 import type { Prompt } from './prompt.ts';
 import { releaseName } from './release.ts';
-
-/** Accesses Vault with the user's own token. It is used only for settings, never for secrets. */
-export interface VaultSettings {
-  /**
-   * Returns the data at a path, or undefined if there is none. Throws vault-denied, vault-sealed or
-   * vault-unreachable.
-   */
-  read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined>;
-  write(path: string, body: Readonly<Record<string, unknown>>, call: Call): Promise<void>;
-  /** Undefined if the server can't be identified. */
-  product(call: Call): Promise<VaultProduct | undefined>;
-}
-
-export interface VaultSetupTarget {
-  readonly mount: string;
-  /** The mount path of the Kubernetes auth method. */
-  readonly login: string;
-  readonly namespace: Namespace;
-}
-
-/** One Vault setting that the bot needs, with both the CLI command and the API request that apply it. */
-interface RequiredSetting {
-  readonly what: string;
-  readonly command: string;
-  readonly path: string;
-  readonly body: Readonly<Record<string, unknown>>;
-  /** Returns one line for each change to the existing setting. Empty if the setting is already correct. */
-  readonly differences: (found: Readonly<Record<string, unknown>>) => readonly string[];
-}
+import { authCommands, planKubernetesAuth } from './vault-auth.ts';
+import type { RequiredSetting, VaultSettings, VaultSetupTarget } from './vault-settings.ts';
 
 /**
  * Returns the policy in manifests/vault/chatelaine.hcl, which explains each rule, for the given mount. It grants
@@ -173,26 +144,51 @@ export interface VaultSetupOptions {
 
 /**
  * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
- * user confirms. It never changes the mount, the auth method or other roles. Returns false if the user declines.
+ * user confirms. It never changes the mount, other roles, or an auth method that is already configured. Returns false
+ * if the user declines, or if a manual step remains.
  */
 export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
-  const { prompt, settings, target } = options;
+  const { prompt, settings, target, call } = options;
   const { say } = prompt;
   const all = requiredSettings(target);
   if (settings === undefined) {
     say('Run these commands as a Vault or OpenBao admin:', '', ...all.map(({ command }) => command));
     say(
       '',
+      `If Kubernetes auth isn’t enabled at ${target.login}/ yet, run these commands first:`,
+      '',
+      ...authCommands(target),
+      '',
       'If you use HashiCorp Vault, run the same commands with the vault CLI.',
       'If you set BAO_ADDR and BAO_TOKEN (or VAULT_ADDR and VAULT_TOKEN), init vault shows what is missing, and can apply it for you.',
     );
     return true;
   }
-  const missing = await reportDifferences(all, settings, options);
-  if (missing.length === 0) {
-    say('', '✓ Vault is already set up for Chatelaine.');
-    return true;
+  const auth = await planKubernetesAuth(settings, target, call);
+  say(...auth.missing.map(({ what }) => `  + ${what}`));
+  const missing = [...auth.missing, ...(await reportDifferences(all, settings, options))];
+  if (missing.length > 0 && !(await confirmAndApply(missing, settings, options))) return false;
+  if (auth.manualCommand !== undefined) {
+    say(
+      '',
+      '✗ The bot can’t log in yet. Vault runs outside the cluster, so it needs the API server’s URL, its CA certificate, and a token that can create TokenReviews.',
+      'Apply manifests/vault/token-reviewer.yaml for a ServiceAccount, create a long-lived token for it, and run:',
+      '',
+      commandFor(await settings.product(call), auth.manualCommand),
+    );
+    return false;
   }
+  if (missing.length === 0) say('', '✓ Vault is already set up for Chatelaine.');
+  return true;
+}
+
+async function confirmAndApply(
+  missing: readonly RequiredSetting[],
+  settings: VaultSettings,
+  options: VaultSetupOptions,
+): Promise<boolean> {
+  const { prompt } = options;
+  const { say } = prompt;
   const product = await settings.product(options.call);
   say(
     '',
@@ -203,7 +199,7 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const isConfirmed = await prompt.confirm({
     key: 'vaultWrite',
     ask: 'Apply the changes now, using your Vault token?',
-    hint: 'Secrets, mounts, auth methods and other roles are not changed.',
+    hint: 'Secrets, secrets engines, other roles and configured auth methods are not changed.',
     default: false,
   });
   if (!isConfirmed) {

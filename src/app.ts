@@ -194,8 +194,8 @@ export async function startTerminal(
     async ready(signal) {
       const { cluster } = parts.kubernetes;
       const hasSettled = (): boolean => {
-        const { ready, isUnreachable = false } = cluster.health();
-        return ready || isUnreachable;
+        const { ready, isUnreachable = false, unsupported } = cluster.health();
+        return ready || isUnreachable || unsupported !== undefined;
       };
       await waitUntil({ clock: options.clock, call: { signal } }, { intervalMs: 10 }, hasSettled);
     },

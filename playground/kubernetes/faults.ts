@@ -28,6 +28,8 @@ export interface KubernetesFaults extends CommonFaults {
   databaseOperatorAway: boolean;
   /** API groups whose CRDs aren't installed, such as `cert-manager.io`. */
   readonly missingGroups: Set<string>;
+  /** External Secrets is a release before 0.16, which serves v1beta1 instead of v1. */
+  oldExternalSecrets: boolean;
   /** New Jobs fail. */
   jobsFail: boolean;
   /** Writes to Leases are answered with 500. */
@@ -60,6 +62,7 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     databaseDown: false,
     databaseOperatorAway: false,
     missingGroups: new Set(),
+    oldExternalSecrets: false,
     jobsFail: false,
     leaseWritesFail: false,
     loseAnswer: 0,

@@ -14,6 +14,7 @@ import { readExternalSecret } from './external-secrets/external-secret.ts';
 import { SecretIndex } from './external-secrets/secret-index.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import { readGenerator, readStore } from './external-secrets/stores.ts';
+import { SupportWatch } from './external-secrets/support-watch.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { AppliedFromGit, readCachedKustomization } from './flux/applied-from-git.ts';
 import { readGitSource } from './flux/objects.ts';
@@ -46,6 +47,7 @@ export class ClusterCache {
   readonly changes = new Changes();
   readonly #appliedFromGit: AppliedFromGit | undefined;
   readonly #informers: readonly SupervisedInformer<never>[];
+  readonly #support: SupportWatch;
   #viewsBuilt = false;
   readonly #readyChecks = new Set<() => void>();
 
@@ -57,7 +59,11 @@ export class ClusterCache {
     this.secrets = new SecretIndex(identity);
     this.#appliedFromGit = repository && new AppliedFromGit(repository);
     this.workloads = new WorkloadIndex(this.secrets, context.clock);
+    this.#support = new SupportWatch(context.send, () =>
+      this.#states().filter(({ kind }) => secretKinds.includes(kind)),
+    );
     const onChange = (): void => {
+      void this.#support.check();
       this.#buildViews();
       for (const waiter of this.#readyChecks) waiter();
     };
@@ -99,8 +105,10 @@ export class ClusterCache {
 
   health(): ClusterHealth {
     const states = this.#states();
+    const unsupported = this.#support.unsupported();
+    const mayBeMissing = unsupported === undefined ? extraKinds : [...extraKinds, ...secretKinds];
     const problems = states.flatMap(({ kind, problem, permanent }) =>
-      problem === undefined || (permanent && extraKinds.includes(kind))
+      problem === undefined || (permanent && mayBeMissing.includes(kind))
         ? []
         : [`${resources[kind].plural}: ${problem}`],
     );
@@ -108,7 +116,7 @@ export class ClusterCache {
       (state) => isUsable(state) || (extraKinds.includes(state.kind) && !state.isStarting),
     );
     const isUnreachable = states.every((state) => !state.listed && state.gotNoResponse) || undefined;
-    return { ready, problems, externalSecrets: this.secrets.count(), isUnreachable };
+    return { ready, problems, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
   }
 
   /** Resolves once everything has been listed. Rejects with the signal's reason. */
@@ -165,6 +173,7 @@ export class ClusterCache {
   #require(kinds: readonly ResourceKind[]): void {
     const missing = this.#states().filter((state) => kinds.includes(state.kind) && !isUsable(state));
     if (missing.length === 0) return;
+    if (missing.some(({ kind }) => secretKinds.includes(kind))) this.#support.assertSupported();
     const reasons = missing.map(
       ({ kind, problem }) => `${resources[kind].plural}: ${problem ?? 'not listed yet'}`,
     );

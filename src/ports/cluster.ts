@@ -25,6 +25,19 @@ export interface ClusterHealth {
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;
+  /**
+   * Set if the cluster has no External Secrets that the bot can use. `ready` then stays false, but this isn't listed
+   * in `problems`: the bot pod is ready, and monitors Vault.
+   */
+  readonly unsupported?: UnsupportedSync | undefined;
+}
+
+/** Why the bot can't deliver secrets in a cluster. */
+export interface UnsupportedSync {
+  /** `wrong` and `evidence` are sentences without their full stops. */
+  readonly wrong: string;
+  readonly evidence: string;
+  readonly next: string;
 }
 
 export type GuardedKind =
@@ -40,9 +53,12 @@ export function resumeCommand(
   return `kubectl patch ${kind} ${name} -n ${namespace} --type merge -p '{"spec":{"suspend":false}}'`;
 }
 
-/** A warning to show with answers that come from a cache whose watch is broken. Empty while all watches work. */
+/** A warning to show with answers that come from a cache that is stale or can't be filled. Empty if all is well. */
 export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly string[] {
-  const [first, ...more] = cluster.health().problems;
+  const { problems, unsupported } = cluster.health();
+  if (unsupported !== undefined)
+    return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
+  const [first, ...more] = problems;
   if (first === undefined) return [];
   const others = more.length === 0 ? '' : `, and ${more.length} more`;
   return [`The cluster can't be watched right now, so this is how it was last seen (${first}${others}).`];

@@ -19,7 +19,7 @@ export function serveApi(server: ApiServer): Handler {
     try {
       const proxied = proxyToPod(server, received);
       if (proxied !== undefined) return proxied;
-      const reply = isGroupMissing(server, received) ? noSuchPage : answer(server, received);
+      const reply = answerForMissingApi(server, received) ?? answer(server, received);
       return consumeLostResponseFault(server, received, reply) ? dropConnection : reply;
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
@@ -74,8 +74,14 @@ function answer(server: ApiServer, received: Received): Reply {
   return handleObjectRequest(server, request);
 }
 
-function isGroupMissing({ faults }: ApiServer, { url }: Received): boolean {
-  return faults.missingGroups.has(/^\/apis\/([^/?]+)/.exec(url)?.[1] ?? '');
+/** Answers a request for an API group or version that a fault has removed. Returns undefined for any other request. */
+function answerForMissingApi({ faults }: ApiServer, { url }: Received): Reply | undefined {
+  const [, group = '', version] = /^\/apis\/([^/?]+)(?:\/([^/?]+))?/.exec(url) ?? [];
+  if (faults.missingGroups.has(group)) return noSuchPage;
+  if (!faults.oldExternalSecrets || group !== 'external-secrets.io') return undefined;
+  if (version !== undefined) return version === 'v1' ? noSuchPage : undefined;
+  const versions = [{ groupVersion: `${group}/v1beta1`, version: 'v1beta1' }];
+  return { status: 200, body: { kind: 'APIGroup', apiVersion: 'v1', name: group, versions } };
 }
 
 const noSuchPage: Reply = {

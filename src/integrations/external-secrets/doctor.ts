@@ -1,9 +1,6 @@
 /** Doctor checks for External Secrets. */
 
-import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
 import { isRecoverable } from '../../core/interruption.ts';
@@ -13,6 +10,7 @@ import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { Replica } from '../../ports/vault.ts';
+import { externalSecretsGroup, findUnsupportedSync } from './api-support.ts';
 import { inspectOperatorVersion } from './operator-version.ts';
 import { checkStores, readStores } from './store-checks.ts';
 import type { VaultIdentity } from './stores.ts';
@@ -53,44 +51,11 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
   };
 }
 
-const group = 'external-secrets.io';
-
-const Versions = z.object({ versions: z.array(z.object({ version: z.string() })) });
-
-const Served = z.object({ resources: listOf(z.object({ name: z.string() })) });
-
-const requiredResources = ['externalsecrets', 'secretstores', 'clustersecretstores'];
-
 async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
-  const install = 'Install External Secrets 0.16 or later with its CRDs. Earlier versions don’t serve v1.';
-  const versions = await undefinedIfMissing(api.discover(group, call));
-  if (versions === undefined) {
-    return [
-      findings.error('External Secrets is not installed', `the API server doesn’t serve ${group}`, install),
-    ];
-  }
-  const list = (Versions.safeParse(versions).data?.versions ?? []).map(({ version }) => version);
-  if (!list.includes('v1')) {
-    return [findings.error(`${group}/v1 is not served`, `served: ${list.join(', ') || 'nothing'}`, install)];
-  }
-  const served =
-    Served.safeParse(await undefinedIfMissing(api.discover(`${group}/v1`, call))).data?.resources ?? [];
-  const missing = requiredResources.filter((name) => !served.some((each) => each.name === name));
-  if (missing.length > 0) {
-    return [
-      findings.error(
-        `${group}/v1 is not served for ${missing.join(', ')}`,
-        `served as v1: ${
-          served
-            .map(({ name }) => name)
-            .filter((name) => !name.includes('/'))
-            .join(', ') || 'nothing'
-        }`,
-        install,
-      ),
-    ];
-  }
-  return [findings.ok(`${group}/v1 is served`, list.join(', '))];
+  const found = await findUnsupportedSync(api, call);
+  return found === undefined
+    ? [findings.ok(`${externalSecretsGroup}/v1 is served`, 'the API server lists its resources')]
+    : [findings.error(found.wrong, found.evidence, found.next)];
 }
 
 async function inspectFailures(

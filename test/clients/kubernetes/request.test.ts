@@ -163,9 +163,8 @@ describe('an unsuccessful response', () => {
 
 test('a cluster without External Secrets is distinguished from one that is down', async () => {
   const { adapter } = await startOdd(() => ({ status: 404, body: {} }));
-  const trouble =
-    'externalsecrets: the cluster doesn’t have the resource type externalsecrets: External Secrets is not installed';
-  await until(() => adapter.cluster.health().problems.includes(trouble), 'the trouble');
+  await until(() => adapter.cluster.health().unsupported !== undefined, 'the reason');
+  expect(adapter.cluster.health().unsupported?.wrong).toBe('External Secrets is not installed');
   expect(adapter.cluster.health().ready).toBe(false);
   expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
     state: 'unknown',

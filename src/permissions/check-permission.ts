@@ -1,42 +1,65 @@
 /** Checks whether the configured grants give an actor a permission. */
 
+import { withoutCluster } from '../core/cluster-names.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { joinMessages } from '../core/message.ts';
 import type { Actor, ObjectName, VaultPath } from '../core/names.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
 import { describeWrites, grantCovers } from './freeze-scope.ts';
+import type { ClusterCoverage, GrantPlace } from './grant-clusters.ts';
+import { clusterCoverage, clustersOfScope, coversClusters } from './grant-clusters.ts';
 import { compilePattern } from './patterns.ts';
-import { describeScope, namesOf, notPermittedError } from './permission-errors.ts';
+import type { Explanation } from './permission-errors.ts';
+import {
+  describeScope,
+  explainClusters,
+  namesOf,
+  notPermittedError,
+  unknownReadersError,
+} from './permission-errors.ts';
 import type { Grant, Permission, Permissions, ReaderPorts, Scope } from './permissions.ts';
 
-export function permissionsFrom(grants: readonly Grant[], ports: ReaderPorts): Permissions {
+/** `place` is absent if only one cluster and one mount are configured. */
+export function permissionsFrom(
+  grants: readonly Grant[],
+  ports: ReaderPorts,
+  place?: GrantPlace,
+): Permissions {
   // The patterns are compiled once, because listing checks thousands of secrets.
-  const rules = grants.map(compileGrant);
+  const rules = grants.map((grant) => compileGrant(grant, place));
   const gives = (rule: Rule, permission: Permission, { namespace }: Scope): boolean =>
-    rule.grant.may.has(permission) && inScope(rule.namespaces, namespace);
+    rule.grant.may.has(permission) && inNamespaces(rule.namespaces, namespace);
   const covers = (rule: Rule, permission: Permission, scope: Scope): boolean =>
-    gives(rule, permission, scope) && whyNotCovered(rule, permission, scope, ports) === undefined;
+    gives(rule, permission, scope) && findGap(rule, permission, scope, ports) === undefined;
   const allows: Permissions['allows'] = (actor, permission, scope) =>
     rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, permission, scope));
   const grantsOver = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
     grants.filter(
-      (grant) => grant.may.has(permission) && grantCovers({ ...grant, paths: namedPaths(grant) }, scope),
+      (grant) =>
+        grant.may.has(permission) &&
+        grantCovers({ ...grant, paths: namedPaths(grant) }, scope) &&
+        coversClusters(grant, place?.layout, '*'),
     );
   return {
     allows,
     require(actor, permission, scope) {
       if (allows(actor, permission, scope)) return;
-      // If the actor has the permission in the namespace, explain why the grant doesn't cover the path.
-      const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope));
-      const reason =
-        near && `Your grant (${near.grant.key}) ${whyNotCovered(near, permission, scope, ports)}.`;
-      const missing = scope.role === undefined ? scope.path : credentialsPath(scope.role);
-      const remedy = near && `Ask an admin to add ${missing} to its \`paths\`.`;
+      // If the actor has the permission in the namespace, explain why the grant doesn't cover the cluster or the path.
+      const gaps = rules
+        .filter((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope))
+        .toSorted(
+          (a, b) =>
+            Number(b.clusters.includes(scope.namespace)) - Number(a.clusters.includes(scope.namespace)),
+        )
+        .flatMap((rule) => findGap(rule, permission, scope, ports)?.() ?? []);
+      const unknown = gaps.find((gap) => gap instanceof ChatelaineError);
+      if (unknown !== undefined) throw unknown;
       throw notPermittedError(
         permission,
         describeScope(scope),
         rules.filter((rule) => covers(rule, permission, scope)).map(({ grant }) => grant),
-        { reason, remedy },
+        gaps[0] as Explanation | undefined,
       );
     },
     requireForFreeze(actor, permission, scope) {
@@ -50,14 +73,18 @@ export function permissionsFrom(grants: readonly Grant[], ports: ReaderPorts): P
 
 interface Rule {
   readonly grant: Grant;
+  readonly place: GrantPlace | undefined;
+  readonly clusters: ClusterCoverage;
   readonly namespaces: readonly RegExp[];
   /** If absent, the grant only allows writing to paths that no namespace outside the grant reads. */
   readonly paths: readonly RegExp[] | undefined;
 }
 
-function compileGrant(grant: Grant): Rule {
+function compileGrant(grant: Grant, place: GrantPlace | undefined): Rule {
   return {
     grant,
+    place,
+    clusters: clusterCoverage(grant, place),
     namespaces: grant.namespaces.map(compilePattern),
     paths: namedPaths(grant)?.map(compilePattern),
   };
@@ -69,6 +96,53 @@ function namedPaths(grant: Grant): Grant['paths'] {
 
 export function reachesEveryPath({ namespaces, paths }: Pick<Grant, 'namespaces' | 'paths'>): boolean {
   return paths?.includes('**') ?? namespaces.some((each) => each === '*' || each === '**');
+}
+
+/**
+ * Explains why a grant doesn't cover a scope. It returns an error if the bot can't tell. It is a function because
+ * most checks only need to know that there is a gap.
+ */
+type Gap = () => Explanation | ChatelaineError;
+
+/** Returns undefined if a grant that gives the permission in the namespace covers the rest of the scope too. */
+function findGap(rule: Rule, permission: Permission, scope: Scope, ports: ReaderPorts): Gap | undefined {
+  const { grant, place } = rule;
+  if (place === undefined) return pathGap(rule, permission, scope, ports);
+  if (!rule.clusters.includes(scope.namespace))
+    return () => explainClusters(grant, place.layout, clustersOfScope(place, scope.namespace));
+  try {
+    const gap = pathGap(rule, permission, scope, ports);
+    if (gap !== undefined || rule.clusters.isComplete || !writePermissions.has(permission)) return gap;
+    // Threat: a user with a grant for staging changes a value that production also reads.
+    const missing = rule.clusters.missingFor(readersOf(scope, ports, place));
+    if (missing.length === 0) return undefined;
+    return () => explainClusters(grant, place.layout, missing, 'shared');
+  } catch (error) {
+    // Another grant may cover the scope whatever the readers are, so don't throw yet.
+    if (!isKnownError(error, 'cache-not-ready')) throw error;
+    return () => unknownReadersError(grant, error);
+  }
+}
+
+function pathGap(rule: Rule, permission: Permission, scope: Scope, ports: ReaderPorts): Gap | undefined {
+  const reason = whyNotCovered(rule, permission, scope, ports);
+  if (reason === undefined) return undefined;
+  return () => ({
+    reason: `Your grant (${rule.grant.key}) ${reason}.`,
+    remedy: `Ask an admin to add ${scope.role === undefined ? scope.path : credentialsPath(scope.role)} to its \`paths\`.`,
+  });
+}
+
+/** Throws cache-not-ready if the ExternalSecrets of any cluster are unknown. */
+function readersOf(
+  { path, role }: Scope,
+  { secretSync }: ReaderPorts,
+  place: GrantPlace | undefined,
+): readonly ObjectName[] {
+  if (role === undefined) return path === undefined ? [] : secretSync.possibleReadersOf(path);
+  // `readersOfRole` leaves out unreachable clusters, whereas `possibleReadersOf` throws if there are any.
+  if (place !== undefined) secretSync.possibleReadersOf(credentialsPath(role) as VaultPath);
+  return secretSync.readersOfRole(role);
 }
 
 /** Returns why the grant doesn't cover the path or role, or undefined if it does. */
@@ -83,11 +157,7 @@ function whyNotCovered(
   if (rule.paths !== undefined)
     return matchesGrantPaths(rule, scope) ? undefined : 'covers this namespace, but not this path';
   if (!writePermissions.has(permission)) return undefined;
-  const readers =
-    role === undefined
-      ? ports.secretSync.possibleReadersOf(path as VaultPath)
-      : ports.secretSync.readersOfRole(role);
-  const reason = whyNotExclusive(rule.namespaces, readers, ports);
+  const reason = whyNotExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports);
   return reason && `has no \`paths\`, so it only covers ${reason}`;
 }
 
@@ -123,12 +193,12 @@ function whyNotExclusive(
   readers: readonly ObjectName[],
   ports: ReaderPorts,
 ): string | undefined {
-  if (!readers.every(({ namespace }) => inScope(namespaces, namespace)))
+  if (!readers.every(({ namespace }) => inNamespaces(namespaces, namespace)))
     return 'paths that no other namespace reads';
   const isApproved = (reader: ObjectName): boolean =>
     ports.deployer
       .reviewedSources(ports.secretSync.definingObjects(reader))
-      .some((source) => !inScope(namespaces, source));
+      .some((source) => !inNamespaces(namespaces, source));
   return readers.length > 0 && readers.every(isApproved) ? undefined : 'secrets that Flux deploys from Git';
 }
 
@@ -138,6 +208,11 @@ export function isExclusivePath(namespaces: readonly string[], path: VaultPath, 
     whyNotExclusive(namespaces.map(compilePattern), ports.secretSync.possibleReadersOf(path), ports) ===
     undefined
   );
+}
+
+/** A grant's `namespaces` apply in each of its clusters. */
+function inNamespaces(patterns: readonly RegExp[], namespace: string | undefined): boolean {
+  return namespace === undefined || inScope(patterns, withoutCluster(namespace));
 }
 
 function inScope(patterns: readonly RegExp[], name: string | undefined): boolean {

@@ -3,6 +3,7 @@
 import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { joinMessages, mention, say } from '../core/message.ts';
+import type { FleetLayout } from '../ports/fleet.ts';
 import type { Grant, Permission, Scope } from './permissions.ts';
 
 const verbs: Record<Permission, string> = {
@@ -21,6 +22,13 @@ const verbs: Record<Permission, string> = {
   lease: 'request temporary access',
 };
 
+/** Why the user's own grant isn't enough, and how to extend it. */
+export interface Explanation {
+  readonly reason: string;
+  /** Shown only if there is nobody else to ask. */
+  readonly remedy?: string | undefined;
+}
+
 export function notPermittedError(
   permission: Permission,
   where: string,
@@ -28,7 +36,7 @@ export function notPermittedError(
   {
     reason = '',
     remedy = `No grant gives the \`${permission}\` permission here. Ask an admin to add one to the configuration.`,
-  }: { readonly reason?: string | undefined; readonly remedy?: string | undefined } = {},
+  }: Partial<Explanation> = {},
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
   const names = namesOf(grantsToPeople);
@@ -74,4 +82,45 @@ export function describeScope({ namespace, path, role }: Scope): string {
     ...(role === undefined ? [] : [` (Vault role ${role.name})`]),
     ...(path === undefined ? [] : [` (path ${path})`]),
   ].join('');
+}
+
+/** Explains that a grant lacks the `needed` clusters. With `shared`, they read the value that the user wants to change. */
+export function explainClusters(
+  grant: Grant,
+  layout: FleetLayout,
+  needed: readonly string[],
+  why?: 'shared',
+): Explanation {
+  const current = grant.clusters ?? (layout.home === undefined ? [] : [layout.home]);
+  const named = needed.filter((each) => each !== '');
+  const all = named.length === 0 ? ['*'] : [...new Set([...current, ...named])];
+  const shared = why === 'shared' ? `This value may also be read in ${named.join(', ')}. ` : '';
+  return {
+    reason: `${shared}Your grant (${grant.key}) ${describeCoverage(grant, layout)}. To extend it, an admin can set ${clustersSetting(all)}.`,
+    remedy: 'No other grant allows this.',
+  };
+}
+
+function describeCoverage({ clusters }: Grant, { home, main, mounts }: FleetLayout): string {
+  if (clusters !== undefined) return `only covers ${clustersSetting(clusters)}`;
+  const covered = [
+    ...(home === undefined ? [] : [`cluster ${home}`]),
+    ...(mounts.length > 1 ? [`the \`${main.mount}\` mount of the main Vault`] : []),
+  ];
+  return `has no \`clusters\`, so it only covers ${covered.join(' and ')}`;
+}
+
+function clustersSetting(patterns: readonly string[]): string {
+  return `\`clusters: [${patterns.map((each) => (each.includes('*') ? `"${each}"` : each)).join(', ')}]\``;
+}
+
+/** The grant depends on which ExternalSecrets read a value, and those of some cluster are unknown. */
+export function unknownReadersError(grant: Grant, cause: ChatelaineError): ChatelaineError {
+  return new ChatelaineError({
+    code: cause.code,
+    doing: 'checking your permissions',
+    wrong: cause.wrong,
+    state: 'Nothing was read or changed.',
+    next: `Your grant (${grant.key}) only allows this change if nothing outside the grant reads the value, which can’t be checked right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
+  });
 }

@@ -21,6 +21,8 @@ export interface Grant {
    * writing to paths that no namespace outside the grant reads.
    */
   readonly paths?: readonly string[] | undefined;
+  /** Cluster name patterns. If absent, the grant only covers the bot's own cluster and the main mount. */
+  readonly clusters?: readonly string[] | undefined;
 }
 
 export type Permission = (typeof permissionNames)[number];

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { peopleOnHost, signingKeys, usualConfiguration } from './configuration.ts';
+import type { GitHostSeed } from './git-host/seed.ts';
 import { issuer, seedFlux } from './git-host/seed.ts';
 import type { GitHostStandIn } from './git-host/stand-in.ts';
 import { startGitHost } from './git-host/stand-in.ts';
@@ -32,6 +33,9 @@ export interface WorldOptions {
   /** The cluster's initial objects. Default: the homelab that Flux deploys from the Git host. */
   readonly seed?: KubernetesSeed;
   readonly vaultSeed?: VaultSeed;
+  /** Further KV v2 mounts, by name, with their initial secrets. */
+  readonly otherMounts?: Readonly<Record<string, VaultSeed>>;
+  readonly gitSeed?: GitHostSeed;
   readonly vaultRelease?: Release;
   readonly slackSeed?: SlackSeed;
   readonly timing?: Partial<Timing>;
@@ -69,10 +73,11 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     release: options.vaultRelease,
     ...common,
     seed: options.vaultSeed ?? homelab,
+    otherMounts: options.otherMounts,
     reviewToken: async (jwt) => accountOf(cluster.kubernetes, jwt),
   });
   for (const person of ['robin', 'ada']) vault.access.allow('database/readonly', person);
-  const gitHost = await startGitHost(common);
+  const gitHost = await startGitHost({ ...common, seed: options.gitSeed });
   const kubernetes = await startKubernetes({
     ...common,
     vault: vault.forSync,
@@ -118,8 +123,8 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   };
   const config = join(folder, 'chatelaine.yaml');
   await writeFile(config, stringify(configuration));
-  await waitFor(() => isReady(kubernetes, 'Kustomization'), 'Flux to apply the homelab', 20_000);
-  await waitFor(() => isReady(kubernetes, 'Certificate'), 'cert-manager to issue its certificates', 20_000);
+  await waitFor(() => allReady(kubernetes, 'Kustomization'), 'Flux to apply the homelab', 20_000);
+  await waitFor(() => allReady(kubernetes, 'Certificate'), 'cert-manager to issue its certificates', 20_000);
   return {
     slack,
     vault,
@@ -136,11 +141,11 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
 }
 
 /** Returns the repository URL that Flux and users see. Only the API is served on loopback. */
-function repositoryUrl({ repository }: GitHostStandIn): string {
+export function repositoryUrl({ repository }: GitHostStandIn): string {
   return `https://github.com/${repository}`;
 }
 
-function treesOf(gitHost: GitHostStandIn): ReadTree {
+export function treesOf(gitHost: GitHostStandIn): ReadTree {
   return async (url, branch) => {
     if (url !== repositoryUrl(gitHost)) return undefined;
     const { revision, files } = await gitHost.tree(branch);
@@ -149,7 +154,7 @@ function treesOf(gitHost: GitHostStandIn): ReadTree {
 }
 
 /** Whether all objects of a kind are Ready. This includes Kustomizations created by other Kustomizations. */
-function isReady(kubernetes: KubernetesStandIn, kind: string): boolean {
+export function allReady(kubernetes: KubernetesStandIn, kind: string): boolean {
   return kubernetes
     .objects(kind)
     .every(({ status }) =>
@@ -168,7 +173,8 @@ function gitSection({ url, repository }: GitHostStandIn, tokenFile: string): obj
   };
 }
 
-function accountOf(
+/** Returns the ServiceAccount of a token that the cluster issued for Vault. */
+export function accountOf(
   kubernetes: KubernetesStandIn | undefined,
   jwt: string,
 ): { readonly namespace: string; readonly name: string } | undefined {

@@ -163,16 +163,31 @@ export function homelabFiles({
   const secrets = objects.filter(({ kind }) => kind === 'ExternalSecret');
   const databases = objects.filter(({ kind }) => kind === 'Cluster' && hasDatabases);
   const apps = [...secrets.map((secret) => withSecret(secret, databases)), ...appsWithoutSecrets(signer)];
+  return {
+    'README.md': '# Homelab\n\nThe cluster, as Flux runs it.\n',
+    '.sops.yaml': sopsOf(recipient),
+    'kubernetes/flux/cluster/ks.yaml': document(
+      `${schema}/kustomize.toolkit.fluxcd.io/kustomization_v1.json`,
+      clusterApps,
+    ),
+    ...filesOfApps(apps),
+  };
+}
+
+/** The files of another cluster: one app for each ExternalSecret, under `directory` instead of kubernetes/apps. */
+export function otherClusterFiles(
+  directory: string,
+  externalSecrets: readonly Manifest[],
+): Readonly<Record<string, string>> {
+  const move = (text: string): string => text.replaceAll('kubernetes/apps', directory);
+  const files = filesOfApps(externalSecrets.map((each) => withSecret(each, [])));
+  return Object.fromEntries(Object.entries(files).map(([path, text]) => [move(path), move(text)]));
+}
+
+function filesOfApps(apps: readonly App[]): Readonly<Record<string, string>> {
   const byNamespace = Map.groupBy(apps, ({ namespace }) => namespace);
   return Object.assign(
-    {
-      'README.md': '# Homelab\n\nThe cluster, as Flux runs it.\n',
-      '.sops.yaml': sopsOf(recipient),
-      'kubernetes/flux/cluster/ks.yaml': document(
-        `${schema}/kustomize.toolkit.fluxcd.io/kustomization_v1.json`,
-        clusterApps,
-      ),
-    },
+    {},
     ...apps.map(appFiles),
     ...[...byNamespace].map(([namespace, of]) => namespaceFiles(namespace, of)),
   ) as Readonly<Record<string, string>>;
@@ -274,7 +289,7 @@ function namespaceFiles(namespace: string, apps: readonly App[]): Readonly<Recor
 }
 
 /** Returns the objects that bootstrap Flux, which then fetches the repository from `url` and applies all its apps. */
-export function seedFlux(url: string): readonly Manifest[] {
+export function seedFlux(url: string, directory = 'kubernetes/apps'): readonly Manifest[] {
   return [
     {
       apiVersion: 'source.toolkit.fluxcd.io/v1',
@@ -282,6 +297,6 @@ export function seedFlux(url: string): readonly Manifest[] {
       metadata: { name: source.name, namespace: source.namespace },
       spec: { interval: '1h', url, ref: { branch: 'main' } },
     },
-    clusterApps,
+    { ...clusterApps, spec: { ...clusterApps.spec, path: `./${directory}` } },
   ];
 }

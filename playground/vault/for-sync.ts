@@ -17,22 +17,23 @@ export interface VaultForSync {
   sealed(): boolean;
 }
 
-/** Exposes a KV store mounted at `kv` and a database engine mounted at `database` to the operator. */
+/** Exposes KV stores, by mount, and a database engine mounted at `database` to the operator. */
 export function vaultForSync(
-  store: KvStore,
+  mounts: ReadonlyMap<string, KvStore>,
   database: Pick<DatabaseEngine, 'credentials' | 'makeUser'>,
   sealed: () => boolean,
 ): VaultForSync {
-  const below = (path: string): string => path.replace(/^kv\/(?:data|metadata)\/?/, '');
+  const below = (path: string): string => path.replace(/^[^/]+\/(?:data|metadata)\/?/, '');
+  const storeAt = (path: string): KvStore | undefined => mounts.get(path.split('/')[0] ?? '');
   return {
     read(path, version) {
       const [, kind, role = ''] = /^database\/(static-creds|creds)\/([^/]+)$/.exec(path) ?? [];
       const data = kind === 'creds' ? database.makeUser(role) : database.credentials(role);
       if (data !== undefined) return { version: 0, data };
-      return path.startsWith('kv/data/') ? store.read(below(path), version) : undefined;
+      return /^[^/]+\/data\//.test(path) ? storeAt(path)?.read(below(path), version) : undefined;
     },
-    list: (path) => store.list(below(path)),
-    tags: (path) => ({ ...store.entry(below(path))?.custom }),
+    list: (path) => storeAt(path)?.list(below(path)) ?? [],
+    tags: (path) => ({ ...storeAt(path)?.entry(below(path))?.custom }),
     sealed,
   };
 }

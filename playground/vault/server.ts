@@ -28,14 +28,14 @@ import { Replicas } from './replicas.ts';
 import type { Token } from './tokens.ts';
 import { Tokens } from './tokens.ts';
 
-const mount = 'kv';
-
 interface ServerOptions {
   readonly now: () => number;
   readonly release?: Release | undefined;
   readonly faults: VaultFaults;
   readonly reviewToken: ReviewToken;
   readonly addressOf: (name: string) => string;
+  /** Further KV v2 mounts. Every policy grants the same on them as on `kv`. */
+  readonly otherMounts: readonly string[];
 }
 
 const minute = 60_000;
@@ -48,7 +48,10 @@ const roles: readonly [string, KubernetesRole][] = ['chatelaine', 'external-secr
 /** Holds the state that all nodes share, and handles requests for each node. */
 export class VaultServer {
   readonly rootToken: string;
+  /** The mount `kv`. */
   readonly store: KvStore;
+  /** All KV v2 mounts, by name. */
+  readonly mounts: ReadonlyMap<string, KvStore>;
   readonly tokens: Tokens;
   readonly replicas: Replicas;
   readonly policies: Map<string, readonly PolicyRule[]> = loadPolicies();
@@ -59,10 +62,17 @@ export class VaultServer {
   readonly #settings = new Map<string, Readonly<Record<string, unknown>>>();
   readonly #now: () => number;
 
-  constructor(count: number, { now, faults, reviewToken, addressOf, release }: ServerOptions) {
+  constructor(count: number, { now, faults, reviewToken, addressOf, release, otherMounts }: ServerOptions) {
     this.faults = faults;
     this.#now = now;
     this.store = new KvStore(now);
+    this.mounts = new Map([
+      ['kv', this.store],
+      ...otherMounts.map((name) => [name, new KvStore(now)] as const),
+    ]);
+    for (const [name, rules] of this.policies) {
+      this.policies.set(name, [...rules, ...otherMounts.flatMap((mount) => rulesForMount(rules, mount))]);
+    }
     this.database = new DatabaseEngine(faults, now);
     this.access = new AccessLogins(now);
     this.tokens = new Tokens(now);
@@ -92,11 +102,15 @@ export class VaultServer {
 
   #authorize({ token, path, body, ...request }: VaultRequest): Reply | undefined {
     if (token === undefined) return unknownToken();
-    if (this.faults.denied && path.startsWith(`${mount}/`)) return deniedByPolicy();
+    if (this.faults.denied && this.#storeAt(path) !== undefined) return deniedByPolicy();
     if (token.policies.includes('root')) return undefined;
     const capability = this.#capabilityFor({ path, operation: request.operation });
     const access = { path, capability, parameters: Object.keys(body) };
     return isAllowed(this.#rulesOf(token), access) ? undefined : deniedByPolicy();
+  }
+
+  #storeAt(path: string): KvStore | undefined {
+    return this.mounts.get(path.slice(0, Math.max(0, path.indexOf('/'))));
   }
 
   #rulesOf(token: Token): readonly PolicyRule[] {
@@ -109,13 +123,15 @@ export class VaultServer {
    */
   #capabilityFor({ path, operation }: Pick<VaultRequest, 'path' | 'operation'>): string {
     if (operation !== 'write') return operation;
-    const [, kind, secret] = /^kv\/(data|metadata)\/(.+)$/.exec(path) ?? [];
-    return kind !== undefined && this.store.entry(secret ?? '') === undefined ? 'create' : 'update';
+    const [, kind, secret] = /^[^/]+\/(data|metadata)\/(.+)$/.exec(path) ?? [];
+    const store = kind === undefined ? undefined : this.#storeAt(path);
+    return store !== undefined && store.entry(secret ?? '') === undefined ? 'create' : 'update';
   }
 
   #answer(name: string, request: VaultRequest): Reply {
     const { path, operation, body } = request;
-    if (path.startsWith(`${mount}/`)) return this.#answerKv(name, request);
+    const store = this.#storeAt(path);
+    if (store !== undefined) return this.#answerKv(store, name, request);
     const engine = [this.database, this.access].find((each) => each.answers(path));
     if (engine !== undefined) return engine.answer(request);
     if (/^auth\/token\/(?:lookup|renew|revoke)-self$/.test(path)) return handleToken(this.tokens, request);
@@ -145,14 +161,14 @@ export class VaultServer {
     return noContent;
   }
 
-  #answerKv(name: string, request: VaultRequest): Reply {
+  #answerKv(store: KvStore, name: string, request: VaultRequest): Reply {
     const [, kind = '', ...segments] = request.path.split('/');
     const secret = segments.join('/').replace(/\/$/, '');
     const writes = kind === 'data' && (request.operation === 'write' || request.operation === 'patch');
-    if (writes && this.faults.conflict > 0) this.#simulateConcurrentWrite(secret);
+    if (writes && this.faults.conflict > 0) this.#simulateConcurrentWrite(store, secret);
     const lag = name === this.replicas.active ? 0 : this.faults.standbyLag;
     const { product } = this.replicas.release;
-    const reply = handleKv(this.store, {
+    const reply = handleKv(store, {
       ...request,
       kind,
       secret,
@@ -167,11 +183,11 @@ export class VaultServer {
     return { take: (_response, incoming) => incoming.socket.destroy() };
   }
 
-  #simulateConcurrentWrite(secret: string): void {
+  #simulateConcurrentWrite(store: KvStore, secret: string): void {
     this.faults.conflict -= 1;
-    const entry = this.store.entry(secret);
+    const entry = store.entry(secret);
     const data = entry?.versions.get(entry.current)?.data ?? { value: 'of somebody else' };
-    this.store.write(secret, { data, cas: entry?.current ?? 0, who: 'somebody else' });
+    store.write(secret, { data, cas: entry?.current ?? 0, who: 'somebody else' });
   }
 
   #capabilities({ token, body }: VaultRequest): Reply {
@@ -200,6 +216,12 @@ export class VaultServer {
     };
     return withData(null, 200, { auth });
   }
+}
+
+function rulesForMount(rules: readonly PolicyRule[], mount: string): readonly PolicyRule[] {
+  return rules
+    .filter(({ path }) => path.startsWith('kv/'))
+    .map((rule) => ({ ...rule, path: mount + rule.path.slice('kv'.length) }));
 }
 
 const headerSettings = 'sys/config/auditing/request-headers';

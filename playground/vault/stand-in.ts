@@ -18,6 +18,8 @@ export interface VaultStandInOptions extends StandInOptions {
   /** Asks the cluster which ServiceAccount a token belongs to. If absent, Kubernetes auth logins fail. */
   readonly reviewToken?: ReviewToken;
   readonly seed?: VaultSeed;
+  /** Further KV v2 mounts, by name, with their initial secrets. */
+  readonly otherMounts?: Readonly<Record<string, VaultSeed>>;
   /** The number of nodes. Default: 3. */
   readonly replicas?: number;
   readonly now?: () => number;
@@ -54,6 +56,8 @@ export interface VaultStandIn {
     readonly state: 'live' | 'deleted' | 'destroyed';
   }[];
   custom(path: string): Readonly<Record<string, string>>;
+  /** The contents of a KV mount. Throws if there is no such mount. */
+  mount(name: string): MountContents;
   /** The engine at `database`, and the database in which it sets passwords. */
   readonly database: DatabaseEngine;
   /** The temporary access requests of `/secret lease`. */
@@ -70,7 +74,15 @@ export interface VaultStandIn {
 
 /** Starts the mock on loopback, with several nodes and KV v2 mounted at `kv`. */
 export async function startVault(options: VaultStandInOptions = {}): Promise<VaultStandIn> {
-  const { replicas: count = 3, now = Date.now, seed = [], port, release, ...common } = options;
+  const {
+    replicas: count = 3,
+    now = Date.now,
+    seed = [],
+    otherMounts = {},
+    port,
+    release,
+    ...common
+  } = options;
   const http: HttpStandIn[] = [];
   const faults: VaultFaults = {
     ...noFaults(),
@@ -88,8 +100,9 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
     faults,
     reviewToken: options.reviewToken ?? (() => Promise.resolve(undefined)),
     addressOf: (name) => addresses.get(name) ?? '',
+    otherMounts: Object.keys(otherMounts),
   });
-  seedStore(server.store, seed, now());
+  for (const [name, store] of server.mounts) seedStore(store, otherMounts[name] ?? seed, now());
   http.push(
     await startHttpStandIn('vault', (received) => throughService(server, received), {
       ...common,
@@ -141,18 +154,26 @@ function handleOf(server: VaultServer): Omit<VaultStandIn, keyof Addresses> {
     seal: (name) => server.replicas.seal(name),
     unseal: (name) => server.replicas.unseal(name),
     sealed: () => server.replicas.all.filter(({ sealed }) => sealed).map(({ name }) => name),
-    forSync: vaultForSync(server.store, server.database, () =>
+    forSync: vaultForSync(server.mounts, server.database, () =>
       server.replicas.all.every(({ sealed }) => sealed),
     ),
     database: server.database,
     access: server.access,
     ...contentsOf(server.store),
+    mount(name) {
+      const store = server.mounts.get(name);
+      if (store === undefined) throw new Error(`the mock Vault has no mount ${name}`);
+      return contentsOf(store);
+    },
   };
 }
 
-type Contents = Pick<VaultStandIn, 'list' | 'read' | 'write' | 'versions' | 'custom' | 'onChange'>;
+export type MountContents = Pick<
+  VaultStandIn,
+  'list' | 'read' | 'write' | 'versions' | 'custom' | 'onChange'
+>;
 
-function contentsOf(store: KvStore): Contents {
+function contentsOf(store: KvStore): MountContents {
   return {
     list: () => store.paths(),
     read: (path, wanted) => store.read(path, wanted),

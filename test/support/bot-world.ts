@@ -28,6 +28,8 @@ export interface BotWorld extends World {
   say(text: string, as?: string): Promise<{ readonly text: string; readonly good: boolean }>;
   /** Starts another bot instance against the same servers. */
   startReplica(): Promise<Bot>;
+  /** Stops the bot and starts another, with these sections replaced. Doesn't wait for it to become ready. */
+  restart(configuration?: object): Promise<Bot>;
 }
 
 export interface BotWorldOptions extends WorldOptions {
@@ -43,9 +45,17 @@ export interface BotWorldOptions extends WorldOptions {
 }
 
 /** Starts the mock servers and the bot, with short timings and no pause between rotations. `close` stops everything. */
-export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotWorld> {
+export function startBotWorld(options: BotWorldOptions = {}): Promise<BotWorld> {
+  return startBotWith(startWorld, options);
+}
+
+/** Like `startBotWorld`, with the servers that `startServers` provides. */
+export async function startBotWith<Servers extends World>(
+  startServers: (options: WorldOptions) => Promise<Servers>,
+  options: BotWorldOptions,
+): Promise<Servers & BotWorld> {
   const transcript: Received[] = [];
-  const world = await startWorld({
+  const world = await startServers({
     rateLimits: false,
     ...options,
     timing: { reconcileMs: 20, spreadMs: 10, rolloutMs: 100, reloaderMs: 20, ...options.timing },
@@ -80,14 +90,16 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
     return bot;
   };
   options.outOfOrder?.(world);
-  const bot = await start();
+  let bot = await start();
   const replicas: Bot[] = [];
   return {
     ...world,
     get slack() {
       return world.slack;
     },
-    bot,
+    get bot() {
+      return bot;
+    },
     transcript,
     log(from = 0) {
       let [first, passed] = [0, 0];
@@ -112,6 +124,11 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
       const replica = await start();
       replicas.push(replica);
       return replica;
+    },
+    async restart(configuration) {
+      await bot.close();
+      bot = await startReplicaOf(world, { ...options, configuration, log });
+      return bot;
     },
     async close() {
       await Promise.all([bot, ...replicas].map((each) => each.close()));

@@ -14,7 +14,7 @@ export class SyncedVault implements VaultForSync {
   onNextRead: (() => void) | undefined;
   readonly #store = new KvStore(Date.now);
   readonly #seen = vaultForSync(
-    this.#store,
+    new Map([['kv', this.#store]]),
     { credentials: () => undefined, makeUser: () => undefined },
     () => this.isSealed,
   );

@@ -132,6 +132,23 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'kubernetes.server': { value: 'https://kubernetes.example:6443', off: true },
   'kubernetes.tokenFile': { value: '/etc/chatelaine/kubernetes-token', off: true },
   'kubernetes.caFile': { value: '/etc/chatelaine/kubernetes-ca.pem', off: true },
+  vaults: {
+    value: [{ name: 'staging', address: 'https://vault.staging.example.org', auth: { kubernetes: {} } }],
+    off: true,
+  },
+  clusters: {
+    value: [
+      {
+        name: 'staging',
+        server: 'https://staging.example.org:6443',
+        tokenFile: `${secrets}/clusters/staging/token`,
+        caFile: `${secrets}/clusters/staging/ca.crt`,
+        vaults: ['staging'],
+      },
+      { name: 'production', local: true },
+    ],
+    off: true,
+  },
   groups: {
     value: { 'platform-admins': ['U0000000001', 'terminal'], media: ['U0000000002', 'U0000000003'] },
   },

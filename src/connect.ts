@@ -10,13 +10,16 @@ import type { VaultAdapter } from './clients/vault/connect.ts';
 import { connectVault } from './clients/vault/connect.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { Configuration } from './config/schema.ts';
+import type { ClusterEntry } from './config/schema-clusters.ts';
+import type { VaultSection } from './config/schema-vault.ts';
 import type { Clock } from './core/clock.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { fillSecretPath } from './core/path-templates.ts';
 import { RecordStore } from './engine/records.ts';
-import type { KubernetesAdapter } from './integrations/connect.ts';
+import type { KubernetesAdapter, KubernetesOptions } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';
+import type { VaultIdentity } from './integrations/external-secrets/stores.ts';
 import { deletedPathRecords } from './proposals/deleted-paths.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
 import { proposalRecords } from './proposals/proposal.ts';
@@ -72,25 +75,31 @@ function readCa(file: string): string {
   }
 }
 
-/** Starts filling the caches. Throws config-invalid. */
+/** Opens the bot's own cluster for the main mount, and starts filling the caches. Throws config-invalid. */
 export function openKubernetes(
-  { loaded, clock, log, version }: StartOptions,
+  options: StartOptions,
   replication?: VaultAdapter['replication'],
 ): Promise<KubernetesAdapter> {
-  const { configuration } = loaded;
-  const { namespace } = configuration.vault;
-  const { git } = configuration;
-  const snapshots = configuration.recovery?.snapshots;
+  const { vault } = options.loaded.configuration;
   return connectKubernetes({
-    access: clusterAccess(configuration),
+    ...clusterOptions(options),
+    vault: identityOf(vault, vault.mount),
+    replication,
+  });
+}
+
+/** The options for a remote cluster, or for the bot's own if `remote` is undefined. */
+export function clusterOptions(
+  { loaded, clock, log, version }: StartOptions,
+  remote?: ClusterEntry,
+): Omit<KubernetesOptions, 'vault'> {
+  const { configuration } = loaded;
+  const { git } = configuration;
+  const snapshots = remote === undefined ? configuration.recovery?.snapshots : undefined;
+  return {
+    access: clusterAccess(remote ?? configuration.kubernetes),
     namespace: configuration.kubernetes.namespace,
     version,
-    vault: {
-      addresses: [configuration.vault.address, ...configuration.vault.knownAs],
-      mount: configuration.vault.mount,
-      namespace,
-    },
-    replication,
     repository: git && {
       name: git.repository,
       branch: git.base,
@@ -102,10 +111,14 @@ export function openKubernetes(
       : { snapshots: { namespace: snapshots.namespace, name: snapshots.cronJob } }),
     clock,
     log,
-  });
+  };
 }
 
-function clusterAccess({ kubernetes }: Configuration): ClusterAccess {
+export function identityOf({ address, knownAs, namespace }: VaultSection, mount: string): VaultIdentity {
+  return { addresses: [address, ...knownAs], mount, namespace };
+}
+
+function clusterAccess(kubernetes: Configuration['kubernetes'] | ClusterEntry): ClusterAccess {
   const { kubeconfig, context, server, tokenFile, caFile } = kubernetes;
   if (kubeconfig !== undefined) {
     return { how: 'kubeconfig', file: kubeconfig, context };
@@ -157,10 +170,11 @@ export function createProposalServices(
   };
 }
 
-/** Makes no call yet. Throws config-invalid. */
-export function openVault({ loaded, clock, log }: StartOptions): VaultAdapter {
-  const { address, namespace, mount, caFile, auth, replicas } = loaded.configuration.vault;
+/** Opens an entry of `vaults`, or the main Vault if `other` is undefined. Makes no call yet. Throws config-invalid. */
+export function openVault({ loaded, clock, log }: StartOptions, other?: VaultSection): VaultAdapter {
+  const { address, namespace, mount, caFile, auth, replicas } = other ?? loaded.configuration.vault;
   return connectVault({
+    name: other?.name,
     address,
     mount,
     auth:

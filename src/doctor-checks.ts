@@ -5,7 +5,7 @@ import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { createConfigurationDoctorCheck } from './config/doctor.ts';
 import type { LoadedConfiguration } from './config/load.ts';
-import type { SecretSource } from './config/schema.ts';
+import type { SecretSource } from './config/schema-fields.ts';
 import type { StartOptions } from './connect.ts';
 import type { Call } from './core/call.ts';
 import { createStoredRecordInspector } from './engine/doctor.ts';

@@ -7,7 +7,7 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
-import type { SecretSource } from './config/schema.ts';
+import type { SecretSource } from './config/schema-fields.ts';
 import type { Call } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
 import { SecretValue } from './core/secret-value.ts';

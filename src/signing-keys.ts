@@ -1,7 +1,7 @@
 /** Reads the keys with which this process signs and verifies records. */
 
 import type { LoadedConfiguration } from './config/load.ts';
-import type { SecretSource } from './config/schema.ts';
+import type { SecretSource } from './config/schema-fields.ts';
 import type { StartOptions } from './connect.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Signer, SigningKeys } from './engine/record-signature.ts';

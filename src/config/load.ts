@@ -5,7 +5,8 @@ import { ChatelaineError } from '../core/errors.ts';
 import { decodeText } from '../core/yaml.ts';
 import type { Grant } from '../permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
-import { Configuration, type SecretSource } from './schema.ts';
+import { Configuration } from './schema.ts';
+import type { SecretSource } from './schema-fields.ts';
 import type { Problem } from './schema-problems.ts';
 
 export interface Environment {
@@ -111,14 +112,16 @@ function readSecret(source: SecretSource, { env, readFile }: Environment): strin
   return ('env' in source ? (env[source.env] ?? '') : readFile(source.file)).trim();
 }
 
-function toGrants({ grants, groups }: Configuration): readonly Grant[] {
-  return grants.map(({ to, may, namespaces, paths }, index) => ({
+function toGrants({ grants, groups, clusters: configured }: Configuration): readonly Grant[] {
+  return grants.map(({ to, may, namespaces, paths, clusters }, index) => ({
     key: `grants[${index}]`,
     to: to.map((name) => (Object.hasOwn(groups, name) ? `@${name}` : name)),
     actors: new Set(to.flatMap((name) => (Object.hasOwn(groups, name) ? (groups[name] ?? []) : [name]))),
     may: new Set(may),
     namespaces,
     paths,
+    // A cluster that is listed alone has no name at run time, and validation ensures that the patterns match it.
+    ...(clusters !== undefined && { clusters: configured.length > 1 ? clusters : ['*'] }),
   }));
 }
 

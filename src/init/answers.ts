@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { checkFile, describeReadError } from '../config/checked-file.ts';
 import { channelRequirement } from '../config/pasted-values.ts';
-import { secretSource } from '../config/schema.ts';
+import { secretSource } from '../config/schema-fields.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { decodeText } from '../core/yaml.ts';
 

@@ -4,7 +4,7 @@ import type { Interface } from 'node:readline';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { describeReadError } from '../config/checked-file.ts';
-import type { SecretSource } from '../config/schema.ts';
+import type { SecretSource } from '../config/schema-fields.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { oneLine } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';

@@ -31,6 +31,8 @@ import { Session } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
 export interface VaultOptions {
+  /** Keeps this Vault's lock keys apart from those of the main Vault, which has no name here. */
+  readonly name?: string | undefined;
   /** The URL of the Service in front of the nodes: `http://vault-active.security.svc:8200`. */
   readonly address: string;
   readonly namespace?: string;
@@ -53,6 +55,8 @@ export interface VaultAdapter {
   readonly product: () => VaultProduct | undefined;
   /** Creates the doctor checks. */
   inspector(reads: VaultDoctorOptions['reads']): DoctorCheck;
+  /** The adapter for another KV v2 mount. It shares this adapter's login and connections, and their lifetime. */
+  withMount(mount: VaultMount): VaultAdapter;
   /** Logs in and keeps the token renewed in the background. If this isn't called, the first request logs in. */
   start(): void;
   /** Stops renewing, revokes the token and closes all connections. */
@@ -64,7 +68,7 @@ export interface VaultAdapter {
  * read.
  */
 export function connectVault(options: VaultOptions): VaultAdapter {
-  const { mount, auth, log, clock = systemClock, random = Math.random } = options;
+  const { auth, log, clock = systemClock, random = Math.random } = options;
   const address = trimEndSlashes(options.address);
   const transport = new Transport(options.caFile === undefined ? undefined : readCa(options.caFile));
   const connection: VaultConnection = {
@@ -81,12 +85,28 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     await detector.detect(address, call.signal);
     return response;
   };
-  const kv: Kv = { mount, send, clock };
+  return adapterFor(options.mount, { options, address, connection, session, detector, send });
+}
+
+/** The parts that all mounts of one Vault share. */
+interface Login {
+  readonly options: VaultOptions;
+  readonly address: string;
+  readonly connection: VaultConnection;
+  readonly session: Session;
+  readonly detector: ProductDetector;
+  readonly send: RequestAsBot;
+}
+
+function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
+  const { options, address, connection, session, detector, send } = login;
+  const { auth, name } = options;
+  const kv: Kv = { mount, send, clock: connection.clock };
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
   const vault: Vault = {
     mount,
-    identity: `${trimSlashes(options.namespace ?? '')}|${mount}`,
+    identity: `${name === undefined ? '' : `${name}:`}${trimSlashes(options.namespace ?? '')}|${mount}`,
     metadata: (path, call) => getMetadata(kv, path, call),
     properties: (path, call) => getProperties(kv, path, call),
     versionKeys: (path, version, call) => getVersionKeys(kv, path, version, call),
@@ -123,13 +143,14 @@ export function connectVault(options: VaultOptions): VaultAdapter {
         replicas: (call) => vault.replicas(call),
         reads,
       }),
+    withMount: (other) => adapterFor(other, login),
     start() {
       session.start();
       void detector.detect(address, new AbortController().signal);
     },
     async close() {
       await session.close();
-      await transport.close();
+      await connection.transport.close();
     },
   };
 }

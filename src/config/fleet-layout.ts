@@ -1,0 +1,69 @@
+/** Works out from the configuration which clusters use which Vault mounts. */
+
+import type { ClusterName, VaultMount } from '../core/names.ts';
+import type { FleetLayout, FleetMount } from '../ports/fleet.ts';
+import type { Configuration } from './schema.ts';
+import type { ClusterEntry } from './schema-clusters.ts';
+import type { Gitops } from './schema-gitops.ts';
+import type { VaultSection } from './schema-vault.ts';
+
+type FleetSections = Pick<Configuration, 'vault' | 'vaults' | 'clusters'>;
+
+/** Undefined for one cluster with one mount, where nothing has to be told apart. */
+export function layoutOf(configuration: FleetSections): FleetLayout | undefined {
+  const layout = fullLayoutOf(configuration);
+  return layout.clusters.length === 0 && layout.mounts.length === 1 ? undefined : layout;
+}
+
+/** Like `layoutOf`, but also describes one cluster with one mount. */
+export function fullLayoutOf(configuration: FleetSections): FleetLayout {
+  // A cluster that is listed alone needs no name.
+  const entries = configuration.clusters.length > 1 ? configuration.clusters : [];
+  const clusters = entries.map(({ name }) => name);
+  const describe = (vault: VaultSection, mount: VaultMount): FleetMount => ({
+    vault: vault.name,
+    mount,
+    clusters: entries
+      .filter((entry) => vaultNamesOf(configuration, entry).includes(vault.name))
+      .map(({ name }) => name),
+  });
+  const main = describe(configuration.vault, configuration.vault.mount);
+  const others = allVaults(configuration)
+    .flatMap((vault) => mountsOf(vault).map((mount) => describe(vault, mount)))
+    .slice(1);
+  const position = ({ clusters: [first] }: FleetMount): number =>
+    first === undefined ? 0 : clusters.indexOf(first);
+  return {
+    clusters,
+    home: entries.find(({ local }) => local)?.name,
+    mounts: [main, ...others].toSorted((a, b) => position(a) - position(b)),
+    main,
+  };
+}
+
+/** The main Vault, followed by the entries of `vaults`. */
+export function allVaults({ vault, vaults }: FleetSections): readonly VaultSection[] {
+  return [vault, ...vaults];
+}
+
+export function mountsOf({ mount, otherMounts }: VaultSection): readonly VaultMount[] {
+  return [mount, ...otherMounts];
+}
+
+export function vaultNamesOf({ vault }: FleetSections, entry: ClusterEntry): readonly string[] {
+  return entry.vaults ?? [vault.name];
+}
+
+/** The `gitops` settings with a cluster's overrides applied. Without a name, the cluster is the bot's own. */
+export function gitopsOf(
+  { gitops, clusters }: Pick<Configuration, 'gitops' | 'clusters'>,
+  cluster?: ClusterName,
+): Gitops {
+  const own = clusters.find(({ name, local }) => (cluster === undefined ? local : name === cluster))?.gitops;
+  return {
+    ...gitops,
+    ...own,
+    paths: { ...gitops.paths, ...own?.paths },
+    store: { ...gitops.store, ...own?.store },
+  };
+}

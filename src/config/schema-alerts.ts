@@ -1,0 +1,77 @@
+/** The `alerts` and `recovery` sections of the configuration. */
+
+import { z } from 'zod';
+import { Namespace, ResourceName } from '../core/names.ts';
+import { weekdays } from '../rotation/reminder-slot.ts';
+import { channelId, timeZone } from './schema-fields.ts';
+
+export const AlertsSection = z.strictObject({
+  channel: channelId.meta({ description: 'ID or link of the alerts channel. The bot must be a member.' }),
+  mention: z.array(z.string().min(1)).max(50).default([]).meta({
+    description:
+      'Groups or Slack user IDs to mention when Vault has no active node, usually the unseal key holders',
+  }),
+  pollSeconds: z.number().min(0.2).max(60).default(1.5).meta({
+    description: 'How often to check each Vault node’s seal status, in seconds',
+  }),
+  reminders: z
+    .strictObject({
+      day: z.enum(weekdays).default('monday').meta({ description: 'Day of the week' }),
+      hour: z.int().min(0).max(23).default(9).meta({ description: 'Hour at which the reminder is sent' }),
+      zone: timeZone.meta({ description: 'Time zone for `day` and `hour`' }),
+    })
+    .prefault({})
+    .meta({
+      description:
+        'Schedule for the weekly reminder of overdue rotations. Nothing is sent if no rotation is overdue.',
+    }),
+  autoRotation: z
+    .strictObject({
+      from: z.int().min(0).max(23).default(2).meta({ description: 'Hour at which the window opens' }),
+      to: z
+        .int()
+        .min(1)
+        .max(24)
+        .default(5)
+        .meta({ description: 'Hour at which the window closes. No rotation starts after it.' }),
+    })
+    .refine(({ from, to }) => from < to, 'must have a from that is earlier than its to')
+    .prefault({})
+    .meta({
+      description:
+        'Daily window for rotating secrets that have an `--auto` policy, one at a time. It uses the time zone of `reminders`.',
+    }),
+  calmSeconds: z.number().min(1).max(3600).default(300).meta({
+    description:
+      'Seconds of healthy status before an incident is closed. A recurrence within this window counts as the same incident.',
+  }),
+  failingSeconds: z.number().min(1).max(3600).default(60).meta({
+    description: 'How long an ExternalSecret must be failing before it is reported, in seconds',
+  }),
+});
+
+export const RecoverySection = z.strictObject({
+  snapshots: z
+    .strictObject({
+      namespace: Namespace.default('vault-snapshots' as Namespace).meta({
+        description: 'Namespace of the snapshot CronJob',
+      }),
+      // The name of each snapshot Job is this name plus a suffix, and must fit in a 63-character label on the Job's
+      // pods.
+      cronJob: ResourceName.refine((name) => name.length <= 40, 'is longer than 40 characters')
+        .default('vault-snapshots' as ResourceName)
+        .meta({
+          description: 'Name of the CronJob that takes Raft snapshots. The Helm chart can create it.',
+        }),
+      maxAgeHours: z.number().min(1).max(720).default(13).meta({
+        description:
+          'Age in hours at which the latest successful snapshot triggers an alert. The default allows for two failed runs on a six-hour schedule.',
+      }),
+    })
+    .prefault({})
+    .meta({ description: 'Location of the snapshot CronJob, and when to alert on missing snapshots' }),
+  shareHolders: z.array(z.string().min(1)).max(50).default([]).meta({
+    description:
+      'Groups or Slack user IDs of the unseal key holders. Each confirms that they still have their key with `/vault confirm shares`.',
+  }),
+});

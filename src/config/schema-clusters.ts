@@ -1,0 +1,84 @@
+/** The `kubernetes` and `clusters` sections of the configuration. */
+
+import { z } from 'zod';
+import { ClusterName, Namespace } from '../core/names.ts';
+import { url } from './schema-fields.ts';
+import { GitopsOverrides } from './schema-gitops.ts';
+import { VaultName } from './schema-vault.ts';
+
+export const KubernetesSection = z
+  .strictObject({
+    kubeconfig: z.string().min(1).optional().meta({
+      description:
+        'Path of a kubeconfig file. If neither this nor `server` is set, the bot uses its pod’s ServiceAccount.',
+    }),
+    context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
+    server: url
+      .optional()
+      .meta({ description: 'URL of the API server. Use it with `tokenFile` instead of a kubeconfig.' }),
+    tokenFile: z
+      .string()
+      .min(1)
+      .optional()
+      .meta({ description: 'Token file for `server`. It is read again when it changes.' }),
+    caFile: z
+      .string()
+      .min(1)
+      .optional()
+      .meta({ description: 'CA certificate (PEM file) for the API server' }),
+    namespace: Namespace.default('chatelaine' as Namespace).meta({
+      description:
+        'The bot’s namespace, where it stores journals and locks as Leases. No one else should have write access to Leases there.',
+    }),
+  })
+  .superRefine(({ kubeconfig, server }, context) => {
+    if (kubeconfig !== undefined && server !== undefined) {
+      context.addIssue({
+        code: 'custom',
+        path: ['server'],
+        message: 'can’t be used together with kubernetes.kubeconfig',
+      });
+    }
+  })
+  .prefault({})
+  .meta({ description: 'Connection to the Kubernetes cluster' });
+
+const ClusterEntry = z.strictObject({
+  name: ClusterName.meta({
+    description:
+      'Name of the cluster in commands and messages, as in `staging:media/jellyfin`. Suggested commands use it as the kubeconfig context.',
+  }),
+  local: z.boolean().default(false).meta({
+    description:
+      'Whether this is the bot’s own cluster, which it reaches as `kubernetes` specifies. Exactly one cluster must be local.',
+  }),
+  server: url
+    .optional()
+    .meta({ description: 'URL of a remote cluster’s API server. Use it with `tokenFile`.' }),
+  tokenFile: z
+    .string()
+    .min(1)
+    .optional()
+    .meta({ description: 'Token file for `server`. It is read again when it changes.' }),
+  caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for `server`' }),
+  kubeconfig: z
+    .string()
+    .min(1)
+    .optional()
+    .meta({ description: 'Path of a kubeconfig file, instead of `server`' }),
+  context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
+  vaults: z.array(VaultName).min(1).optional().meta({
+    description:
+      'Names of the Vaults that this cluster reads (default: the one in `vault`). The URL of a secret store is compared only with these Vaults.',
+  }),
+  gitops: GitopsOverrides.optional().meta({
+    description: 'Overrides of the top-level `gitops` for this cluster',
+  }),
+});
+
+export type ClusterEntry = z.infer<typeof ClusterEntry>;
+
+export const ClustersSection = z.array(ClusterEntry).max(100).default([]).meta({
+  description:
+    'The clusters that the bot manages, in rollout order. If empty, it manages only its own cluster. See docs/clusters.md.',
+});

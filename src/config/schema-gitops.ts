@@ -1,0 +1,106 @@
+/** The `gitops` section of the configuration. */
+
+import { z } from 'zod';
+import { ResourceName } from '../core/names.ts';
+import { PathTemplate, SecretPathTemplate } from '../core/path-templates.ts';
+
+const appFile = (file: string): PathTemplate =>
+  `kubernetes/apps/{namespace}/{app}/app/${file}` as PathTemplate;
+
+const ObjectName = ResourceName.meta({ description: 'Name of the object in the cluster' });
+
+export const Gitops = z
+  .strictObject({
+    paths: z
+      .strictObject({
+        bootstrap: PathTemplate.default(appFile('secret.sops.yaml')).meta({
+          description: 'Path for SOPS-encrypted Secrets. It must match a creation rule in `.sops.yaml`.',
+        }),
+        infrastructure: PathTemplate.default(appFile('externalsecret.yaml')).meta({
+          description: 'Path for the ExternalSecrets of infrastructure secrets',
+        }),
+        application: PathTemplate.default(appFile('externalsecret.yaml')).meta({
+          description: 'Path for the ExternalSecrets of application secrets',
+        }),
+        certificate: PathTemplate.default(appFile('certificate.yaml')).meta({
+          description: 'Path for Certificates',
+        }),
+      })
+      .prefault({})
+      .meta({
+        description:
+          'Path templates for new files in each category, relative to the repository root. `{namespace}` and `{app}` are replaced with the secret’s namespace and name.',
+      }),
+    secretPath: SecretPathTemplate.default('{namespace}/{app}' as SecretPathTemplate).meta({
+      description: 'Path template for new secrets in Vault, relative to the mount',
+    }),
+    store: z
+      .strictObject({
+        kind: z.enum(['ClusterSecretStore', 'SecretStore']).default('ClusterSecretStore').meta({
+          description: 'Kind of the secret store',
+        }),
+        name: ObjectName.default('vault' as ResourceName),
+      })
+      .prefault({})
+      .meta({ description: 'Secret store for new ExternalSecrets' }),
+    key: z.enum(['mount/data/path', 'mount/path', 'path']).default('mount/data/path').meta({
+      description: 'Format of remote keys, if it can’t be inferred from neighbouring files',
+    }),
+    read: z.enum(['data', 'extract']).default('data').meta({
+      description:
+        'How new ExternalSecrets read Vault. `data`: one entry per key. `extract`: the whole path, with a template that selects the keys.',
+    }),
+    refreshInterval: z
+      .string()
+      .regex(/^(?:[0-9]+(?:h|m|s))+$/, 'must be a duration in hours, minutes or seconds, such as 1h or 30m')
+      .default('1h')
+      .meta({ description: 'Refresh interval of new ExternalSecrets' }),
+    issuer: z
+      .strictObject({
+        kind: z
+          .enum(['ClusterIssuer', 'Issuer'])
+          .default('ClusterIssuer')
+          .meta({ description: 'Kind of the issuer' }),
+        name: ObjectName,
+      })
+      .optional()
+      .meta({ description: 'Default issuer for new Certificates' }),
+  })
+  .prefault({})
+  .meta({ description: 'Settings for the manifests that the bot generates' });
+
+export type Gitops = z.infer<typeof Gitops>;
+
+const { paths, secretPath, store, key, read, refreshInterval, issuer } = Gitops.unwrap().shape;
+
+/** Removes a key's default, which would otherwise replace the value from the top-level `gitops`. */
+function override<Value extends z.ZodType>(field: z.ZodDefault<Value>): z.ZodOptional<Value> {
+  return field.unwrap().optional().meta({ description: field.description });
+}
+
+const pathFields = paths.unwrap().shape;
+const storeFields = store.unwrap().shape;
+
+export const GitopsOverrides = z.strictObject({
+  paths: z
+    .strictObject({
+      bootstrap: override(pathFields.bootstrap),
+      infrastructure: override(pathFields.infrastructure),
+      application: override(pathFields.application),
+      certificate: override(pathFields.certificate),
+    })
+    .optional()
+    .meta({ description: 'Path templates for this cluster’s new files' }),
+  secretPath: override(secretPath),
+  store: z
+    .strictObject({
+      kind: override(storeFields.kind),
+      name: ObjectName.optional().meta({ description: ObjectName.description }),
+    })
+    .optional()
+    .meta({ description: store.description }),
+  key: override(key),
+  read: override(read),
+  refreshInterval: override(refreshInterval),
+  issuer,
+});

@@ -1,0 +1,51 @@
+/** The `grants` section of the configuration. */
+
+import { z } from 'zod';
+import type { Permission } from '../permissions/permissions.ts';
+import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';
+import { pattern } from './schema-fields.ts';
+
+/** A pattern with any other character could never match, so its grant would silently do nothing. */
+const namespacePattern = pattern.regex(
+  /^[a-z0-9*-]*$/,
+  'is not a valid namespace pattern. Use lowercase letters, digits, - and *, with one namespace per item: [media, home]',
+);
+
+const clusterPattern = pattern.regex(
+  /^[a-z0-9*-]*$/,
+  'is not a valid cluster pattern. Use lowercase letters, digits, - and *, with one cluster per item: [staging, production]',
+);
+
+const oldPermissions = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
+
+/** Accepts old names too, but doesn't suggest them. */
+const GrantedPermission = z
+  .enum([...permissionNames, ...oldPermissions], {
+    error: `must be one of ${permissionNames.join(', ')}`,
+  })
+  // Not `transform`, which would remove the default of `grants` from the JSON schema.
+  .overwrite((name) => (isOldPermission(name) ? renamedPermissions[name] : name)) as z.ZodType<Permission>;
+
+function isOldPermission(name: string): name is keyof typeof renamedPermissions {
+  return Object.hasOwn(renamedPermissions, name);
+}
+
+export const GrantSection = z.strictObject({
+  to: z.array(z.string().min(1)).min(1).meta({
+    description:
+      'Who gets the permissions: names from `groups`, Slack user IDs, `*` (all full workspace members), `terminal` or `agent`',
+  }),
+  may: z.array(GrantedPermission).min(1).meta({ description: 'Permissions to grant' }),
+  namespaces: z
+    .array(namespacePattern)
+    .default([])
+    .meta({ description: 'Namespaces that the grant covers. `*` matches any characters.' }),
+  clusters: z.array(clusterPattern).min(1).optional().meta({
+    description:
+      'Clusters that the grant covers, with every Vault and mount that they use. `*` matches any characters. If unset, the grant covers only the bot’s own cluster and `vault.mount`.',
+  }),
+  paths: z.array(pattern).optional().meta({
+    description:
+      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` across segments. If unset, a grant for the namespace `*` covers every path. Any other grant can then change only paths that are read exclusively by ExternalSecrets in its namespaces, which Flux must deploy from the repository in `git`.',
+  }),
+});

@@ -1,0 +1,114 @@
+/** The `vault` and `vaults` sections of the configuration. */
+
+import { z } from 'zod';
+import { ClusterName, RoleName, VaultMount } from '../core/names.ts';
+import { selectsVaultNamespace, withoutVaultUiPath } from './pasted-values.ts';
+import { slackUserId, url } from './schema-fields.ts';
+
+/** Accepts a URL copied from Vault's web UI. */
+const vaultUrl = url
+  .refine(
+    (text) => !selectsVaultNamespace(text),
+    'must not select a namespace. Remove everything after the host and port, and set vault.namespace',
+  )
+  .overwrite(withoutVaultUiPath);
+
+/** Vault names follow the same rules as cluster names. */
+export const VaultName: z.ZodType<string, string> = ClusterName;
+
+export const VaultSection = z.strictObject({
+  name: VaultName.default('vault').meta({
+    description:
+      'Name of this Vault in `clusters` and in messages. Open operations refer to it, so let them finish before you rename it.',
+  }),
+  address: vaultUrl.meta({
+    description:
+      'URL that the bot uses to reach Vault, usually that of its Service. A `/ui/…` or `/v1` path is ignored.',
+  }),
+  knownAs: z.array(vaultUrl).default([]).meta({
+    description:
+      'Other URLs that secret stores use for the same Vault, such as the in-cluster Service if the bot runs outside the cluster',
+  }),
+  namespace: z
+    .string()
+    .min(1)
+    .optional()
+    .meta({ description: 'Vault namespace (OpenBao or Vault Enterprise)' }),
+  mount: VaultMount.default('kv' as VaultMount).meta({
+    description: 'Mount path of the KV v2 secrets engine',
+  }),
+  otherMounts: z.array(VaultMount).max(20).default([]).meta({
+    description: 'Mount paths of further KV v2 secrets engines in this Vault',
+  }),
+  people: z.record(slackUserId, RoleName).default({}).meta({
+    description: 'Maps Slack user IDs to Vault usernames, for the people who can use `/secret lease`',
+  }),
+  caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for Vault' }),
+  auth: z
+    .union(
+      [
+        z.strictObject({
+          kubernetes: z.strictObject({
+            mount: z
+              .string()
+              .min(1)
+              .default('kubernetes')
+              .meta({ description: 'Mount path of the Kubernetes auth method' }),
+            role: z
+              .string()
+              .min(1)
+              .default('chatelaine')
+              .meta({ description: 'Vault role that the bot logs in with' }),
+            tokenFile: z.string().min(1).default('/var/run/secrets/vault/token').meta({
+              description:
+                'ServiceAccount token file with Vault’s audience. It is read again for each login.',
+            }),
+          }),
+        }),
+        z.strictObject({
+          tokenFile: z
+            .string()
+            .min(1)
+            .meta({ description: 'File that contains a Vault token, for development' }),
+        }),
+      ],
+      {
+        error:
+          'must be `kubernetes: { mount, role, tokenFile }` (each key is optional) or `tokenFile: /path`',
+      },
+    )
+    .meta({
+      description:
+        'How the bot logs in to Vault: with its ServiceAccount (`kubernetes`), or with a token in a file (`tokenFile`, for development)',
+    }),
+  replicas: z
+    .array(
+      z.strictObject({
+        name: z.string().min(1).max(63).meta({ description: 'Name of the node, as shown in messages' }),
+        address: vaultUrl.meta({ description: 'URL of this node' }),
+      }),
+    )
+    .refine(
+      (all) => new Set(all.map(({ name }) => name)).size === all.length,
+      'must not have two nodes with the same name',
+    )
+    .default([])
+    .meta({
+      description:
+        'The URL of each Vault node, so that the bot can check each node’s seal status. If empty, only `address` is checked.',
+    }),
+});
+
+export type VaultSection = z.infer<typeof VaultSection>;
+
+export const VaultsSection = z
+  .array(
+    VaultSection.extend({
+      name: VaultName.meta({
+        description: 'Name of this Vault in `clusters` and in messages. It is part of the Vault’s lock keys.',
+      }),
+    }),
+  )
+  .max(100)
+  .default([])
+  .meta({ description: 'Further Vaults, each with the same keys as `vault`. See docs/clusters.md.' });

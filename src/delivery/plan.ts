@@ -56,7 +56,7 @@ export async function previewDelivery(
   const { consumers, others } = settlePossibleConsumers(recipients, mode);
   const [policyStatusOf, unverifiable] = await Promise.all([
     fetchPolicyStatuses(context, consumers),
-    findOtherHolders(context, recipients.locations),
+    recipients.holders ?? findOtherHolders(context, recipients.locations),
   ]);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
     if (!maySync(reader.namespace))

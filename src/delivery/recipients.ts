@@ -28,6 +28,8 @@ export interface Recipients {
   readonly others?: readonly OtherHolder[];
   /** Where to search for further holders, such as copies of a Secret. */
   readonly locations: ValueLocations;
+  /** The result of that search, if the caller has already run it. */
+  readonly holders?: readonly OtherHolder[];
   /** The databases whose operators set the value as a password. */
   readonly databases?: DatabaseUsage;
   /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */

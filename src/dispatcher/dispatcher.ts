@@ -25,7 +25,7 @@ import { isJournaled, isReadOnly } from './command.ts';
 import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
 import { errorButtons, refusedCard } from './error-cards.ts';
 import { findNamedSecret } from './find-named-secret.ts';
-import { assertNotFrozen } from './freeze-check.ts';
+import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
 import type { OperationSnapshot } from './operation-facts.ts';
@@ -68,6 +68,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     sizeCalculation: () => 1,
     ttl: 60 * 60_000,
   });
+  const startedChecks = new LRUCache<string, true>({ maxSize: 1_000, sizeCalculation: () => 1 });
   return {
     commands: options.commands,
     parse: (words, actor, isQuoted, commandNames) =>
@@ -100,7 +101,10 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
         };
       const started = options.clock.monotonic();
       try {
-        return await options.operations.receive(request);
+        const saving = options.operations.receive(request);
+        startFreezeCheck(options.freezes, command);
+        startedChecks.set(deliveryId, true);
+        return await saving;
       } catch (error) {
         const fields = { requestId: id, actor: actor.id, command: command.name };
         reportFailure(options, { ...fields, ms: elapsedMs(options.clock, started) }, error);
@@ -123,7 +127,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     async run(request) {
       if (deliveries.has(request.deliveryId)) return {};
       deliveries.set(request.deliveryId, true);
-      return runCommand({ ...options, rotations }, secretsFor(request.actor), request);
+      const isCheckStarted = startedChecks.delete(request.deliveryId);
+      return runCommand({ ...options, rotations }, secretsFor(request.actor), { ...request, isCheckStarted });
     },
   };
 }
@@ -158,9 +163,9 @@ const defaultTimeoutMs = 15 * 60_000;
 async function runCommand(
   options: DispatchOptions & { readonly rotations: MetadataInventory },
   secrets: Secrets,
-  request: DispatchRequest,
+  request: DispatchRequest & { readonly isCheckStarted?: boolean },
 ): Promise<Answer> {
-  const { command, actor } = request;
+  const { command, actor, isCheckStarted } = request;
   const { commands: _, deadline: timeoutMs = defaultTimeoutMs, ...shared } = options;
   const { log, clock } = shared;
   const requestId = requestIdOf(request.deliveryId);
@@ -175,7 +180,7 @@ async function runCommand(
     assertCanSign(options, command);
     const args = argsOf(command, request);
     const call = { signal: deadline.signal, requestId };
-    await assertNotFrozen({ ...options, actor, secrets, call }, command, args);
+    await assertNotFrozen({ ...options, actor, secrets, call, isCheckStarted }, command, args);
     const { replyTo } = request;
     const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
     if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};

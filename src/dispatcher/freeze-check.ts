@@ -15,6 +15,17 @@ import type { Command } from './command.ts';
 
 export interface FreezeCheckContext extends PathContext {
   readonly freezes: Freezes;
+  /** Whether `startFreezeCheck` was called for this request. */
+  readonly isCheckStarted?: boolean;
+}
+
+function isExempt({ allowedWhileFrozen, writes }: Command): boolean {
+  return allowedWhileFrozen ?? !writes;
+}
+
+/** Reads the freezes while a request is being saved. That read sees every freeze that preceded the request. */
+export function startFreezeCheck(freezes: Freezes, command: Command): void {
+  if (!isExempt(command)) freezes.prefetch();
 }
 
 /** Throws `frozen` if a freeze blocks the command. Also throws if the freezes can't be read. */
@@ -23,8 +34,9 @@ export async function assertNotFrozen(
   command: Command,
   args: unknown,
 ): Promise<void> {
-  if (command.allowedWhileFrozen ?? !command.writes) return;
-  const frozen = await context.freezes.read();
+  if (isExempt(command)) return;
+  const { freezes, isCheckStarted = false } = context;
+  const frozen = await (isCheckStarted ? freezes.readRecent() : freezes.read());
   // Finding the path may need Vault, so it is skipped if the result can't matter.
   const isScoped = frozen.unreadable !== true && frozen.freezes.some(({ scope }) => scope !== everything);
   const touched = isScoped ? await touchedBy(context, command, args) : undefined;

@@ -3,8 +3,10 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { StoredActor } from '../core/names.ts';
+import type { NewLease } from '../ports/leases.ts';
 import { isFromTerminal } from './record-signature.ts';
 import type { ReadRecord, RecordKind, RecordStore } from './records.ts';
+import { closedLabel } from './records.ts';
 
 const strings = z.record(z.string(), z.string());
 
@@ -50,6 +52,11 @@ export const journals: RecordKind<JournalEntry> = {
 /** Returns the name of the Lease for an operation id. */
 export function journalName(id: string): string {
   return `op-${id}`;
+}
+
+/** Labels the Lease of a closed journal, so that routine lists can leave it out. */
+export function withPhaseLabel<L extends NewLease>(lease: L, { phase }: JournalEntry): L {
+  return phase === 'closed' ? { ...lease, labels: { ...lease.labels, [closedLabel]: 'true' } } : lease;
 }
 
 /** `open`: the operation hasn't shown its final card yet. `unknown`: its journal is unsigned or unreadable. */

@@ -7,7 +7,8 @@ import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import type { Lease, NewLease } from '../ports/leases.ts';
-import { JournalEntry, journalName, journals } from './journal-entry.ts';
+import { JournalEntry, journalName, journals, withPhaseLabel } from './journal-entry.ts';
+import type { AcquiredLocks } from './locks.ts';
 import type { RecordStore } from './records.ts';
 
 export interface JournalOptions {
@@ -18,6 +19,13 @@ export interface JournalOptions {
   readonly durationSeconds: number;
   /** How long to retry creating a journal while the API server is unavailable. */
   readonly createTimeoutMs?: number;
+}
+
+interface WaitingSave {
+  readonly changes: Partial<JournalEntry>;
+  readonly saved: Promise<void>;
+  /** Only saves that are aborted together can share a request. */
+  readonly signal: AbortSignal;
 }
 
 const writeBackoff: Backoff = { initialMs: 100, maxMs: 1_000 };
@@ -31,6 +39,7 @@ const writeBackoff: Backoff = { initialMs: 100, maxMs: 1_000 };
  * measures that with a clock that keeps running while the process is paused.
  */
 export class Journal {
+  readonly acquired: AcquiredLocks = new Map();
   readonly #options: JournalOptions;
   readonly #lost = new AbortController();
   #lease: Lease;
@@ -39,6 +48,8 @@ export class Journal {
   /** When the oldest unanswered write was sent. Any write since then may have succeeded. */
   #unansweredSince: number | undefined;
   #queue: Promise<unknown> = Promise.resolve();
+  /** The save that is waiting in the queue. Later saves add their changes to it. */
+  #waiting: WaitingSave | undefined;
   #renewal: AbortController | undefined;
   #removed = false;
 
@@ -64,7 +75,11 @@ export class Journal {
       renewTime: records.timestamp(),
       transitions: 0,
     };
-    const created = await createOrFind(options, records.encode(journals, lease, entry), call);
+    const created = await createOrFind(
+      options,
+      records.encode(journals, withPhaseLabel(lease, entry), entry),
+      call,
+    );
     return new Journal(options, created, entry, at);
   }
 
@@ -158,12 +173,19 @@ export class Journal {
    * change and this pod still holds the lease. Throws only lease-lost or the call's abort reason.
    */
   save(change: Partial<JournalEntry>, call: Call): Promise<void> {
-    return this.#enqueue(async () => {
-      const entry = { ...this.#entry, ...change };
-      await this.#write(entry, call);
-      // `entry` may be outdated, because `updateUnsaved` can be called during the write.
-      this.#entry = { ...this.#entry, ...change };
+    if (this.#waiting?.signal === call.signal) {
+      Object.assign(this.#waiting.changes, change);
+      return this.#waiting.saved;
+    }
+    const changes = { ...change };
+    const saved = this.#enqueue(async () => {
+      if (this.#waiting?.changes === changes) this.#waiting = undefined;
+      await this.#write({ ...this.#entry, ...changes }, call);
+      // The entry is read again, because `updateUnsaved` can be called during the write.
+      this.#entry = { ...this.#entry, ...changes };
     });
+    this.#waiting = { changes, saved, signal: call.signal };
+    return saved;
   }
 
   /**
@@ -201,6 +223,7 @@ export class Journal {
   }
 
   #enqueue(task: () => Promise<void>): Promise<void> {
+    this.#waiting = undefined;
     const result = this.#queue.then(task);
     this.#queue = result.catch(() => undefined);
     return result;
@@ -223,7 +246,7 @@ export class Journal {
     const { clock, records } = this.#options;
     const at = clock.monotonic();
     this.#unansweredSince ??= at;
-    const lease = { ...this.#lease, holder, renewTime: records.timestamp() };
+    const lease = withPhaseLabel({ ...this.#lease, holder, renewTime: records.timestamp() }, entry);
     const wanted = records.encode(journals, lease, entry, this.#lease);
     try {
       this.#lease = await records.leases.replace(wanted, call);

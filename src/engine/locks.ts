@@ -5,7 +5,7 @@ import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { describeDuration } from '../core/time.ts';
-import type { Lease } from '../ports/leases.ts';
+import type { Lease, Leases } from '../ports/leases.ts';
 import { isAbandoned } from './abandoned-journal.ts';
 import { JournalEntry, journalName, journals, phaseOf } from './journal-entry.ts';
 import type { RecordStore } from './records.ts';
@@ -18,20 +18,25 @@ export interface LockOptions {
   readonly clock: Clock;
 }
 
+/** The Leases of the locks that an operation acquired, by lock key. They can be released without reading them. */
+export type AcquiredLocks = Map<string, Lease>;
+
+interface Holder {
+  readonly id: string;
+  readonly entry: JournalEntry;
+  readonly acquired: AcquiredLocks;
+}
+
 /** Acquires all locks of an operation, or throws already-at-work (naming the holder) and keeps none. Safe to repeat. */
-export async function acquireLocks(
-  options: LockOptions,
-  id: string,
-  entry: JournalEntry,
-  call: Call,
-): Promise<void> {
+export async function acquireLocks(options: LockOptions, holder: Holder, call: Call): Promise<void> {
   try {
-    for (const lock of entry.locks) await acquireLock(options, lock, { id, entry }, call);
+    for (const lock of holder.entry.locks)
+      holder.acquired.set(lock.key, await acquireLock(options, lock, holder, call));
   } catch (error) {
     // Release the locks only if another operation holds one of them. Other errors are retried, and an operation that
     // was taken over halfway must keep its locks in the meantime.
     if (isKnownError(error, 'already-at-work'))
-      await releaseLocks(options, id, entry, call).catch(() => undefined);
+      await releaseLocks(options, holder, call).catch(() => undefined);
     throw error;
   }
 }
@@ -39,11 +44,6 @@ export async function acquireLocks(
 interface Lock {
   readonly key: string;
   readonly what: string;
-}
-
-interface Holder {
-  readonly id: string;
-  readonly entry: JournalEntry;
 }
 
 /*
@@ -54,7 +54,7 @@ interface Holder {
 
 export const lockRole = 'lock';
 
-async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<void> {
+async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<Lease> {
   const wanted = {
     name: lockName(lock.key),
     labels: labelsFor(lockRole),
@@ -66,21 +66,19 @@ async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, cal
   };
   for (let attempt = 0; attempt < 5; attempt += 1) {
     try {
-      await options.records.leases.create(wanted, call);
-      return;
+      return await options.records.leases.create(wanted, call);
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     }
     const current = await options.records.leases.get(wanted.name, call);
     if (current === undefined) continue;
-    if (current.holder === holder.id) return;
+    if (current.holder === holder.id) return current;
     await assertFree(options, lock, current, call);
     try {
-      await options.records.leases.replace(
+      return await options.records.leases.replace(
         { ...current, ...wanted, transitions: current.transitions + 1 },
         call,
       );
-      return;
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
     }
@@ -157,15 +155,25 @@ function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
 /** Releases the locks that this operation holds, and no others. Safe to repeat. */
 export async function releaseLocks(
   { records: { leases } }: LockOptions,
-  id: string,
-  entry: JournalEntry,
+  { id, entry, acquired }: Holder,
   call: Call,
 ): Promise<void> {
-  for (const lock of entry.locks) {
-    const current = await leases.get(lockName(lock.key), call);
-    if (current?.holder !== id) continue;
-    await leases.remove(current, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-    });
+  for (const { key } of entry.locks) {
+    const known = acquired.get(key);
+    acquired.delete(key);
+    if (known !== undefined && (await removeIfUnchanged(leases, known, call))) continue;
+    const current = await leases.get(lockName(key), call);
+    if (current?.holder === id) await removeIfUnchanged(leases, current, call);
+  }
+}
+
+/** Returns false if the Lease has changed since it was read. */
+async function removeIfUnchanged(leases: Leases, lease: Lease, call: Call): Promise<boolean> {
+  try {
+    await leases.remove(lease, call);
+    return true;
+  } catch (error) {
+    if (isKnownError(error, 'kubernetes-conflict')) return false;
+    throw error;
   }
 }

@@ -308,8 +308,8 @@ export interface Context extends View {
 export interface Gate {
   /** Throws frozen if a freeze stops the operation. Returns only when it is certain that no freeze does. */
   pass(call: Call): Promise<void>;
-  /** Starts reading the freezes, so that the next `pass` is faster. */
-  prefetch(): void;
+  /** Starts reading the freezes, so that the next `pass` is faster. Reuses a read that is newer than `reuseMs`. */
+  prefetch(reuseMs?: number): void;
   /** Wraps the ports so that every change first calls `pass`, which throws if a freeze stops the operation. */
   guard(ports: Ports): Ports;
 }

@@ -87,7 +87,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
    */
   async function reacquireLocks(journal: Journal, call: Call): Promise<void> {
     try {
-      await acquireLocks(options, journal.id, journal.entry, call);
+      await acquireLocks(options, journal, call);
     } catch (error) {
       if (!isKnownError(error, 'already-at-work')) throw error;
       const { code, doing, wrong, next } = error;
@@ -220,8 +220,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   async function lock(journal: Journal, entry: JournalEntry, call: Call): Promise<void> {
     journal.startRenewing(call);
     const held = { ...call, signal: AbortSignal.any([call.signal, journal.signal]) };
+    const holder = { id: journal.id, entry, acquired: journal.acquired };
     try {
-      await retryWhileUnavailable(options.clock, held, () => acquireLocks(options, journal.id, entry, held), {
+      await retryWhileUnavailable(options.clock, held, () => acquireLocks(options, holder, held), {
         timeoutMs: startTimeoutMs,
       });
     } catch (error) {

@@ -52,6 +52,9 @@ export interface RecordStoreOptions {
 
 const roleLabel = 'chatelaine.dev/role';
 
+/** Labels are not signed, so this one only saves work. The journal's own phase decides whether it is closed. */
+export const closedLabel = 'chatelaine.dev/closed';
+
 const recordAnnotation = 'chatelaine.dev/record';
 
 const signatureAnnotation = 'chatelaine.dev/signature';
@@ -69,6 +72,10 @@ export function labelsFor(role: string): Readonly<Record<string, string>> {
 }
 
 const rolesWithoutRecord: readonly (string | undefined)[] = ['leader', 'lock'];
+
+function needsRecord({ labels }: Lease): boolean {
+  return !rolesWithoutRecord.includes(labels[roleLabel]);
+}
 
 /** The signed records of this installation. */
 export class RecordStore {
@@ -94,6 +101,11 @@ export class RecordStore {
   /** Lists the Leases of all kinds in one consistent snapshot. */
   listAll(call: Call): Promise<readonly Lease[]> {
     return this.leases.list({ key: roleLabel }, call);
+  }
+
+  /** Like `listAll`, without the journals that are labelled as closed. There may be thousands of those. */
+  listActive(call: Call): Promise<readonly Lease[]> {
+    return this.leases.list({ key: roleLabel, without: closedLabel }, call);
   }
 
   roleOf({ labels }: Lease): string | undefined {
@@ -158,8 +170,7 @@ export class RecordStore {
 
   /** Lists the Leases of all kinds that should hold a record. */
   async listRecords(call: Call): Promise<readonly Lease[]> {
-    const all = await this.listAll(call);
-    return all.filter(({ labels }) => !rolesWithoutRecord.includes(labels[roleLabel]));
+    return (await this.listAll(call)).filter(needsRecord);
   }
 
   /** Whether any key of this installation has signed the Lease's record. */
@@ -178,7 +189,7 @@ export class RecordStore {
    * because every save signs them and they are deleted soon after they end.
    */
   async renewSignatures(call: Call): Promise<void> {
-    for (const lease of await this.listRecords(call)) {
+    for (const lease of (await this.listActive(call)).filter(needsRecord)) {
       const signer = this.#signerOf(lease);
       if (signer === undefined) this.#logOnce(lease, notSigned);
       if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isSignedWithCurrentKey(lease))

@@ -23,6 +23,9 @@ export interface ResumerOptions extends JournalOptions {
 /** Closed journals are kept this long, so that a request that is delivered again doesn't run again. */
 const closedRetentionMs = 10 * 60_000;
 
+/** How often closed journals are listed too. The searches in between leave them out. */
+const fullListMs = 5 * 60_000;
+
 /**
  * A pod counts as gone when its Lease hasn't changed for the lease duration, by this process's own clock. The clocks
  * of different machines are never compared.
@@ -32,6 +35,7 @@ export class Resumer {
   readonly #observations = new Map<string, Observation>();
   readonly #takenOver = new Set<string>();
   #loop: Promise<void> | undefined;
+  #nextFullList = Number.NEGATIVE_INFINITY;
 
   constructor(options: ResumerOptions) {
     this.#options = options;
@@ -59,12 +63,15 @@ export class Resumer {
 
   async #checkAll(): Promise<void> {
     const call: Call = { signal: this.#options.stop, requestId: 'resume' };
-    const { records } = this.#options;
-    const all = await records.listAll(call);
+    const { records, clock } = this.#options;
+    const isFull = clock.monotonic() >= this.#nextFullList;
+    const all = await (isFull ? records.listAll(call) : records.listActive(call));
     const leases = all.filter((lease) => records.roleOf(lease) === journals.role);
     await this.#removeStaleLocks(all, call);
-    const names = new Set(leases.map(({ name }) => name));
-    for (const name of this.#observations.keys()) if (!names.has(name)) this.#observations.delete(name);
+    if (isFull) {
+      this.#nextFullList = clock.monotonic() + fullListMs;
+      this.#forgetAllBut(leases);
+    }
     for (const lease of leases) {
       const observed = this.#observe(lease);
       try {
@@ -80,14 +87,22 @@ export class Resumer {
     }
   }
 
+  #forgetAllBut(leases: readonly Lease[]): void {
+    const names = new Set(leases.map(({ name }) => name));
+    for (const name of this.#observations.keys()) if (!names.has(name)) this.#observations.delete(name);
+  }
+
   /**
    * Removes the locks of ended operations, which already count as free. They remain if the API server failed at the
    * very end, or if the pod died before it released them.
    */
   async #removeStaleLocks(all: readonly Lease[], call: Call): Promise<void> {
     const { records } = this.#options;
+    const byName = new Map(all.map((lease) => [lease.name, lease]));
     for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
-      const journal = all.find(({ name }) => name === journalName(lock.holder));
+      const name = journalName(lock.holder);
+      // The list may have left out the journal because of a label, which anyone who can write Leases can add.
+      const journal = byName.get(name) ?? (await records.leases.get(name, call));
       const isHeld = journal !== undefined && phaseOf(records.readAndLog(journals, journal)) !== 'closed';
       if (!isHeld) await records.leases.remove(lock, call).catch(() => undefined);
     }
@@ -106,7 +121,7 @@ export class Resumer {
     const unchangedMs = clock.monotonic() - observed.since;
     observed.phase ??= records.decode(journals, lease).phase;
     if (observed.phase === 'closed') {
-      if (unchangedMs > closedRetentionMs) await records.leases.remove(lease, call);
+      if (unchangedMs >= closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
     // Threat: a duration of 0 would let this pod take the journal from a healthy one.
@@ -135,7 +150,7 @@ export class Resumer {
 interface Observation {
   readonly resourceVersion: string;
   readonly since: number;
-  /** Cached, because most journals are closed and are listed hundreds of times before they are removed. */
+  /** Cached, because verifying a journal takes much longer than listing it. */
   phase?: JournalEntry['phase'];
   /** Whether it was already logged that this version of the Lease can't be taken over. */
   isLogged?: true;

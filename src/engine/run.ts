@@ -81,6 +81,9 @@ const cacheTimeoutMs = 60_000;
 
 const cachePauseMs = 250;
 
+/** The dispatcher reads the freezes just before an operation starts. A read this recent isn't repeated. */
+const dispatcherReadMs = 100;
+
 class OperationRun {
   readonly #options: RunOptions;
   readonly #operation: Operation;
@@ -128,7 +131,7 @@ class OperationRun {
 
   /** An error ends the operation. A lost lease or a shutdown only ends this pod's run of it. */
   async runSteps(): Promise<void> {
-    this.#gate.prefetch();
+    this.#gate.prefetch(dispatcherReadMs);
     this.#firstCard = this.#showFirst();
     let fault: JournalEntry['fault'];
     try {
@@ -228,7 +231,7 @@ class OperationRun {
    */
   async #release(call: Call): Promise<boolean> {
     try {
-      await releaseLocks(this.#options, this.#id, this.#journal.entry, call);
+      await releaseLocks(this.#options, this.#journal, call);
       return true;
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;
@@ -341,11 +344,11 @@ class OperationRun {
   async #lock(locks: Parameters<StepContext<State>['lock']>[0]): Promise<void> {
     const sorted = [...locks].toSorted((a, b) => a.key.localeCompare(b.key));
     if (isDeepStrictEqual(sorted, this.#heldLocks)) return;
-    await releaseLocks(this.#options, this.#id, this.#journal.entry, this.#call);
+    await releaseLocks(this.#options, this.#journal, this.#call);
     this.#heldLocks = [];
     await this.#journal.save({ locks: sorted }, this.#call);
     try {
-      await acquireLocks(this.#options, this.#id, this.#journal.entry, this.#call);
+      await acquireLocks(this.#options, this.#journal, this.#call);
       this.#heldLocks = sorted;
     } catch (error) {
       if (isKnownError(error, 'already-at-work')) await this.#journal.save({ locks: [] }, this.#call);

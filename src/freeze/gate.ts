@@ -44,7 +44,7 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
     }
     return {
       pass,
-      prefetch: () => void freezes.read().catch(() => undefined),
+      prefetch: (reuseMs) => freezes.prefetch(reuseMs),
       guard: (ports) => guardPorts(ports, pass),
     };
   };

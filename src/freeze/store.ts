@@ -60,10 +60,18 @@ export class Freezes {
   }
 
   /** Reuses a read that started within the last second. */
-  async readRecent(): Promise<FreezeStatus> {
+  readRecent(): Promise<FreezeStatus> {
+    return this.#readWithin(maxAgeMs);
+  }
+
+  /** Starts a read for the next `readRecent`, unless one started within `reuseMs`. */
+  prefetch(reuseMs?: number): void {
+    (reuseMs === undefined ? this.read() : this.#readWithin(reuseMs)).catch(() => undefined);
+  }
+
+  #readWithin(ageMs: number): Promise<FreezeStatus> {
     const last = this.#last;
-    if (last === undefined || last.startedAt < this.#clock.monotonic() - maxAgeMs) return this.read();
-    return last.answer;
+    return last === undefined || last.startedAt < this.#clock.monotonic() - ageMs ? this.read() : last.answer;
   }
 
   /** If this throws, the scope is not frozen, unless the write succeeded and only its response was lost. */

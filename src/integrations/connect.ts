@@ -8,6 +8,7 @@ import { createLeases } from '../clients/kubernetes/leases.ts';
 import { readSchema } from '../clients/kubernetes/openapi.ts';
 import { createSend } from '../clients/kubernetes/request.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
+import { withSharedLists } from '../clients/kubernetes/shared-lists.ts';
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { systemClock } from '../core/clock.ts';
@@ -129,6 +130,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   const serverClock = new ServerClock(clock, log);
   const send = createSend({ connection, clock, serverClock, log, random, userAgent });
   const api = createApi(send);
+  const sharedApi = withSharedLists(api, clock);
   const cache = new ClusterCache({ connection, send, clock, log, random }, options.vault, options.repository);
   const guardOptions: GuardOptions = {
     api,
@@ -151,7 +153,8 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     index: cache.workloads,
     requireWorkloads: () => cache.requireWorkloads(),
     otherHolders: createHolderSearch({
-      api,
+      api: sharedApi,
+      clock,
       workloads: cache.workloads,
       secrets: cache.secrets,
       mount: options.vault.mount,
@@ -182,7 +185,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     },
     secretSync,
     workloads,
-    databases: createDatabases({ ...context, workloads: cache.workloads }),
+    databases: createDatabases({ ...context, api: sharedApi, workloads: cache.workloads }),
     snapshots: snapshotContext && createSnapshots(snapshotContext),
     deployer,
     certificates,

@@ -11,13 +11,22 @@ export interface Leases {
    */
   replace(lease: Lease, call: Call): Promise<Lease>;
   get(name: string, call: Call): Promise<Lease | undefined>;
-  /** All Leases with this label, sorted by name. Without a value, any value matches. */
-  list(label: { readonly key: string; readonly value?: string }, call: Call): Promise<readonly Lease[]>;
+  /** The Leases that match, sorted by name. */
+  list(label: LeaseSelector, call: Call): Promise<readonly Lease[]>;
   /**
    * Removes a Lease unless it has changed since it was read. A missing Lease is not an error. Throws
    * kubernetes-conflict.
    */
   remove(lease: Lease, call: Call): Promise<void>;
+}
+
+export interface LeaseSelector {
+  /** A label that the Lease must have. */
+  readonly key: string;
+  /** Default: any value. */
+  readonly value?: string;
+  /** A label that the Lease must not have. */
+  readonly without?: string;
 }
 
 export interface NewLease {

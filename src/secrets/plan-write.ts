@@ -9,6 +9,7 @@ import { count } from '../core/text.ts';
 import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
 import type { DatabaseUsage } from '../delivery/database-usage.ts';
 import { findDatabaseUsage, isSetInDatabase } from '../delivery/database-usage.ts';
+import { findOtherHolders } from '../delivery/other-holders.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfKeys } from '../delivery/recipients.ts';
@@ -96,10 +97,13 @@ export async function planVersion(context: VersionContext, request: VersionReque
     { target, words },
     affected.map((reader) => ({ reader, updateBlocker: recipients.updateBlockerOf?.(reader) })),
   );
-  const databases = await findDatabaseUsage(context, { readers: affected, path, properties }, context.call);
+  const [databases, holders] = await Promise.all([
+    findDatabaseUsage(context, { readers: affected, path, properties }, context.call),
+    findOtherHolders(context, recipients.locations),
+  ]);
   const delivery = await planDelivery(
     context,
-    { ...recipients, databases },
+    { ...recipients, databases, holders },
     {
       mode,
       doing: `${words.doing} ${target}`,

@@ -58,7 +58,11 @@ test('an operation keeps its lock if the API server fails while another replica 
   const options = { records: recordsIn(leases), clock: systemClock };
   const entry = { locks: [{ key: 'kv/media/jellyfin', what: 'rotating it' }] } as JournalEntry;
   const acquire = () =>
-    acquireLocks(options, 'one', entry, { signal: new AbortController().signal, requestId: 'r' });
+    acquireLocks(
+      options,
+      { id: 'one', entry, acquired: new Map() },
+      { signal: new AbortController().signal, requestId: 'r' },
+    );
   await acquire();
   vi.spyOn(leases, 'create').mockRejectedValueOnce(fault('kubernetes-unreachable'));
   await expect(acquire()).rejects.toMatchObject({ code: 'kubernetes-unreachable' });

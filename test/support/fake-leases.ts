@@ -1,6 +1,6 @@
 /** An in-memory fake of the Leases port. */
 
-import type { Lease, Leases, NewLease } from '../../src/ports/leases.ts';
+import type { Lease, LeaseSelector, Leases, NewLease } from '../../src/ports/leases.ts';
 import { fault } from './fake-vault.ts';
 
 /**
@@ -31,9 +31,9 @@ export class FakeLeases implements Leases {
     return structuredClone(this.stored.get(name));
   }
 
-  async list({ key, value }: { readonly key: string; readonly value?: string }) {
-    const found = [...this.stored.values()].filter(({ labels }) =>
-      value === undefined ? key in labels : labels[key] === value,
+  async list({ key, value, without = '' }: LeaseSelector) {
+    const found = [...this.stored.values()].filter(
+      ({ labels }) => !(without in labels) && (value === undefined ? key in labels : labels[key] === value),
     );
     return structuredClone(found.toSorted((a, b) => (a.name < b.name ? -1 : 1)));
   }

@@ -56,13 +56,14 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
       const answer = await undefinedIfMissing(api.get(whereOf(name), `reading the lease ${name}`, call));
       return answer === undefined ? undefined : parseLease(answer, name);
     },
-    async list({ key, value }, call) {
+    async list({ key, value, without }, call) {
+      const required = value === undefined ? key : `${key}=${value}`;
       const leases: Lease[] = [];
       const where = { kind: 'Lease', namespace } as const;
       const request = { verb: 'list', where, doing: 'listing operation leases' } as const;
       const fetch = (page: Readonly<Record<string, string>>) =>
         api.get(where, request.doing, call, {
-          labelSelector: value === undefined ? key : `${key}=${value}`,
+          labelSelector: without === undefined ? required : `${required},!${without}`,
           ...page,
         });
       for await (const { items } of listPages(request, fetch)) {

@@ -1,10 +1,12 @@
 /** The dependencies for finding the other holders of a value. */
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { SecretTriggers, WorkloadIndex } from '../workloads/workload-index.ts';
 
 export interface HoldersContext {
   readonly api: KubernetesApi;
+  readonly clock: Clock;
   readonly workloads: WorkloadIndex;
   readonly secrets: Pick<SecretTriggers, 'annotationsOf'>;
   /** The bot's KV mount. */

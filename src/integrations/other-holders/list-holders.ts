@@ -25,12 +25,12 @@ export interface HolderSource {
   ) => (Pick<UnverifiableHolder, 'why'> & Partial<UnverifiableHolder>) | undefined;
 }
 
-/** Returns no holders if the kind isn't installed. Objects are dropped page by page. */
+/** Returns undefined if the kind isn't installed. Objects are dropped page by page. */
 export async function listHolders(
   api: KubernetesApi,
   source: HolderSource,
   call: Call,
-): Promise<readonly UnverifiableHolder[]> {
+): Promise<readonly UnverifiableHolder[] | undefined> {
   const { kind, namespace, fieldSelector } = source;
   const where = { kind, namespace };
   const doing = `listing ${describeResource(where)}`;
@@ -45,7 +45,7 @@ export async function listHolders(
     if (!isRecoverable(error, call)) throw error;
     const isDenied = error.code === 'kubernetes-denied';
     if (error.code === 'kubernetes-missing' || (isDenied && (await isNotInstalled(api, kind, call))))
-      return [];
+      return undefined;
     const fix = isDenied
       ? `Upgrade the Helm chart, or add \`list\` on \`${resources[kind].plural}\` to the bot’s ClusterRole.`
       : 'Check the API server, then try again.';

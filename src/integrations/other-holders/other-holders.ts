@@ -1,17 +1,35 @@
 /** Finds the objects that may have a value, but that the bot can neither update nor verify. */
 
 import pLimit from 'p-limit';
+import type { ResourceKind } from '../../clients/kubernetes/resources.ts';
 import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
+import type { Call } from '../../core/call.ts';
+import type { UnverifiableHolder } from '../../ports/other-holders.ts';
 import type { Workloads } from '../../ports/workloads.ts';
 import type { HoldersContext } from './context.ts';
 import { flaggerPrimaries, secretCopies } from './copies.ts';
 import { agentWorkloads, directReaderSources } from './direct-readers.ts';
+import type { HolderSource } from './list-holders.ts';
 import { listHolders } from './list-holders.ts';
 import { pushSecretSource } from './push-secrets.ts';
 import { podSource } from './unwatched-pods.ts';
 
+/**
+ * How long a kind that isn't installed is skipped. It is too short for an operator to be installed, start, and deliver
+ * a value.
+ */
+const notInstalledMs = 5_000;
+
 /** The kinds that aren't cached are listed for each search, so they add no watch and don't delay startup. */
 export function createHolderSearch(context: HoldersContext): Workloads['otherHolders'] {
+  const skippedUntil = new Map<ResourceKind, number>();
+  async function list(source: HolderSource, call: Call): Promise<readonly UnverifiableHolder[]> {
+    const now = context.clock.monotonic();
+    if (now < (skippedUntil.get(source.kind) ?? now)) return [];
+    const holders = await listHolders(context.api, source, call);
+    if (holders === undefined) skippedUntil.set(source.kind, now + notInstalledMs);
+    return holders ?? [];
+  }
   return async (locations, call) => {
     context.requireCaches();
     const namespaces = new Set(locations.secrets.map(({ namespace }) => namespace));
@@ -23,9 +41,7 @@ export function createHolderSearch(context: HoldersContext): Workloads['otherHol
       ]),
     ];
     const limit = pLimit(maxConcurrentRequests);
-    const listed = await Promise.all(
-      sources.map((each) => limit(() => listHolders(context.api, each, call))),
-    );
+    const listed = await Promise.all(sources.map((each) => limit(() => list(each, call))));
     return [
       ...locations.secrets.flatMap((secret) => [
         ...secretCopies(context, secret),

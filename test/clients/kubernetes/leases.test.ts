@@ -58,6 +58,14 @@ describe.each([
     const found = await leases.list({ key: 'chatelaine.dev/kind', value: 'operation' }, call());
     expect(found.map((each) => each.name)).toEqual(['op-1', 'op-2', 'op-3']);
   });
+
+  test('is left out of a list that excludes one of its labels', async () => {
+    const leases = await open();
+    await leases.create(journal, call());
+    await leases.create({ ...journal, name: 'op-2', labels: { ...journal.labels, done: 'true' } }, call());
+    const found = await leases.list({ key: 'chatelaine.dev/kind', without: 'done' }, call());
+    expect(found.map((each) => each.name)).toEqual(['op-1']);
+  });
 });
 
 test('a failed write of a Lease is an error', async () => {

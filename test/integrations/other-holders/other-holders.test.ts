@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { listAt, objectsAt } from '../../../playground/kubernetes/api/kube-object.ts';
-import { RoleName, VaultMount } from '../../../src/core/names.ts';
+import { systemClock } from '../../../src/core/clock.ts';
+import { RoleName, VaultMount, VaultPath } from '../../../src/core/names.ts';
 import { call, manifest, name, startCluster, type TestCluster } from '../cluster.ts';
 import { deployment, namesFound, ownedBy, podUsing, search } from './objects.ts';
 
@@ -149,6 +150,24 @@ describe('a kind that the bot may not list', () => {
     expect(await search(cluster)).toEqual([
       { kind: '', name: label, why: expect.stringContaining(`add \`list\` on \`${resource}\``) },
     ]);
+  });
+
+  test('is skipped for five seconds if it isn’t installed, and is then listed again', async () => {
+    let now = 0;
+    const cluster = await startCluster({
+      objects: [
+        providerClass('shop/vault', { provider: 'vault', parameters: { objects: 'secretPath: kv/data/a' } }),
+      ],
+      options: { clock: { ...systemClock, monotonic: () => now } },
+    });
+    const find = () =>
+      cluster.adapter.workloads.otherHolders({ secrets: [], paths: [VaultPath.parse('a')] }, call());
+    cluster.standIn.faults.missingGroups.add('secrets-store.csi.x-k8s.io');
+    await find();
+    cluster.standIn.faults.missingGroups.clear();
+    expect(await find()).toEqual([]);
+    now += 5_000;
+    expect(await find()).toMatchObject([{ kind: 'SecretProviderClass', name: 'vault' }]);
   });
 
   test('has no holders if it isn’t installed', async () => {

@@ -20,6 +20,8 @@ export interface PlaygroundOptions {
   readonly real: boolean;
   /** Configures a single user, robin, whose merge counts as approval. */
   readonly alone: boolean;
+  /** The number of clusters. If there are several, the bot's own is `production`. */
+  readonly clusters: number;
   readonly help: boolean;
 }
 
@@ -36,6 +38,7 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
       transcript: { type: 'string' },
       real: { type: 'boolean', default: false },
       alone: { type: 'boolean', default: false },
+      clusters: { type: 'string', default: '1' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -44,7 +47,13 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
     throw new TypeError('--port is a number from 0 to 65535');
   const lines = tokens.flatMap((token) => (token.kind === 'option' ? lineOf(token.name, token.value) : []));
   const { as, help, real, alone, transcript } = values;
-  return { port, lines, as, help, real, alone, transcript };
+  return { clusters: readClusters(values.clusters, real), port, lines, as, help, real, alone, transcript };
+}
+
+function readClusters(text: string, real: boolean): number {
+  if (!/^(?:[1-9]|10)$/.test(text)) throw new TypeError('--clusters must be a number from 1 to 10');
+  if (real && text !== '1') throw new TypeError('--clusters can’t be used with --real');
+  return Number(text);
 }
 
 /** Converts one --say or --git option to a line. Other options yield no line. */

@@ -1,5 +1,7 @@
 /** Builds the page's status panels for the mock servers. */
 
+import { remotePanels } from './clusters/page.ts';
+import type { RemoteCluster } from './clusters/remote-cluster.ts';
 import { externalSecretRows, workloadKinds, workloadRows } from './page/cluster-rows.ts';
 import type { PagePanel, PanelRow } from './page/panels.ts';
 import { slackPanel } from './page/slack-panel.ts';
@@ -7,8 +9,9 @@ import { undoPanel } from './page/undo-panel.ts';
 import type { World } from './world.ts';
 
 /** Returns the panels that the page shows next to the conversation. They never contain secret values. */
-export function panelsOf(world: World): readonly PagePanel[] {
+export function panelsOf(world: World, remotes: readonly RemoteCluster[] = []): readonly PagePanel[] {
   const { kubernetes, vault } = world;
+  const where = remotes.length === 0 ? '' : ' in production';
   return [
     undoPanel(world.slack, (path, version) => {
       const data = vault.read(path, version)?.data;
@@ -18,14 +21,15 @@ export function panelsOf(world: World): readonly PagePanel[] {
     { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
     { id: 'access', title: 'Temporary access (/secret lease)', rows: () => accessRows(world) },
     { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },
+    ...remotes.flatMap(remotePanels),
     {
       id: 'external-secrets',
-      title: 'ExternalSecrets',
+      title: `ExternalSecrets${where}`,
       rows: () => externalSecretRows(kubernetes.objects('ExternalSecret')),
     },
     {
       id: 'workloads',
-      title: 'Workloads',
+      title: `Workloads${where}`,
       rows: () => workloadRows(workloadKinds.flatMap((kind) => kubernetes.objects(kind))),
     },
     slackPanel(world.slack),

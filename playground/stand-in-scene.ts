@@ -1,5 +1,8 @@
 /** Sets up the default playground scene, in which every server is a mock. */
 
+import { remoteSwitches } from './clusters/page.ts';
+import type { ClustersOptions, ClustersWorld } from './clusters/world.ts';
+import { startClustersWorld } from './clusters/world.ts';
 import { pageOnLoopback } from './configuration.ts';
 import { standInHost } from './git-host/stand-in-website.ts';
 import type { JsonObject, Manifest } from './kubernetes/api/kube-object.ts';
@@ -7,12 +10,13 @@ import { valueAt } from './kubernetes/api/kube-object.ts';
 import type { Scene } from './scene.ts';
 import { panelsOf } from './stand-in-panels.ts';
 import { switchesOf } from './stand-in-switches.ts';
-import type { World, WorldOptions } from './world.ts';
+import type { World } from './world.ts';
 import { startWorld } from './world.ts';
 
 /** Starts a scene of mocks, which needs nothing but Node. */
-export async function openStandInScene(options: WorldOptions): Promise<Scene> {
-  const world = await startWorld({
+export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
+  const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
+  const world: World & Partial<ClustersWorld> = await start({
     ...options,
     configuration: { ...(await pageOnLoopback()), ...options.configuration },
   });
@@ -21,14 +25,17 @@ export async function openStandInScene(options: WorldOptions): Promise<Scene> {
   const lastRotation = world.vault.database.credentials('wallabag-a')?.['last_vault_rotation'];
   const known = ['a', '7f3a9c2e', new Date().toISOString(), lastRotation, 'proven'].join('|');
   await setActiveLogin(world, 'a', 'home/wallabag', { 'chatelaine-login': known });
-  const { slack, gitHost, config, env } = world;
+  const { slack, gitHost, config, env, remotes = [] } = world;
   return {
     slack,
     git: standInHost(gitHost),
     config,
     env,
-    panels: panelsOf(world),
-    switches: switchesOf(world),
+    panels: panelsOf(world, remotes),
+    switches: [
+      ...remotes.flatMap(remoteSwitches),
+      ...switchesOf(world, remotes.length === 0 ? undefined : 'production'),
+    ],
     close: () => world.close(),
   };
 }

@@ -4,8 +4,12 @@ import type { PageSwitch } from './page/panels.ts';
 import { slackSwitches } from './page/slack-panel.ts';
 import type { World } from './world.ts';
 
-/** Returns the page's switches, each of which turns a fault on or off at runtime. */
-export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readonly PageSwitch[] {
+/** Returns the page's switches, each of which turns a fault on or off at runtime. `cluster` names the bot's own. */
+export function switchesOf(
+  { slack, vault, kubernetes, gitHost }: World,
+  cluster?: string,
+): readonly PageSwitch[] {
+  const group = cluster === undefined ? 'Kubernetes' : `Kubernetes (${cluster})`;
   return [
     ...slackSwitches(slack),
     createSwitch('vault-down', 'Vault', 'Unreachable', booleanFault(vault.faults, 'down')),
@@ -31,25 +35,20 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
         vault.faults.loseAnswer = on ? 1 : 0;
       },
     },
-    createSwitch('kubernetes-down', 'Kubernetes', 'Unreachable', booleanFault(kubernetes.faults, 'down')),
+    createSwitch('kubernetes-down', group, 'Unreachable', booleanFault(kubernetes.faults, 'down')),
     createSwitch(
       'kubernetes-policy',
-      'Kubernetes',
+      group,
       'Admission policy not enforced',
       booleanFault(kubernetes.faults, 'noAdmissionPolicy'),
     ),
     createSwitch(
       'kubernetes-store',
-      'Kubernetes',
+      group,
       'Vault denies External Secrets',
       booleanFault(kubernetes.faults, 'storeDenied'),
     ),
-    createSwitch(
-      'kubernetes-jobs',
-      'Kubernetes',
-      'Snapshot Jobs fail',
-      booleanFault(kubernetes.faults, 'jobsFail'),
-    ),
+    createSwitch('kubernetes-jobs', group, 'Snapshot Jobs fail', booleanFault(kubernetes.faults, 'jobsFail')),
     createSwitch('postgres-down', 'PostgreSQL', 'Down', booleanFault(kubernetes.faults, 'databaseDown')),
     createSwitch(
       'postgres-operator',
@@ -57,12 +56,18 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
       'The CloudNativePG operator is down',
       booleanFault(kubernetes.faults, 'databaseOperatorAway'),
     ),
-    jellyfinSwitch(
+    createSwitch(
       'kubernetes-frozen',
+      group,
       'media/jellyfin never syncs',
-      kubernetes.faults.frozenExternalSecrets,
+      jellyfinFault(kubernetes.faults.frozenExternalSecrets),
     ),
-    jellyfinSwitch('kubernetes-stuck', 'The media/jellyfin rollout hangs', kubernetes.faults.stuckRollouts),
+    createSwitch(
+      'kubernetes-stuck',
+      group,
+      'The media/jellyfin rollout hangs',
+      jellyfinFault(kubernetes.faults.stuckRollouts),
+    ),
     ...gitHostSwitches(gitHost),
   ];
 }
@@ -106,11 +111,11 @@ interface OnOff {
   readonly set: (on: boolean) => void;
 }
 
-function createSwitch(id: string, group: string, label: string, state: OnOff): PageSwitch {
+export function createSwitch(id: string, group: string, label: string, state: OnOff): PageSwitch {
   return { id, group, label, ...state };
 }
 
-function booleanFault<Key extends string>(faults: { [K in Key]: boolean }, key: Key): OnOff {
+export function booleanFault<Key extends string>(faults: { [K in Key]: boolean }, key: Key): OnOff {
   return {
     get: () => faults[key],
     set: (on) => {
@@ -128,12 +133,9 @@ function slowFault(faults: { slow: number }): OnOff {
   };
 }
 
-function jellyfinSwitch(id: string, label: string, names: Set<string>): PageSwitch {
+export function jellyfinFault(names: Set<string>): OnOff {
   const name = 'media/jellyfin';
   return {
-    id,
-    group: 'Kubernetes',
-    label,
     get: () => names.has(name),
     set: (on) => {
       if (on) names.add(name);

@@ -28,6 +28,12 @@ export const playgroundSpec: CommandSpec = {
         'User who sends the messages: robin (can rotate and propose in media and home), ada (admin) or sam (read-only). Default: robin',
     },
     {
+      name: 'clusters',
+      value: 'N',
+      description:
+        'Number of clusters, up to 10 (default: 1). With 2, staging and production both read media/jellyfin',
+    },
+    {
       name: 'alone',
       description: 'Simulate a homelab with one admin, robin, whose merge counts as approval',
     },

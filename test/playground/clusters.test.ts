@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RemoteCluster } from '../../playground/clusters/remote-cluster.ts';
 import { type FleetShape, startClustersWorld } from '../../playground/clusters/world.ts';
+import { readOptions } from '../../playground/options.ts';
 import { appState, clustersOf } from '../support/fleet-world.ts';
 
 async function start(shape: FleetShape) {
@@ -44,5 +45,19 @@ describe('the mock clusters', { timeout: 60_000 }, () => {
     expect(await statusOfList(staging)).toBe(401);
     staging.renewToken();
     expect(await statusOfList(staging)).toBe(200);
+  });
+});
+
+describe('--clusters', () => {
+  it('defaults to one cluster', () => {
+    expect([readOptions([]).clusters, readOptions(['--clusters', '2']).clusters]).toEqual([1, 2]);
+  });
+
+  it.each(['0', '11', '1.5', 'two', ''])('rejects “%s”', (count) => {
+    expect(() => readOptions(['--clusters', count])).toThrow('a number from 1 to 10');
+  });
+
+  it('is not available with real servers', () => {
+    expect(() => readOptions(['--clusters', '2', '--real'])).toThrow('can’t be used with --real');
   });
 });

@@ -1,3 +1,9 @@
+/**
+ * `npm run bench -- [NAME…]`: runs the named benchmarks. The default is all those on mock servers, and `--real` selects
+ * all those on real servers. A missed target is marked but doesn't fail the run, because it also depends on what else
+ * the machine is doing.
+ */
+
 import { parseArgs } from 'node:util';
 import { buildBundle } from './build-bundle.ts';
 import { describeLoad, describeMachine } from './describe-machine.ts';
@@ -5,58 +11,77 @@ import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
 import { measureFullCache } from './measure-cache.ts';
 import { measureCli } from './measure-cli.ts';
+import { measureIdle } from './measure-idle.ts';
+import { measureLeak } from './measure-leak.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
-import { measureReal } from './real/measure-real.ts';
+import { measureDetection } from './real/detect.ts';
+import { measureHealing } from './real/heal.ts';
+import { measureDatabases } from './real/measure-databases.ts';
+import { measureGrowth } from './real/measure-growth.ts';
+import { measureLive } from './real/measure-live.ts';
+import { measureMany } from './real/measure-many.ts';
+import { withRealServers } from './real/with-real-servers.ts';
 import { formatReport, type Row } from './report.ts';
 
-/*
- * `npm run bench`: how fast the bot is on the stand-ins, in one run; with `-- --real` on the real servers. A target that is missed is marked and is no
- * failure: what else the machine does is part of every figure. Exits 1 only when something could not be measured.
- */
-
-/** On real servers of a quiet machine External Secrets took 85 ms, in the median, to answer a mark. */
+/** The median time that the real External Secrets takes for a forced sync on a quiet machine. */
 const realReconcileMs = 85;
 
-const say = (what: string): void => void process.stderr.write(`${what} …\n`);
+let built: string | undefined;
 
-async function measureStandIns(): Promise<readonly Row[]> {
-  const bundle = buildBundle();
-  const parts: readonly (readonly [string, () => Promise<readonly Row[]>])[] = [
-    ['acknowledgements', () => measureAcknowledgement(bundle)],
-    [
-      'rotations',
-      () =>
-        measureRotation({
-          name: 'ESO as real, pods at once',
-          reconcileMs: realReconcileMs,
-          rolloutMs: 1,
-          rounds: 40,
-          target: 1.15,
-        }),
-    ],
-    [
-      'rotations without any waiting',
-      () => measureRotation({ name: 'nothing waited for', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
-    ],
-    ['parsers', async () => measureParsers()],
-    ['a full cache', () => measureFullCache(bundle)],
-    ['the CLI', () => measureCli(bundle)],
-    ['starts', () => measureStart(bundle)],
-  ];
-  const rows: Row[] = [];
-  for (const [name, measure] of parts) {
-    say(`measuring ${name}`);
-    rows.push(...(await measure()));
-  }
-  return rows;
+function bundle(): string {
+  built ??= buildBundle();
+  return built;
 }
 
-function measure(): Promise<readonly Row[]> {
-  const { values } = parseArgs({ options: { real: { type: 'boolean' }, against: { type: 'string' } } });
+const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
+  acknowledgement: () => measureAcknowledgement(bundle()),
+  rotation: () =>
+    measureRotation({
+      name: 'realistic sync',
+      reconcileMs: realReconcileMs,
+      rolloutMs: 1,
+      rounds: 40,
+      target: 1.15,
+    }),
+  'instant-rotation': () =>
+    measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
+  parsers: async () => measureParsers(),
+  cache: () => measureFullCache(bundle()),
+  idle: () => measureIdle(bundle()),
+  leak: () => measureLeak(bundle()),
+  cli: () => measureCli(bundle()),
+  start: () => measureStart(bundle()),
+  'real-rotation': () => withRealServers(measureLive),
+  'real-concurrent': () => withRealServers(measureMany),
+  'real-sync': () => withRealServers(measureGrowth),
+  'real-database': measureDatabases,
+  'real-alerts': measureDetection,
+  'real-resync': measureHealing,
+};
+
+async function measure(): Promise<readonly Row[]> {
+  const options = { real: { type: 'boolean', default: false }, against: { type: 'string' } } as const;
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
   if (values.against !== undefined) return measureAgainst(values.against);
-  return values.real === true ? measureReal(say) : measureStandIns();
+  const all = Object.keys(benchmarks);
+  const unknown = positionals.find((name) => !all.includes(name));
+  if (unknown !== undefined) {
+    console.error(`There is no benchmark named ${unknown}. Choose from: ${all.join(', ')}`);
+    process.exit(2);
+  }
+  const names =
+    positionals.length > 0 ? positionals : all.filter((name) => name.startsWith('real-') === values.real);
+  const rows: Row[] = [];
+  for (const name of names) {
+    console.error(`Running ${name}`);
+    const measured = (await benchmarks[name]?.()) ?? [];
+    // A full run takes many minutes, so results are also printed as they arrive.
+    if (names.length > 1) for (const row of measured) console.error(`  ${row.what}: ${row.measured}`);
+    rows.push(...measured);
+  }
+  return rows;
 }
 
 console.log(describeMachine());

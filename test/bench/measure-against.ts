@@ -1,19 +1,17 @@
 /** Compares this checkout with another one, by running their bundles in turn against the same mock servers. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { freePort } from '../../playground/free-port.ts';
 import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
 import type { World } from '../../playground/world.ts';
-import { startWorld } from '../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
 import { settledMemory } from './measure-cache.ts';
 import type { Row } from './report.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
-import type { Child } from './start-child.ts';
-import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
+import type { BenchOptions } from './with-bot.ts';
+import { withBot } from './with-bot.ts';
 
 const rounds = 20;
 const rotationsPerRound = 8;
@@ -54,6 +52,7 @@ export async function measureAgainst(checkout: string): Promise<readonly Row[]> 
 
 async function measureRotations(bundle: string, record: AddSample): Promise<void> {
   const options = {
+    ...commonOptions,
     seed: clusterSeed(rotationsPerRound + 1),
     vaultSeed: vaultSeed(rotationsPerRound + 1),
     // External Secrets takes as long as the real one does; pods are ready at once.
@@ -72,37 +71,25 @@ async function measureRotations(bundle: string, record: AddSample): Promise<void
 
 async function measureFullCache(bundle: string, record: AddSample): Promise<void> {
   const objects = [...seedHomelab().objects, ...seedSynthetic(externalSecrets).objects];
-  await withBot(bundle, { seed: { objects } }, async (_world, bot, startMs) => {
+  await withBot(bundle, { ...commonOptions, seed: { objects } }, async (_world, bot, startMs) => {
     record(`start to ready with ${externalSecrets} ExternalSecrets, ms`, startMs);
     record(`resident memory with ${externalSecrets} ExternalSecrets, MB`, await settledMemory(bot));
   });
 }
 
-async function withBot(
-  bundle: string,
-  options: Parameters<typeof startWorld>[0],
-  measure: (world: World, bot: Child, startMs: number) => Promise<void>,
-): Promise<void> {
-  const port = await freePort();
-  const grants = [{ to: [people.admin], may: ['read', 'rotate'], namespaces: ['*'] }];
-  const world = await startWorld({
-    ...options,
-    rateLimits: false,
-    configuration: { web: { port }, grants, alerts: undefined },
-  });
+/** The settings that every release accepts. */
+const commonOptions: BenchOptions = {
+  configuration: {
+    grants: [{ to: [people.admin], may: ['read', 'rotate'], namespaces: ['*'] }],
+    alerts: undefined,
+  },
   // Earlier releases don't know that the `vault-active` Service, which the seeded store uses, is the same Vault.
-  const configuration = readFileSync(world.config, 'utf8');
-  writeFileSync(world.config, configuration.replace('//vault.security.svc', '//vault-active.security.svc'));
-  const began = performance.now();
-  const bot = startChild([bundle, '--config', world.config], { env: world.env });
-  try {
-    await untilReady(port, bot);
-    await measure(world, bot, performance.now() - began);
-  } finally {
-    await bot.stop();
-    await world.close();
-  }
-}
+  prepare: ({ config }) =>
+    writeFileSync(
+      config,
+      readFileSync(config, 'utf8').replace('//vault.security.svc', '//vault-active.security.svc'),
+    ),
+};
 
 async function rotate({ slack }: World, app: string): Promise<number> {
   const began = performance.now();

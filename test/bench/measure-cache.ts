@@ -6,14 +6,15 @@ import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import type { World } from '../../playground/world.ts';
 import { startWorld } from '../../playground/world.ts';
 import type { Row } from './report.ts';
-import { milliseconds } from './report.ts';
+import { judge, milliseconds } from './report.ts';
 import type { Child } from './start-child.ts';
 import { pause, startChild, untilReady } from './start-child.ts';
 import { median, percentile } from './statistics.ts';
 
 const externalSecrets = 10_000;
 const warmUps = 5;
-const rounds = 30;
+/** With fewer samples, the p99 would be the slowest one. */
+const rounds = 300;
 
 /**
  * The bundle with 10,000 ExternalSecrets in its cache: how soon it is ready, how much memory it keeps, and how long
@@ -42,6 +43,7 @@ export async function measureFullCache(bundle: string): Promise<readonly Row[]> 
         target: 'p99 < 50 ms',
         met: percentile(all, 99) < 50,
       },
+      judge('  p99 as a ratio to the median', percentile(all, 99) / median(all), 2),
       { what: '/secret list of one namespace, 200 of them', measured: describe(some) },
       { what: `start to ready, bundle, ${externalSecrets} ExternalSecrets`, measured: milliseconds(ready) },
       ...memoryRows(idle, afterwards, plain),

@@ -7,6 +7,11 @@ export interface Row {
   readonly met?: boolean;
 }
 
+/** A row for a ratio that must not exceed `max`. */
+export function judge(what: string, ratio: number, max: number): Row {
+  return { what, measured: ratio.toFixed(2), target: `≤ ${max}`, met: ratio <= max };
+}
+
 /** The table as text; what is missed is marked, and counted in the last line. */
 export function formatReport(rows: readonly Row[]): string {
   const cells = [

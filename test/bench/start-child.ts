@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { readImage } from './read-image.ts';
 
 /** A program that is measured, in a process of its own: what the stand-ins cost is not its cost. */
@@ -7,6 +7,10 @@ export interface Child {
   readonly process: ChildProcess;
   /** Resident memory now, in MB; undefined where the system has no /proc. */
   residentMb(): number | undefined;
+  /** The highest resident memory so far, in MB. NaN without /proc. */
+  peakMb(): number;
+  /** The CPU time of all threads so far. Throws without /proc. */
+  cpuMs(): number;
   /** Ends it and resolves when it is gone. Safe to repeat. */
   stop(): Promise<void>;
 }
@@ -31,7 +35,9 @@ export function startChild(argv: readonly string[], options: ChildOptions = {}):
   const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   return {
     process: child,
-    residentMb: () => residentOf(child.pid),
+    residentMb: () => memoryOf(child.pid, 'VmRSS'),
+    peakMb: () => memoryOf(child.pid, 'VmHWM') ?? Number.NaN,
+    cpuMs: () => cpuOf(child.pid),
     async stop() {
       child.kill('SIGTERM');
       await gone;
@@ -39,9 +45,18 @@ export function startChild(argv: readonly string[], options: ChildOptions = {}):
   };
 }
 
-function residentOf(pid: number | undefined): number | undefined {
+function cpuOf(pid: number | undefined): number {
+  const nanoseconds = readdirSync(`/proc/${pid}/task`).map((thread) =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10),
+  );
+  return nanoseconds.reduce((sum, each) => sum + each, 0) / 1e6;
+}
+
+function memoryOf(pid: number | undefined, field: 'VmRSS' | 'VmHWM'): number | undefined {
   try {
-    const kilobytes = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+    const kilobytes = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(
+      readFileSync(`/proc/${pid}/status`, 'utf8'),
+    )?.[1];
     return kilobytes === undefined ? undefined : (Number(kilobytes) * 1024) / 1e6;
   } catch {
     return undefined;

@@ -29,8 +29,8 @@ export async function measureHealing(): Promise<readonly Row[]> {
       {
         what: `healing ${many} ExternalSecrets once Vault is seen to serve, as a ratio to a bare loop that marks the store and all of them at once`,
         measured: `${ratio.toFixed(2)} (median ${milliseconds(median(own))} and ${milliseconds(median(bare))})`,
-        target: '≤ 1.25',
-        met: ratio <= 1.25,
+        target: '≤ 1.2',
+        met: ratio <= 1.2,
       },
       { what: 'the same from the unseal itself', measured: `median ${milliseconds(median(whole))}` },
     ];

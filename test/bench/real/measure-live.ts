@@ -1,5 +1,5 @@
 import type { Plan } from '../plan.ts';
-import { milliseconds, type Row } from '../report.ts';
+import { judge, milliseconds, type Row } from '../report.ts';
 import { median, pairedRatio, percentile } from '../statistics.ts';
 import { addSecrets, ask, openSide, type RealBench, type Side, startBot } from './open-bench.ts';
 import { leastOf } from './plan-least.ts';
@@ -80,12 +80,6 @@ function rowsOf(samples: Readonly<Record<Who, readonly number[]>>): readonly Row
     samples[who].length === 0
       ? 'not measured: there is no kubectl'
       : `median ${milliseconds(median(samples[who]))}, p99 ${milliseconds(percentile(samples[who], 99))}`;
-  const judge = (what: string, ratio: number, most: number): Row => ({
-    what,
-    measured: ratio.toFixed(2),
-    target: `≤ ${most}`,
-    met: ratio <= most,
-  });
   const { bot, same, least, script } = samples;
   return [
     { what: 'rotate until live, the least: four calls in a bare loop', measured: show('least') },
@@ -93,7 +87,7 @@ function rowsOf(samples: Readonly<Record<Who, readonly number[]>>): readonly Row
     { what: "rotate until live, an expert's shell script", measured: show('script') },
     { what: 'rotate until live, Chatelaine', measured: show('bot') },
     judge('  as a ratio to the same calls', pairedRatio(bot, same), 1.25),
-    { what: '  as a ratio to the least', measured: pairedRatio(bot, least).toFixed(2) },
+    judge('  as a ratio to the four calls', pairedRatio(bot, least), 1.5),
     ...(script.length === 0 ? [] : [judge('  as a ratio to the script', median(bot) / median(script), 0.35)]),
   ];
 }

@@ -82,12 +82,12 @@ function rowsOf({
     { what: `${atOnce} at once: all calls of the bot in a bare loop`, measured: rate(ofSame) },
     { what: `${atOnce} at once: rotations by Chatelaine`, measured: rate(ofAll) },
     { what: '  as a ratio to the same calls in a bare loop', measured: (ofAll / ofSame).toFixed(2) },
-    { what: '  as a ratio to the least until live', measured: (ofAll / ofLeast).toFixed(2) },
+    { what: '  as a ratio to the bare writes', measured: (ofAll / bare).toFixed(2) },
     {
-      what: '  as a ratio to the bare writes',
-      measured: (ofAll / bare).toFixed(2),
+      what: '  as a ratio to the four calls',
+      measured: (ofAll / ofLeast).toFixed(2),
       target: '≥ 0.8',
-      met: ofAll / bare >= 0.8,
+      met: ofAll / ofLeast >= 0.8,
     },
   ];
 }

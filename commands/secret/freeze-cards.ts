@@ -30,7 +30,17 @@ export function uncheckedCard(done: Card, scope: FreezeScope): Card {
  * The failure card for a scope that matches nothing. Threat: without it, a mistyped scope would be reported as frozen
  * while all writes continue.
  */
-export function nothingCoveredCard(scope: FreezeScope): Card {
+export function nothingCoveredCard(scope: FreezeScope, { fleet }: CommandContext): Card {
+  if (fleet?.clusters.some((cluster: string) => cluster === scope) === true) {
+    return {
+      state: 'failure',
+      title: `Nothing was frozen: ${scope} is a cluster, not a namespace`,
+      lines: [
+        ['To freeze the cluster, add a colon: ', { command: `/secret freeze ${scope}: --reason TEXT` }],
+      ],
+      actions: [{ label: `Freeze cluster ${scope}`, command: `secret freeze ${scope}:` }],
+    };
+  }
   return {
     state: 'failure',
     title: `Nothing was frozen: nothing matches ${scope}`,
@@ -43,7 +53,7 @@ export function nothingCoveredCard(scope: FreezeScope): Card {
 }
 
 export function frozenCard(
-  { permissions }: CommandContext,
+  { permissions, fleet }: CommandContext,
   { scope, reason }: Freeze,
   covered: string | undefined,
 ): Card {
@@ -53,6 +63,11 @@ export function frozenCard(
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `${covered === undefined ? '' : `The freeze covers ${covered}. `}Reason: ${quoted(reason)}.`,
+      ...(fleet?.clusters.some((cluster: string) => cluster === scope) === true
+        ? [
+            `This freezes the namespace ${scope}. To freeze the cluster of that name, use the scope \`${scope}:\`.`,
+          ]
+        : []),
       may.text === ''
         ? 'No one can lift this freeze. Add a grant with the thaw permission to the configuration.'
         : [

@@ -2,6 +2,7 @@
 
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
+import { clusterOf, withoutCluster } from '../../src/core/cluster-names.ts';
 import { quoted } from '../../src/core/message.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -12,20 +13,20 @@ import { freezeLine } from '../../src/freeze/status-lines.ts';
 import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
 import { visibleFreezes } from '../../src/freeze/visible-freezes.ts';
 import {
+  describePlace,
   describeWrites,
   describeWritesFirst,
-  everything,
   FreezeScope,
 } from '../../src/permissions/freeze-scope.ts';
 
 /** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
 export function overlaps(one: FreezeScope, other: FreezeScope): boolean {
-  const [first = '', second = ''] = [one, other].map((scope) => scope.split('/')[0]);
-  return [one, other].includes(everything) || first === second || `${first}${second}`.includes('*');
+  const namespaces = [one, other].map((scope) => withoutCluster(scope).split('/')[0] ?? '');
+  return mayBeEqual(namespaces) && mayBeEqual([one, other].map((scope) => clusterOf(scope) ?? '*'));
 }
 
-export function nameOf(scope: FreezeScope): string {
-  return scope === everything ? 'everything' : scope;
+function mayBeEqual([first = '', second = '']: readonly string[]): boolean {
+  return first === second || `${first}${second}`.includes('*');
 }
 
 export function clearedCard(rejected: RejectedRecord): Card {
@@ -59,10 +60,10 @@ export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: r
   const lines = [...others.map((each) => freezeLine(each, context.clock.now())), ...hiddenLines];
   return {
     state: 'failure',
-    title: `Nothing was thawed: no freeze has the scope ${nameOf(scope)}`,
+    title: `Nothing was thawed: no freeze has the scope ${describePlace(scope)}`,
     lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
     actions: others.map((each) => ({
-      label: `Thaw ${nameOf(each.scope)}`,
+      label: `Thaw ${describePlace(each.scope)}`,
       command: thawCommand(each.scope),
     })),
   };
@@ -78,7 +79,7 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     title:
       overlapping === undefined
         ? `${describeWritesFirst(freeze.scope)} are allowed again`
-        : `Lifted the freeze on ${nameOf(freeze.scope)}, but ${describeWrites(overlapping.scope)} are still frozen`,
+        : `Lifted the freeze on ${describePlace(freeze.scope)}, but ${describeWrites(overlapping.scope)} are still frozen`,
     lines: [
       ...others.map((each) => freezeLine(each, context.clock.now())),
       ...hiddenLines,
@@ -87,7 +88,9 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     ...(overlapping === undefined
       ? {}
       : {
-          actions: [{ label: `Thaw ${nameOf(overlapping.scope)}`, command: thawCommand(overlapping.scope) }],
+          actions: [
+            { label: `Thaw ${describePlace(overlapping.scope)}`, command: thawCommand(overlapping.scope) },
+          ],
         }),
     details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: ${quoted(freeze.reason)}.`]],
   };

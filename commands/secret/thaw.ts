@@ -1,6 +1,7 @@
 /** `secret thaw`: ends a freeze. */
 
 import { z } from 'zod';
+import { freezeCluster } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { everything, FreezeScope, parseScope } from '../../src/permissions/freeze-scope.ts';
 import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './thaw-cards.ts';
@@ -22,11 +23,12 @@ export const thaw = defineCommand({
       title: 'Scope',
       description: 'Scope of the freeze to lift (default: the freeze on everything)',
     }),
+    cluster: freezeCluster('Cluster of the freeze to lift'),
   }),
   positional: ['scope'],
-  async handler(context, { scope: typedScope }) {
+  async handler(context, { scope: typedScope, cluster }) {
     const { permissions, actor, freezes, call } = context;
-    const scope = parseScope(typedScope);
+    const scope = parseScope(typedScope, cluster);
     permissions.requireForFreeze(actor, 'thaw', scope);
     const answer = await freezes.thaw(scope, actor, call, scope === everything);
     if (answer.outcome === 'none') return { card: noFreezeCard(context, scope, answer.others) };

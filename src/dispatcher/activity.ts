@@ -5,6 +5,7 @@ import { mentionActor } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import { count } from '../core/text.ts';
 import type { FreezeStatus } from '../freeze/state.ts';
+import { recentThaws } from '../freeze/state.ts';
 import type { FreezeViewer } from '../freeze/visible-freezes.ts';
 import { maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';
@@ -54,7 +55,7 @@ export function listActivity(
 ): readonly ActivityEntry[] {
   const { permissions, actor } = viewer;
   const maySee = maySeeFreeze(viewer);
-  const { freezes, thawed } = frozen.unreadable === true ? { freezes: [], thawed: [] } : frozen;
+  const [freezes, thawed] = frozen.unreadable === true ? [[], []] : [frozen.freezes, recentThaws(frozen)];
   const all: readonly ActivityEntry[] = [
     ...versions.map((each) => ({
       at: each.at,

@@ -1,7 +1,7 @@
 /** The schemas of arguments that several commands share. */
 
 import { z } from 'zod';
-import { PropertyName, tidyName, VaultPath } from '../core/names.ts';
+import { ClusterName, PropertyName, tidyName, VaultPath } from '../core/names.ts';
 
 /** The schema of an argument that names a secret. The name is validated when the secret is looked up. */
 export function secretTarget() {
@@ -47,4 +47,9 @@ export function pathArgument() {
 
 export function reasonArgument(description = 'Reason to record with the change', isFreeText = true) {
   return z.string().min(1).max(300).optional().meta({ title: 'Reason', description, isFreeText });
+}
+
+/** Forms leave this field out, because the scope of a freeze can name the cluster too. */
+export function freezeCluster(description: string) {
+  return ClusterName.optional().meta({ title: 'Cluster', description, isAskedLater: true });
 }

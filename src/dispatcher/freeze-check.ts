@@ -1,10 +1,13 @@
 /** Refuses a command that a freeze blocks. */
 
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
 import { isKnownError } from '../core/errors.ts';
 import { formatObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { frozenError } from '../freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../freeze/state.ts';
 import type { Freezes } from '../freeze/store.ts';
+import type { ChangeView } from '../freeze/touched-clusters.ts';
+import { touchedInClusters } from '../freeze/touched-clusters.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import { everything } from '../permissions/freeze-scope.ts';
 import type { Permission } from '../permissions/permissions.ts';
@@ -13,7 +16,7 @@ import type { PathContext } from '../secrets/choose-path.ts';
 import { findSecretToChange } from '../secrets/choose-path.ts';
 import type { Command } from './command.ts';
 
-export interface FreezeCheckContext extends PathContext {
+export interface FreezeCheckContext extends PathContext, ChangeView {
   readonly freezes: Freezes;
   /** Whether `startFreezeCheck` was called for this request. */
   readonly isCheckStarted?: boolean;
@@ -56,7 +59,11 @@ const targetErrors = [
 ] as const;
 
 /** Lists the namespaces, secrets and paths that the command affects, as far as its arguments show. */
-async function touchedBy(context: PathContext, { permission }: Command, args: unknown): Promise<Touched> {
+async function touchedBy(
+  context: FreezeCheckContext,
+  { permission }: Command,
+  args: unknown,
+): Promise<Touched> {
   const given = args as { readonly target?: unknown; readonly properties?: unknown; readonly path?: unknown };
   const { target } = given;
   if (typeof target !== 'string') return undefined;
@@ -66,7 +73,10 @@ async function touchedBy(context: PathContext, { permission }: Command, args: un
     ? await findSecretToChange(context, request).catch(ignoreTargetError)
     : undefined;
   try {
-    return touchedOf(narrowed ?? context.secrets.find(target, permission, properties));
+    const secret = narrowed ?? context.secrets.find(target, permission, properties);
+    return permission === 'sync'
+      ? touchedBySync(secret, context)
+      : touchedInClusters(touchedOf(secret), context);
   } catch (error) {
     return ignoreTargetError(error) ?? [];
   }
@@ -81,7 +91,15 @@ function ignoreTargetError(error: unknown): undefined {
   return undefined;
 }
 
-function touchedOf({ target, paths, readers }: Secret): Touched {
+/** A sync changes no value, so it only affects the ExternalSecrets that it syncs. */
+function touchedBySync(secret: Secret, { view }: ChangeView): Touched {
+  const readers = secret.readers.filter(
+    ({ namespace }) => view?.only === undefined || (clusterOf(namespace) ?? view.focus) === view.only,
+  );
+  return touchedOf({ ...secret, readers }).map((name) => inCluster(view?.focus, name));
+}
+
+function touchedOf({ target, paths, readers }: Secret): readonly string[] {
   return [target, ...readers]
     .flatMap((each): string[] => [each.namespace, formatObjectName(each)])
     .concat(paths);

@@ -321,7 +321,7 @@ export interface Gate {
  * another pod may have taken over. The gate calls it too, because of this threat: a paused pod wakes up right before
  * a change, and makes it after another pod has taken over.
  */
-export type CreateGate = (touches: () => Touched, assertHeld: () => void) => Gate;
+export type CreateGate = (touches: () => Touched, assertHeld: () => void, view?: View) => Gate;
 
 /** A freeze check that always passes, for operations that change no secret. */
 export const openGate: Gate = {

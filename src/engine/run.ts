@@ -125,6 +125,7 @@ class OperationRun {
         : options.createGate(
             () => touches(this.#state),
             () => journal.assertHeld(),
+            options,
           );
     this.#ports = this.#gate.guard(options);
   }

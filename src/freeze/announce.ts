@@ -13,7 +13,7 @@ import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { Announcements } from './announced-freezes.ts';
 import { frozenCard, thawedCard, unreadableCard } from './cards.ts';
 import type { FreezeStatus } from './state.ts';
-import { Freeze } from './state.ts';
+import { Freeze, recentThaws } from './state.ts';
 import { Freezes } from './store.ts';
 
 export interface AnnounceOptions {
@@ -76,7 +76,7 @@ function keyOf({ scope, since }: Freeze): string {
 
 function endedCard(frozen: FreezeStatus, key: string): Card {
   const thawed =
-    frozen.unreadable === true ? undefined : frozen.thawed.find(({ freeze }) => keyOf(freeze) === key);
+    frozen.unreadable === true ? undefined : recentThaws(frozen).find(({ freeze }) => keyOf(freeze) === key);
   return thawedCard(thawed);
 }
 

@@ -2,6 +2,7 @@
 
 import { ChatelaineError } from '../core/errors.ts';
 import { commandExample, Message, quoted, say } from '../core/message.ts';
+import { plural } from '../core/text.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 import { describeRejected, remedyFor } from '../engine/rejected-record.ts';
 import { describeWrites, everything, FreezeScope } from '../permissions/freeze-scope.ts';
@@ -21,7 +22,7 @@ export function unreadableRemedy(rejected: RejectedRecord): string {
 }
 
 export function thawCommand(scope: FreezeScope): string {
-  return scope === everything ? 'secret thaw' : `secret thaw ${scope}`;
+  return scope === everything ? 'secret thaw' : `secret thaw ${scope.replace(/:\*\*$/, ':')}`;
 }
 
 export function frozenError(
@@ -33,11 +34,16 @@ export function frozenError(
     code: 'frozen',
     doing: 'checking for a freeze',
     wrong: isUnreadable ? describeUnreadable(freeze.rejected) : describeFreeze(freeze),
-    state: 'Nothing was changed.',
+    state: `${isUnreadable ? '' : describeUnseen(freeze.unseen)}Nothing was changed.`,
     next: isUnreadable
       ? unreadableRemedy(freeze.rejected)
       : nextStep(freeze, permissions.whoMay('thaw', freeze.scope)),
   });
+}
+
+function describeUnseen(clusters: readonly string[] | undefined): string {
+  if (clusters === undefined) return '';
+  return `Chatelaine can’t reach ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, so it can’t rule out that a frozen secret there reads this value. `;
 }
 
 /** Returns text like `secret changes in media/** have been frozen since … by @ada: “…”`. */

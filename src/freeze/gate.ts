@@ -4,10 +4,12 @@ import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import { frozenError } from './frozen-error.ts';
 import { findBlockingFreeze } from './state.ts';
 import { Freezes } from './store.ts';
+import { touchedInClusters } from './touched-clusters.ts';
 
 export interface GateOptions {
   readonly freezes: Freezes;
@@ -17,19 +19,27 @@ export interface GateOptions {
 
 const retryPauseMs = 500;
 
+/** A pod that has just started may still be loading a cluster. That shouldn't end an operation that it took over. */
+const maxWaitsForCluster = 20;
+
 /**
  * Creates gates. A gate is the freeze check that an operation must pass before each step and each change. Nothing may
  * be changed while the freezes can't be read, so a gate retries for as long as the call lasts, and then throws the
  * last error.
  */
 export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
-  return (touches, assertHeld) => {
+  return (touches, assertHeld, view) => {
+    const touched = (): Touched => touchedInClusters(touches(), view);
     async function pass(call: Call): Promise<void> {
-      for (;;) {
+      for (let attempt = 1; ; attempt += 1) {
         call.signal.throwIfAborted();
         try {
           // The result is at most a second old.
-          const freeze = findBlockingFreeze(await freezes.readRecent(), touches);
+          const freeze = findBlockingFreeze(await freezes.readRecent(), touched);
+          if (freeze !== undefined && 'unseen' in freeze && attempt < maxWaitsForCluster) {
+            await clock.sleep(retryPauseMs, call.signal);
+            continue;
+          }
           if (freeze !== undefined) throw frozenError(freeze, { permissions });
           call.signal.throwIfAborted();
           assertHeld();

@@ -1,11 +1,12 @@
 /** The stored freezes, with the pure functions that work on them. */
 
 import { z } from 'zod';
+import { clusterOf } from '../core/cluster-names.ts';
 import { StoredActor } from '../core/names.ts';
 import type { RecordKind } from '../engine/records.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
-import { blocks, FreezeScope } from '../permissions/freeze-scope.ts';
+import { blocks, FreezeScope, isAnythingInCluster } from '../permissions/freeze-scope.ts';
 
 /** The Lease's record is unsigned or unreadable, so everything counts as frozen. */
 export interface UnreadableFreezes {
@@ -40,6 +41,8 @@ export type Thawed = z.infer<typeof Thawed>;
 export const FreezeState = z.strictObject({
   freezes: z.array(Freeze).max(maxFreezes),
   thawed: z.array(Thawed).max(maxThawed),
+  /** Thaws of scopes with a cluster. In `thawed`, they would make older releases treat everything as frozen. */
+  thawedInClusters: z.array(Thawed).max(maxThawed).optional(),
 });
 
 export type FreezeState = z.infer<typeof FreezeState>;
@@ -47,11 +50,21 @@ export type FreezeState = z.infer<typeof FreezeState>;
 export const freezeRecord: RecordKind<FreezeState> = {
   role: 'freeze',
   schema: FreezeState,
+  // Format 2 adds scopes with a cluster.
+  formats: { newest: 2, of: ({ freezes }) => (freezes.some(hasCluster) ? 2 : 1) },
   legacyAnnotation: 'chatelaine.dev/freezes',
   // All freezes share this one record, so a terminal that may sign it can also drop other people's freezes. That is
   // accepted, because anyone who can write Leases could lift them all by deleting the Lease anyway.
   terminalMaySign: () => true,
 };
+
+function hasCluster({ scope }: Freeze): boolean {
+  return clusterOf(scope) !== undefined;
+}
+
+export function recentThaws({ thawed, thawedInClusters = [] }: FreezeState): readonly Thawed[] {
+  return [...thawed, ...thawedInClusters];
+}
 
 /** Returns undefined if the scope is already frozen. */
 export function withFreeze(state: FreezeState, freeze: Freeze): FreezeState | undefined {
@@ -69,24 +82,39 @@ export function withThaw(
   const freeze = state.freezes.find((each) => each.scope === scope);
   if (freeze === undefined) return undefined;
   const thawed = { freeze, by, at };
+  const list = hasCluster(freeze) ? 'thawedInClusters' : 'thawed';
   return {
     thawed,
     state: {
+      ...state,
       freezes: state.freezes.filter((each) => each !== freeze),
-      thawed: [...state.thawed, thawed].slice(-maxThawed),
+      [list]: [...(state[list] ?? []), thawed].slice(-maxThawed),
     },
   };
 }
 
 export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };
 
-export type BlockingFreeze = Freeze | UnreadableFreezes;
+export type BlockingFreeze =
+  | (Freeze & {
+      /** Set if the freeze only blocks the change because these clusters can't be seen. */
+      readonly unseen?: readonly string[];
+    })
+  | UnreadableFreezes;
 
 /** Returns the widest freeze that blocks a change. `touches` is only called if something is frozen. */
 export function findBlockingFreeze(frozen: FreezeStatus, touches: () => Touched): BlockingFreeze | undefined {
   if (frozen.unreadable === true) return frozen;
   if (frozen.freezes.length === 0) return undefined;
   const touched = touches();
-  const all = frozen.freezes.filter(({ scope }) => blocks(scope, touched));
-  return all.toSorted((a, b) => a.scope.length - b.scope.length || a.since.localeCompare(b.since))[0];
+  const widestFirst = frozen.freezes.toSorted(
+    (a, b) => a.scope.length - b.scope.length || a.since.localeCompare(b.since),
+  );
+  const known = touched?.filter((name) => !isAnythingInCluster(name));
+  const certain = widestFirst.find(({ scope }) => blocks(scope, known));
+  if (certain !== undefined) return certain;
+  const unknown = touched?.filter(isAnythingInCluster) ?? [];
+  const possible = widestFirst.find(({ scope }) => blocks(scope, unknown));
+  const unseen = unknown.filter((name) => possible !== undefined && blocks(possible.scope, [name]));
+  return possible && { ...possible, unseen: unseen.flatMap((name) => clusterOf(name) ?? []) };
 }

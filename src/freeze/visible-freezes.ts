@@ -1,21 +1,22 @@
 /** Selects the freezes that a user may see. A freeze's scope names secrets, and its reason may describe a leak. */
 
+import { withoutCluster } from '../core/cluster-names.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor, Namespace, VaultPath } from '../core/names.ts';
-import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { blocks, everything } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
-import { pathsOf } from '../permissions/visible-secrets.ts';
-import { credentialsPath, newUserPath } from '../ports/vault.ts';
+import { ViewName } from '../ports/fleet.ts';
 import type { Freeze } from './state.ts';
+import { freezableNames } from './touched-clusters.ts';
 
 export interface FreezeViewer {
   readonly actor: Actor;
   readonly permissions: Permissions;
   readonly secrets: Pick<Secrets, 'all'>;
+  readonly view?: ViewName | undefined;
 }
 
 /**
@@ -28,8 +29,8 @@ export function maySeeFreeze(viewer: FreezeViewer): (freeze: Freeze) => boolean 
     if (scope === everything || isGranted(viewer, scope)) return true;
     names ??= readableNames(viewer);
     // Matching a pattern is slow, and there can be ten thousand secrets.
-    const [prefix = ''] = scope.split('*');
-    const candidates = names.filter((name) => name.startsWith(prefix));
+    const [prefix = ''] = withoutCluster(scope).split('*');
+    const candidates = names.filter((name) => withoutCluster(name).startsWith(prefix));
     return blocks(scope, candidates);
   };
 }
@@ -48,24 +49,16 @@ export function visibleFreezes(
 /** A wildcard in the scope is compared as plain text, so it only matches a wildcard in the grant. */
 function isGranted({ actor, permissions }: FreezeViewer, scope: FreezeScope): boolean {
   const [first = '', ...rest] = scope.split('/');
-  const path = rest.length === 0 ? undefined : (scope as string as VaultPath);
+  const path = rest.length === 0 ? undefined : (withoutCluster(scope) as string as VaultPath);
   return (['read', 'freeze', 'thaw'] as const).some((permission) =>
     permissions.allows(actor, permission, { namespace: first as Namespace, path }),
   );
 }
 
 /** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
-function readableNames({ secrets }: FreezeViewer): readonly string[] {
+function readableNames({ secrets, view }: FreezeViewer): readonly string[] {
   try {
-    return secrets
-      .all()
-      .flatMap((each) => [
-        each.namespace,
-        formatObjectName(each),
-        ...pathsOf(each),
-        ...(each.staticRoles ?? []).map(credentialsPath),
-        ...(each.dynamicRoles ?? []).map(newUserPath),
-      ]);
+    return secrets.all().flatMap((each) => freezableNames(each, view?.focus));
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return [];

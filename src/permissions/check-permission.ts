@@ -1,12 +1,12 @@
 /** Checks whether the configured grants give an actor a permission. */
 
-import { withoutCluster } from '../core/cluster-names.ts';
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { joinMessages } from '../core/message.ts';
 import type { Actor, ObjectName, VaultPath } from '../core/names.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
-import { describeWrites, grantCovers } from './freeze-scope.ts';
+import { appliesInCluster, describeWrites, grantCovers } from './freeze-scope.ts';
 import type { ClusterCoverage, GrantPlace } from './grant-clusters.ts';
 import { clusterCoverage, clustersOfScope, coversClusters } from './grant-clusters.ts';
 import { compilePattern } from './patterns.ts';
@@ -34,12 +34,13 @@ export function permissionsFrom(
     gives(rule, permission, scope) && findGap(rule, permission, scope, ports) === undefined;
   const allows: Permissions['allows'] = (actor, permission, scope) =>
     rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, permission, scope));
-  const grantsOver = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
+  const grantsInAnyCluster = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
     grants.filter(
-      (grant) =>
-        grant.may.has(permission) &&
-        grantCovers({ ...grant, paths: namedPaths(grant) }, scope) &&
-        coversClusters(grant, place?.layout, '*'),
+      (grant) => grant.may.has(permission) && grantCovers({ ...grant, paths: namedPaths(grant) }, scope),
+    );
+  const grantsOver = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
+    grantsInAnyCluster(permission, scope).filter((grant) =>
+      coversClusters(grant, place?.layout, clusterOf(scope) ?? '*'),
     );
   return {
     allows,
@@ -64,8 +65,11 @@ export function permissionsFrom(
     },
     requireForFreeze(actor, permission, scope) {
       const giving = grantsOver(permission, scope);
-      if (!giving.some((grant) => appliesTo(grant, actor)))
-        throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving);
+      if (giving.some((grant) => appliesTo(grant, actor))) return;
+      const near = grantsInAnyCluster(permission, scope).find((grant) => appliesTo(grant, actor));
+      const needed = place?.layout.clusters.filter((cluster) => appliesInCluster(scope, cluster)) ?? [];
+      const explanation = near && place && explainClusters(near, place.layout, needed);
+      throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving, explanation);
     },
     whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ', '),
   };

@@ -1,12 +1,17 @@
 /** Defines which writes a freeze covers. */
 
 import { z } from 'zod';
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
+import { ChatelaineError } from '../core/errors.ts';
 import { coversPattern } from './patterns.ts';
 
 /**
  * The scope of a freeze, as a pattern like those in grants. It is matched against the namespace, name and path of
  * everything that a write affects. `media` is a namespace, `media/jellyfin` is a secret or a path, `media/**` is
  * everything under `media`, and `**` is everything.
+ *
+ * A scope applies in all clusters, unless it starts with a cluster name or pattern: `production:media`. `production:`
+ * is the whole cluster.
  */
 export const FreezeScope = z
   .string()
@@ -29,7 +34,9 @@ const segment = /^[A-Za-z0-9._@+=~*-]+$/;
 
 function scopeProblem(text: string): string | undefined {
   if (text.length > maxLength) return `is longer than ${maxLength} characters`;
-  const segments = text.split('/');
+  if (!/^[a-z0-9*-]+$/.test(clusterOf(text) ?? '*'))
+    return 'must have a cluster name before the colon, as in production:media';
+  const segments = withoutCluster(text.replace(/^[^:]+:$/, '**')).split('/');
   if (segments.includes('')) return 'has an empty segment';
   if (text.includes('..')) return 'has two dots in a row';
   if (text.includes('***')) return 'has more than two asterisks in a row';
@@ -41,11 +48,26 @@ function scopeProblem(text: string): string | undefined {
 
 /**
  * The namespaces, secrets (`namespace/name`) and paths that a write affects. Undefined if they are unknown, in which
- * case any freeze blocks the write.
+ * case any freeze blocks the write. If several clusters are configured, the names start with their cluster
+ * (freeze/touched-clusters.ts).
  */
 export type Touched = readonly string[] | undefined;
 
 export const everything = '**' as FreezeScope;
+
+/** The entry of `Touched` for a cluster in which a write may affect anything, because the bot can't see it. */
+export function anythingIn(cluster: string): string {
+  return `${cluster}:*`;
+}
+
+export function isAnythingInCluster(name: string): boolean {
+  return name.endsWith(':*');
+}
+
+export function appliesInCluster(scope: FreezeScope, cluster: string): boolean {
+  const pattern = clusterOf(scope);
+  return pattern === undefined || coversPattern(pattern, cluster);
+}
 
 /**
  * Whether a freeze with this scope blocks a write. It does if the scope matches any name that the write affects.
@@ -54,17 +76,27 @@ export const everything = '**' as FreezeScope;
  * `coversPattern`, which doesn't backtrack. It gives the same answer here, because names contain no wildcards.
  */
 export function blocks(scope: FreezeScope, touched: Touched): boolean {
-  return scope === everything || touched === undefined || touched.some((each) => coversPattern(scope, each));
+  if (scope === everything || touched === undefined) return true;
+  const pattern = withoutCluster(scope);
+  // If no name has a cluster, for example because `clusters` was removed from the configuration, the write may be in
+  // the frozen cluster.
+  const isLimited = pattern !== scope && touched.some((each) => clusterOf(each) !== undefined);
+  return touched.some((each) => {
+    const cluster = clusterOf(each);
+    if (isLimited && (cluster === undefined || !appliesInCluster(scope, cluster))) return false;
+    return isAnythingInCluster(each) || coversPattern(pattern, withoutCluster(each));
+  });
 }
 
 /**
- * Whether a grant covers the whole scope. The answer is conservative: a grant without paths covers only namespaces,
+ * Whether a grant covers the whole scope, apart from its cluster. The answer is conservative: a grant without paths covers only namespaces,
  * because other teams may read a path that starts with the namespace's name.
  */
 export function grantCovers(
   grant: { readonly namespaces: readonly string[]; readonly paths?: readonly string[] | undefined },
-  scope: FreezeScope,
+  whole: FreezeScope,
 ): boolean {
+  const scope = withoutCluster(whole);
   const [first = ''] = scope.split('/');
   // Namespaces have no slashes, so `**` means `*` there.
   const namespace = first.replaceAll('**', '*');
@@ -75,15 +107,36 @@ export function grantCovers(
 
 /** Describes a scope: `all secret changes`, `secret changes in media/**`. */
 export function describeWrites(scope: FreezeScope): string {
-  return scope === everything ? 'all secret changes' : `secret changes in ${scope}`;
+  return scope === everything ? 'all secret changes' : `secret changes in ${describePlace(scope)}`;
 }
 
 /** Like `describeWrites`, for the start of a sentence. */
 export function describeWritesFirst(scope: FreezeScope): string {
-  return scope === everything ? 'All secret changes' : `Secret changes in ${scope}`;
+  return scope === everything ? 'All secret changes' : `Secret changes in ${describePlace(scope)}`;
 }
 
-/** No scope, `everything` and `*` all mean everything. */
-export function parseScope(given: FreezeScope | undefined): FreezeScope {
-  return given === undefined || given === '*' || given === 'everything' ? everything : given;
+/** Names a scope in a sentence: `everything`, `cluster production` or `media/**`. */
+export function describePlace(scope: FreezeScope): string {
+  if (scope === everything) return 'everything';
+  return withoutCluster(scope) === everything ? `cluster ${clusterOf(scope)}` : scope;
+}
+
+/**
+ * Returns the one spelling in which a scope is stored. No scope, `everything` and `*` all mean everything. `cluster`
+ * is the value of `--cluster`. Throws bad-argument if the scope names another cluster.
+ */
+export function parseScope(given: FreezeScope | undefined, cluster?: string): FreezeScope {
+  const named = clusterOf(given ?? '') ?? cluster;
+  if (cluster !== undefined && named !== cluster) {
+    throw new ChatelaineError({
+      code: 'bad-argument',
+      doing: 'checking the scope',
+      wrong: `the scope names cluster ${named}, but --cluster is ${cluster}`,
+      state: 'Nothing changed.',
+      next: 'Name the cluster only once.',
+    });
+  }
+  const rest = withoutCluster<string>(given ?? '');
+  const pattern = ['', '*', 'everything'].includes(rest) ? everything : rest;
+  return (named === undefined || /^\*+$/.test(named) ? pattern : `${named}:${pattern}`) as FreezeScope;
 }

@@ -16,8 +16,6 @@ export interface Grant {
   readonly actors: ReadonlySet<string>;
   readonly may: ReadonlySet<Permission>;
   readonly namespaces: readonly string[];
-  /** Cluster patterns. If absent, the grant covers only the local cluster and the main mount. */
-  readonly clusters?: readonly string[];
   /**
    * Path patterns. If absent, a grant for all namespaces (`*`) covers all paths, and any other grant only allows
    * writing to paths that no namespace outside the grant reads.

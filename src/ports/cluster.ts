@@ -1,6 +1,7 @@
 /** The port for facts that concern the whole cluster. */
 
 import type { Call } from '../core/call.ts';
+import type { ClusterName } from '../core/names.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { StoreName } from './secret-sync.ts';
 import type { WorkloadKind } from './workloads.ts';
@@ -25,6 +26,13 @@ export interface ClusterHealth {
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;
+  /**
+   * In a view of several clusters: those whose caches may be incomplete or outdated. `ready` doesn't depend on them, so
+   * that one unreachable cluster doesn't stop work in the others.
+   */
+  readonly unseen?: readonly ClusterName[];
+  /** The unseen clusters whose caches were never filled. Lists have none of their objects. */
+  readonly unloaded?: readonly ClusterName[];
   /**
    * Set if the cluster has no External Secrets that the bot can use. `ready` then stays false, but this isn't listed
    * in `problems`: the bot pod is ready, and monitors Vault.

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
+import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
+import type { Grant, Scope } from '../../src/permissions/permissions.ts';
 import { grant, mediaPerson } from '../support/house.ts';
 
 const main = { vault: 'vault', mount: 'kv', clusters: ['staging', 'production'] };
@@ -9,14 +11,21 @@ const layout = { clusters: main.clusters, home: 'production', mounts: [main, tea
 const path = 'media/jellyfin';
 const role = { mount: 'database', name: 'jellyfin' };
 
-function granted(clusters, namespaces = ['media'], paths = ['**']) {
-  return {
-    ...grant(0, mediaPerson.id, ['read', 'rotate'], namespaces, paths === 'none' ? undefined : paths),
-    clusters,
-  };
+function granted(clusters?: string[], namespaces = ['media'], paths: string[] | 'none' = ['**']): Grant {
+  const may = ['read', 'rotate', 'thaw'] as const;
+  return { ...grant(0, mediaPerson.id, may, namespaces, paths === 'none' ? undefined : paths), clusters };
 }
 
-function open(grants, { readers = ['staging:media'], sources = ['staging:flux-system'], ...options } = {}) {
+interface Options {
+  readers?: string[];
+  sources?: string[];
+  unreachable?: string;
+  layout?: object;
+  view?: object;
+}
+
+function open(grants: Grant[], options: Options = {}) {
+  const { readers = ['staging:media'], sources = ['staging:flux-system'] } = options;
   const objects = readers.map((namespace) => ({ namespace, name: 'jellyfin' }));
   const secretSync = {
     possibleReadersOf() {
@@ -29,21 +38,27 @@ function open(grants, { readers = ['staging:media'], sources = ['staging:flux-sy
   };
   const permissions = permissionsFrom(
     grants,
-    { secretSync, deployer: { reviewedSources: () => sources } },
-    { layout: options.layout ?? layout, view: { vault: 'vault', mount: 'kv', ...options.view } },
+    { secretSync, deployer: { reviewedSources: () => sources } } as never,
+    { layout: options.layout ?? layout, view: { vault: 'vault', mount: 'kv', ...options.view } } as never,
   );
+  const inStaging = (scope: object) => ({ namespace: 'staging:media', ...scope }) as Scope;
   return {
-    reads: (namespace) => permissions.allows(mediaPerson, 'read', { namespace }),
-    rotates: (scope) => permissions.allows(mediaPerson, 'rotate', { namespace: 'staging:media', ...scope }),
-    refusal(scope) {
-      try {
-        permissions.require(mediaPerson, 'rotate', { namespace: 'staging:media', ...scope });
-      } catch (error) {
-        return error;
-      }
-      throw new Error('it was allowed');
-    },
+    reads: (namespace?: string) => permissions.allows(mediaPerson, 'read', { namespace } as Scope),
+    rotates: (scope: object) => permissions.allows(mediaPerson, 'rotate', inStaging(scope)),
+    refusal: (scope: object) =>
+      refusalOf(() => permissions.require(mediaPerson, 'rotate', inStaging(scope))) as ChatelaineError,
+    thawRefusal: (scope: string) =>
+      refusalOf(() => permissions.requireForFreeze(mediaPerson, 'thaw', FreezeScope.parse(scope))),
   };
+}
+
+function refusalOf(run: () => void): ChatelaineError | undefined {
+  try {
+    run();
+    return undefined;
+  } catch (error) {
+    return error as ChatelaineError;
+  }
 }
 
 describe('the clusters of a grant', () => {
@@ -114,4 +129,17 @@ describe.each([{ path }, { role }])('a write to %j', (scope) => {
     expect(open(grants).rotates(scope)).toBe(true);
     expect(open(grants, { sources: ['staging:media'] }).rotates(scope)).toBe(false);
   });
+});
+
+test.each([
+  [['staging'], 'staging:**', true],
+  [['staging'], 'staging:media', true],
+  [['staging'], 'production:media', false],
+  [['staging'], 'media', false],
+  [['staging', 'production'], '**', true],
+  [['staging'], 'removed:**', false],
+  [['*'], 'removed:**', true],
+  [undefined, '**', false],
+])('a grant for the clusters %j can thaw %s: %s', (clusters, scope, expected) => {
+  expect(open([granted(clusters, ['*'])]).thawRefusal(scope) === undefined).toBe(expected);
 });

@@ -1,0 +1,87 @@
+/** Checks what the scope of a new freeze covers, so that a mistyped scope isn't reported as frozen. */
+
+import { clusterOf, inCluster, withoutCluster } from '../../src/core/cluster-names.ts';
+import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
+import { formatObjectName } from '../../src/core/names.ts';
+import { count, plural } from '../../src/core/text.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import type { View } from '../../src/engine/operation.ts';
+import { freezableNames } from '../../src/freeze/touched-clusters.ts';
+import type { FreezeScope } from '../../src/permissions/freeze-scope.ts';
+import { appliesInCluster, blocks, everything } from '../../src/permissions/freeze-scope.ts';
+import { viewOfMount } from '../../src/ports/fleet.ts';
+import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
+import { scanProposals } from '../../src/proposals/stored-proposals.ts';
+
+/** Throws bad-argument if the scope names a cluster that isn't configured. */
+export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext): void {
+  const named = clusterOf(scope);
+  const all = fleet?.clusters ?? [];
+  if (named === undefined || all.some((cluster) => appliesInCluster(scope, cluster))) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    doing: 'checking the scope',
+    wrong: `there is no cluster named ${named}`,
+    state: 'Nothing was frozen.',
+    next:
+      all.length === 0
+        ? 'The configuration lists no clusters, so leave the cluster out.'
+        : `Use one of: ${all.join(', ')}.`,
+  });
+}
+
+/**
+ * Describes what a freeze of this scope would cover, such as `3 secrets`. Returns an empty string if it covers
+ * nothing. Returns undefined if that can't be checked now, because a freeze must work even during an outage.
+ */
+export async function coveredBy(scope: FreezeScope, context: CommandContext): Promise<string | undefined> {
+  const { fleet } = context;
+  if (withoutCluster(scope) === everything) return describeClusters(scope, context);
+  const all: readonly View[] = fleet?.mounts.map((mount) => fleet.open(viewOfMount(mount))) ?? [context];
+  const views = all.filter(({ cluster }) => cluster.health().ready);
+  const secrets = new Set(views.flatMap((view) => secretsIn(scope, view)));
+  if (secrets.size > 0) return count(secrets.size, 'secret');
+  if (views.length < all.length) return undefined;
+  const unseen = views.flatMap(({ cluster }) => cluster.health().unseen ?? []);
+  if (unseen.some((cluster) => appliesInCluster(scope, cluster))) return undefined;
+  try {
+    return await coveredOtherwise(scope, context, views);
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return undefined;
+  }
+}
+
+function describeClusters(scope: FreezeScope, { fleet }: CommandContext): string {
+  const clusters = fleet?.clusters.filter((cluster) => appliesInCluster(scope, cluster)) ?? [];
+  return `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, including values shared with other clusters`;
+}
+
+function secretsIn(scope: FreezeScope, { secretSync }: View): readonly string[] {
+  return secretSync
+    .externalSecrets()
+    .filter((each) => {
+      // A `find` names a path prefix, which a freeze can cover too.
+      const prefixes = each.reads.map(({ path }) => inCluster<string>(clusterOf(each.namespace), path));
+      return blocks(scope, [...freezableNames(each, undefined), ...prefixes]);
+    })
+    .map(formatObjectName);
+}
+
+async function coveredOtherwise(
+  scope: FreezeScope,
+  { gitops, call }: CommandContext,
+  views: readonly View[],
+): Promise<string | undefined> {
+  // An open pull request may concern a secret that doesn't exist yet.
+  const { readable, rejected } = await scanProposals(gitops, call);
+  const proposals = readable.filter(({ record }) => blocks(scope, touchedByProposal(record)));
+  if (proposals.length > 0) return count(proposals.length, 'pull request');
+  const lists = await Promise.all(views.map(({ certificates }) => certificates.list(call)));
+  const matching = lists
+    .flatMap((list) => (list.state === 'installed' ? list.certificates : []))
+    .filter((each) => blocks(scope, [each.namespace, formatObjectName(each)]));
+  if (matching.length > 0) return count(new Set(matching.map(formatObjectName)).size, 'certificate');
+  // The scope may match a proposal that can't be read.
+  return rejected.length === 0 ? '' : undefined;
+}

@@ -1,0 +1,79 @@
+/** Works out which clusters a change affects, so that a freeze of one cluster can block it. */
+
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
+import { isKnownError } from '../core/errors.ts';
+import type { ClusterName, ObjectName } from '../core/names.ts';
+import { formatObjectName, RoleName, VaultMount, VaultPath } from '../core/names.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
+import { anythingIn } from '../permissions/freeze-scope.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ViewName } from '../ports/fleet.ts';
+import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
+import { credentialsPath, newUserPath } from '../ports/vault.ts';
+
+/** The view in which a change is made. */
+export interface ChangeView {
+  /** Absent if only one cluster and one mount are configured. */
+  readonly view?: ViewName | undefined;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'possibleReadersOf' | 'readersOf' | 'readersOfRole'>;
+}
+
+/**
+ * Puts the cluster in front of every name, and adds the ExternalSecrets that may read the changed paths. Those get the
+ * new value at their next refresh, even if the bot leaves their cluster alone.
+ *
+ * In a view with a focus, a path can't be told from the name of a secret in that cluster. Such a name counts as both.
+ */
+export function touchedInClusters(touched: Touched, where: ChangeView | undefined): Touched {
+  if (touched === undefined || where?.view === undefined) return touched;
+  const { focus } = where.view;
+  const paths = touched.flatMap((name) => VaultPath.safeParse(name).data ?? []);
+  const readers = paths.flatMap((path) => readersOf(path, where));
+  const names = [...touched, ...readers.flatMap((each) => [each.namespace, formatObjectName(each)])].map(
+    (name) => inCluster(focus, name),
+  );
+  const clusters = new Set(names.flatMap((name) => clusterOf(name) ?? []));
+  const pathsInClusters = paths.flatMap((path) =>
+    (focus === undefined ? [...clusters] : clustersReading(path, where)).map((each) => inCluster(each, path)),
+  );
+  const unknown = paths.length === 0 ? [] : (where.cluster.health().unseen ?? []);
+  return [...new Set([...names, ...pathsInClusters, ...unknown.map(anythingIn)])];
+}
+
+function clustersReading(path: VaultPath, where: ChangeView): readonly ClusterName[] {
+  return readersOf(path, where).flatMap(({ namespace }) => clusterOf(namespace) ?? []);
+}
+
+/** Leaves out the clusters that aren't loaded. `Cluster.health` reports those. */
+function readersOf(path: VaultPath, { secretSync }: ChangeView): readonly ObjectName[] {
+  const [mountText, nameText] = path.split('/static-creds/');
+  const mount = VaultMount.safeParse(mountText).data;
+  const name = RoleName.safeParse(nameText).data;
+  const ofRole = mount && name && ifLoaded(() => secretSync.readersOfRole({ mount, name }));
+  const ofPath =
+    ifLoaded(() => secretSync.possibleReadersOf(path)) ?? ifLoaded(() => secretSync.readersOf(path));
+  return [...(ofRole ?? []), ...(ofPath ?? [])];
+}
+
+function ifLoaded<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!isKnownError(error, 'cache-not-ready')) throw error;
+    return undefined;
+  }
+}
+
+/** The names by which a freeze can cover a secret, each with the secret's cluster. */
+export function freezableNames(secret: SyncedSecret, focus: ClusterName | undefined): readonly string[] {
+  const cluster = clusterOf(secret.namespace) ?? focus;
+  return [
+    secret.namespace,
+    formatObjectName(secret),
+    ...pathsOf(secret),
+    ...(secret.staticRoles ?? []).map(credentialsPath),
+    ...(secret.dynamicRoles ?? []).map(newUserPath),
+  ].map((name) => inCluster<string>(cluster, name));
+}

@@ -1,0 +1,114 @@
+import { describe, expect, test } from 'vitest';
+import { systemClock } from '../../src/core/clock.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
+import { findBlockingFreeze, recentThaws } from '../../src/freeze/state.ts';
+import { Freezes } from '../../src/freeze/store.ts';
+import { touchedInClusters } from '../../src/freeze/touched-clusters.ts';
+import { FreezeScope, parseScope } from '../../src/permissions/freeze-scope.ts';
+import { FakeLeases } from '../support/fake-leases.ts';
+import { admin } from '../support/house.ts';
+import { recordsIn } from '../support/records.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+function freezeOf(text: string) {
+  const scope = parseScope(FreezeScope.parse(text));
+  return { scope, by: admin, since: '2026-11-25T10:00:00.000Z', reason: 'a test' };
+}
+
+/** production:home/app reads the path `shared` and the role `app`. */
+function blocking(
+  scope: string,
+  touched: string[],
+  { focus, unseen = [] }: { focus?: string; unseen?: string[] } = {},
+) {
+  const production = [{ namespace: focus === 'production' ? 'home' : 'production:home', name: 'app' }];
+  const readersOf = (path: string) => (path === 'shared' && unseen.length === 0 ? production : []);
+  const secretSync = {
+    readersOf,
+    readersOfRole: ({ name }: { name: string }) => (name === 'app' ? production : []),
+    possibleReadersOf(path: string) {
+      if (unseen.length === 0) return readersOf(path);
+      throw new ChatelaineError({ code: 'cache-not-ready', doing: '', wrong: '', state: '', next: '' });
+    },
+  };
+  const where = { view: { focus }, secretSync, cluster: { health: () => ({ unseen }) } };
+  return findBlockingFreeze({ freezes: [freezeOf(scope)], thawed: [] }, () =>
+    touchedInClusters(touched, where as never),
+  );
+}
+
+const staging = ['staging:media', 'staging:media/jellyfin'];
+
+describe('a change in staging', () => {
+  test.each([
+    ['media', 'own', true],
+    ['staging:', 'own', true],
+    ['stag*:media', 'own', true],
+    ['staging:own', 'own', true],
+    ['staging:home', 'shared', false],
+    ['production:', 'own', false],
+    ['production:media', 'shared', false],
+    ['production:', 'shared', true],
+    ['production:home', 'shared', true],
+    ['production:shared', 'shared', true],
+    ['home', 'shared', true],
+    ['production:', 'database/static-creds/app', true],
+    ['production:', 'database/static-creds/other', false],
+  ])('with a freeze of %s, to %s: blocked is %s', (scope, path, expected) => {
+    expect(blocking(scope, [...staging, path]) !== undefined).toBe(expected);
+  });
+
+  test('is blocked if an unreachable, frozen cluster may read the path', () => {
+    const options = { unseen: ['production'] };
+    for (const scope of ['production:', 'production:home', 'home'])
+      expect(blocking(scope, [...staging, 'own'], options)).toMatchObject({ unseen: ['production'] });
+    expect(blocking('dev:', [...staging, 'own'], options)).toBeUndefined();
+    expect(blocking('production:', staging, options)).toBeUndefined();
+  });
+});
+
+test('unqualified names are in the focus cluster', () => {
+  const touched = ['media', 'media/jellyfin', 'shared'];
+  expect(blocking('staging:media', touched, { focus: 'staging' })).toBeDefined();
+  expect(blocking('production:media', touched, { focus: 'staging' })).toBeUndefined();
+  expect(blocking('production:', touched, { focus: 'staging' })).toBeDefined();
+  expect(blocking('staging:', touched, { focus: 'production' })).toBeUndefined();
+});
+
+test('the freeze of a cluster still applies after `clusters` is removed from the configuration', () => {
+  const frozen = { freezes: [freezeOf('production:media')], thawed: [] };
+  expect(findBlockingFreeze(frozen, () => ['media'])).toBeDefined();
+});
+
+test.each([
+  ['production:', undefined, 'production:**'],
+  ['production:everything', undefined, 'production:**'],
+  [undefined, 'production', 'production:**'],
+  ['media', 'production', 'production:media'],
+  ['*:media', undefined, 'media'],
+  ['*:', undefined, '**'],
+])('the scope %s with --cluster %s is stored as %s', (typed, cluster, stored) => {
+  expect(parseScope(FreezeScope.optional().parse(typed), cluster)).toBe(stored);
+});
+
+test('a scope can only name one cluster', () => {
+  expect(() => parseScope(FreezeScope.parse('staging:media'), 'production')).toThrow(
+    '--cluster is production',
+  );
+  for (const text of [':media', 'a:b:c', 'a/b:c', 'Production:'])
+    expect(FreezeScope.safeParse(text).success).toBe(false);
+});
+
+test('the record has format 2 only while a cluster is frozen', async () => {
+  const leases = new FakeLeases();
+  const freezes = new Freezes({ records: recordsIn(leases), clock: systemClock });
+  const stored = async () => (await leases.get('freeze'))?.annotations['chatelaine.dev/record'] ?? '';
+  const freeze = freezeOf('production:');
+  await freezes.freeze(freeze, call);
+  expect(await stored()).toMatch(/^v2:/);
+  await freezes.thaw(freeze.scope, admin, call, false);
+  const state = JSON.parse(await stored());
+  expect(state.thawed).toEqual([]);
+  expect(recentThaws(state)).toMatchObject([{ freeze: { scope: 'production:**' } }]);
+});

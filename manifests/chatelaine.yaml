@@ -295,6 +295,9 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, list, watch, patch]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get, list, watch, patch]
   # CronJobs need no restart, because each run reads the current Secret.
   - apiGroups: [batch]
     resources: [cronjobs]
@@ -660,6 +663,7 @@ spec:
 # - Kustomization, GitRepository: the `reconcile.fluxcd.io/requestedAt` annotation, like `flux reconcile`.
 # - Certificate status: the Issuing condition, like `cmctl renew`. Other status fields select the next private key.
 # - Workloads: the `chatelaine.dev/restarted-by` annotation in the pod template, which restarts the pods.
+# - Argo Rollout: `spec.restartAt`, like `kubectl argo rollouts restart`.
 #
 # A denial returns HTTP 422, whereas missing RBAC returns 403. The bot checks that the policy is enforced by dry-running
 # a forbidden change, and doesn't restart or sync anything unless it gets a 422.
@@ -681,7 +685,7 @@ spec:
         apiVersions: ['*']
         operations: ['*']
         resources: ['*/*']
-      - apiGroups: [apps]
+      - apiGroups: [apps, argoproj.io]
         apiVersions: ['*']
         operations: ['*']
         resources: ['*/*']
@@ -703,12 +707,14 @@ spec:
       expression: request.resource.resource in ['secretstores', 'clustersecretstores']
     - name: isFlux
       expression: request.resource.resource in ['kustomizations', 'gitrepositories']
+    - name: isRollout
+      expression: request.resource.resource == 'rollouts'
     # Excludes subresources (scale, status), creation and all other kinds.
     - name: isUpdate
       expression: >-
         request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '') &&
         (variables.isSecret || variables.isStore || variables.isFlux ||
-        request.resource.resource in ['deployments', 'statefulsets', 'daemonsets'])
+        request.resource.resource in ['deployments', 'statefulsets', 'daemonsets', 'rollouts'])
     # The only allowed subresource. A status update can't change the metadata or spec.
     - name: isRenewal
       expression: >-
@@ -786,6 +792,12 @@ spec:
         (k in dyn(oldObject.spec) && dyn(object.spec)[k] == dyn(oldObject.spec)[k])) &&
         dyn(oldObject.spec).all(k, k in dyn(object.spec)))
       message: chatelaine may not change the spec of a workload
+    - expression: >-
+        !variables.isUpdate || !variables.isRollout ||
+        (dyn(object.spec).all(k, k == 'restartAt' ||
+        (k in dyn(oldObject.spec) && dyn(object.spec)[k] == dyn(oldObject.spec)[k])) &&
+        dyn(oldObject.spec).all(k, k in dyn(object.spec)))
+      message: chatelaine may only change spec.restartAt of a Rollout
     - expression: >-
         variables.template.all(k, k == 'metadata' ||
         (k in variables.templateBefore && variables.template[k] == variables.templateBefore[k])) &&

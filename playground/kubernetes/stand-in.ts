@@ -20,6 +20,7 @@ import { typeOfKind } from './api/resource-types.ts';
 import { serveApi } from './api/server.ts';
 import type { ReviewedToken } from './api/tokens.ts';
 import { Tokens } from './api/tokens.ts';
+import { startArgoRollouts } from './argo-rollouts.ts';
 import { startCertManager } from './cert-manager.ts';
 import { Passwords, startCloudNativePg } from './cloud-native-pg.ts';
 import type { ControllerContext, Timing } from './controller.ts';
@@ -127,6 +128,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   const controllers = combineControllers([
     startOperator({ ...context, vault: options.vault }),
     startRollouts(context),
+    startArgoRollouts(context),
     startReloader(api, timing.reloaderMs),
     startCertManager(context),
     startCloudNativePg(context, passwords),

@@ -118,9 +118,10 @@ function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | un
 function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
   const name = formatWorkload(consumer);
   const byReloader = consumer.by === 'reloader';
+  const warning = why === '' ? '' : ` (${why})`;
   switch (consumer.state) {
     case 'waiting':
-      return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}`;
+      return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}${warning}`;
     case 'working':
       return `${name} restarting${byReloader ? ' by Reloader' : ''}`;
     case 'ready':

@@ -71,7 +71,12 @@ function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgres
     return { ...base, by: 'reloader', state: 'waiting', ...outcomeWithoutReloader(workload, rules) };
   const why = restartedBy.who === 'no' ? restartedBy.why : reasonNotToRestart(workload, rules);
   return why === undefined
-    ? { ...base, by: 'bot', state: 'waiting' }
+    ? {
+        ...base,
+        by: 'bot',
+        state: 'waiting',
+        ...(workload.restartWarning && { why: workload.restartWarning }),
+      }
     : {
         ...base,
         by: 'nobody',

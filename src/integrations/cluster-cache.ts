@@ -39,7 +39,7 @@ const optionalKinds: readonly ResourceKind[] = ['CronJob', 'ServiceAccount'];
 const reviewKinds: readonly ResourceKind[] = ['GitRepository', 'Kustomization'];
 
 /** Kinds that may not be installed. Everything else works without them. */
-const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'VaultDynamicSecret'];
+const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'Rollout', 'VaultDynamicSecret'];
 
 export class ClusterCache {
   readonly secrets: SecretIndex;
@@ -73,7 +73,7 @@ export class ClusterCache {
       this.#watchStores(informerContext, 'SecretStore'),
       this.#watchGenerators(informerContext),
       this.#watchSecrets(informerContext),
-      ...([...podKinds, 'CronJob', 'HelmRelease'] as const).map((kind) =>
+      ...([...podKinds, 'Rollout', 'CronJob', 'HelmRelease'] as const).map((kind) =>
         this.#watchWorkloads(informerContext, kind),
       ),
       this.#watchServiceAccounts(informerContext),
@@ -158,7 +158,7 @@ export class ClusterCache {
 
   /** Throws cache-not-ready while an answer about workloads would be incomplete. */
   requireWorkloads(): void {
-    this.#require([...podKinds, ...optionalKinds, 'Kustomization', 'HelmRelease', ...secretKinds]);
+    this.#require([...podKinds, ...optionalKinds, 'Rollout', 'Kustomization', 'HelmRelease', ...secretKinds]);
   }
 
   /**

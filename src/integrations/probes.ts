@@ -21,14 +21,12 @@ export async function findProbes(
     case 'SecretStore':
     case 'ClusterSecretStore':
       return externalSecretsProbes(cache.secrets, kind);
-    case 'Deployment':
-    case 'StatefulSet':
-    case 'DaemonSet':
-      return workloadProbes(cache.workloads, kind);
     case 'Kustomization':
     case 'GitRepository':
       return fluxProbes(api, kind, call);
     case 'Certificate':
       return certificateProbes(api, call);
+    default:
+      return workloadProbes(cache.workloads, kind);
   }
 }

@@ -15,9 +15,9 @@ export interface Workloads {
   otherHolders(locations: ValueLocations, call: Call): Promise<readonly UnverifiableHolder[]>;
 
   /**
-   * Starts a rolling restart by annotating the pod template, or asks Flux to reconcile a Kustomization. `mark` is the
-   * annotation's value and identifies this request, so repeating the call with the same `mark` starts no second
-   * rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   * Starts a rolling restart by annotating the pod template or setting an Argo Rollout's `restartAt`, or asks Flux to
+   * reconcile a Kustomization. `mark` identifies this request, so repeating the call with the same `mark` starts no
+   * second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
   /**
@@ -41,6 +41,7 @@ export const workloadKinds = [
   'Deployment',
   'StatefulSet',
   'DaemonSet',
+  'Rollout',
   'CronJob',
   'Kustomization',
   'HelmRelease',
@@ -107,14 +108,16 @@ export interface Workload extends WorkloadName {
   readonly restartedBy:
     | { readonly who: 'reloader' | 'flux' | 'bot' }
     | { readonly who: 'no'; readonly why: string };
+  /** What a restart would disrupt, as a phrase for messages. */
+  readonly restartWarning?: string;
   readonly replicas: number;
   /** The number of ready pods. */
   readonly ready: number;
   /** The annotation value with which the bot last restarted the workload. */
   readonly restartMark?: string;
   /**
-   * When the workload was last updated, in ISO 8601. For a Deployment, this is when its last rollout completed. For a
-   * Flux Kustomization or HelmRelease, which count as workloads too, it is when Flux last applied it. Absent for all
+   * When the workload was last updated, in ISO 8601. For a Deployment, this is when its last rollout completed. For an
+   * Argo Rollout, it is its last restart. For a Flux Kustomization or HelmRelease, which count as workloads too, it is when Flux last applied it. Absent for all
    * other kinds, because they don't report such a time.
    */
   readonly rolledOutAt?: string;
@@ -163,6 +166,8 @@ export interface RolloutBaseline {
   readonly generation: number;
   /** For a Kustomization: the annotation value that identifies the reconcile request that Flux has to handle. */
   readonly mark?: string;
+  /** For an Argo Rollout that the bot restarted: the time after which all pods must be created, in milliseconds. */
+  readonly restartAt?: number;
   /**
    * What must change for a rollout to count: the digest of a HelmRelease's values, or the revision of a pod template.
    * The generation is not enough, because scaling a workload raises it too.

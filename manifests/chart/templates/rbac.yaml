@@ -24,6 +24,9 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, list, watch, patch]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get, list, watch, patch]
   # CronJobs need no restart, because each run reads the current Secret.
   - apiGroups: [batch]
     resources: [cronjobs]

@@ -21,12 +21,13 @@ const fluxObjects = ['kustomizations', 'gitrepositories'];
 const groups = [
   'external-secrets.io',
   'apps',
+  'argoproj.io',
   'kustomize.toolkit.fluxcd.io',
   'source.toolkit.fluxcd.io',
   'cert-manager.io',
 ];
 
-const workloads = ['deployments', 'statefulsets', 'daemonsets'];
+const workloads = ['deployments', 'statefulsets', 'daemonsets', 'rollouts'];
 
 /** The metadata fields that the API server changes during an update, plus annotations, which are checked separately. */
 const serverOwned = ['managedFields', 'resourceVersion', 'generation', 'annotations'];
@@ -46,6 +47,7 @@ export const policyMessages = {
   certificateConditions:
     'chatelaine may only set the Issuing condition of a Certificate, to trigger a renewal',
   workloadSpec: 'chatelaine may not change the spec of a workload',
+  rolloutSpec: 'chatelaine may only change spec.restartAt of a Rollout',
   pods: 'chatelaine may not change the pod spec of a workload',
   podMetadata: 'chatelaine may not change the metadata of a pod template',
   podAnnotations: `chatelaine may only change the ${restartedBy} annotation of a pod template`,
@@ -98,6 +100,8 @@ function problemOf(request: AdmissionRequest): string | undefined {
 
 function specProblem(resource: string, object: KubeObject, previous: KubeObject): string | undefined {
   if (sameJson(object.spec, previous.spec)) return undefined;
+  if (resource === 'rollouts')
+    return equalExcept(['restartAt'], object.spec, previous.spec) ? undefined : policyMessages.rolloutSpec;
   if (fluxObjects.includes(resource)) return policyMessages.fluxSpec;
   return stores.includes(resource) ? policyMessages.storeSpec : policyMessages.secretSpec;
 }

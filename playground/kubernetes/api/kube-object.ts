@@ -29,7 +29,7 @@ export interface Metadata {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly finalizers?: readonly string[];
   readonly ownerReferences?: readonly OwnerReference[];
-  /** The mock doesn't track field managers. This only contains what the writer supplied. */
+  /** The mock tracks only the manager of a Rollout's `restartAt`. Otherwise this is what the writer supplied. */
   readonly managedFields?: readonly JsonObject[];
 }
 

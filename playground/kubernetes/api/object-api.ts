@@ -7,6 +7,7 @@ import { sameJson } from './kube-object.ts';
 import type { ObjectStore } from './object-store.ts';
 import type { ResourceType } from './resource-types.ts';
 import { typeOfKind } from './resource-types.ts';
+import { withRestartOwner } from './restart-owner.ts';
 import {
   alreadyExists,
   badRequest,
@@ -41,6 +42,7 @@ export interface WriteOptions {
   /** Runs all checks, but stores nothing. */
   readonly dryRun?: boolean;
   readonly subresource?: 'status';
+  readonly manager?: string;
   /** Keeps the status of a new object, which seed data needs. */
   readonly keepStatus?: boolean;
 }
@@ -175,7 +177,8 @@ export class ObjectApi {
     if (resourceVersion !== '' && resourceVersion !== current.metadata.resourceVersion) {
       throw conflict(type, current.metadata.name);
     }
-    const next = nextObject(type, current, manifest, options.subresource);
+    const writer = { manager: options.manager ?? 'unknown', time: wholeSeconds(this.#parts.now()) };
+    const next = withRestartOwner(current, nextObject(type, current, manifest, options.subresource), writer);
     checkObject(type, next);
     checkChange(type, current, next);
     admit({

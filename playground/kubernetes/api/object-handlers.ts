@@ -84,7 +84,7 @@ function writeOptions({ query, caller, verb }: ApiRequest): WriteOptions {
   const asked = query.get('dryRun');
   const kind = optionsOf[verb];
   if (asked !== null && asked !== 'All' && kind !== undefined) throw invalidDryRun(kind, asked);
-  return { caller, dryRun: asked === 'All' };
+  return { caller, dryRun: asked === 'All', manager: query.get('fieldManager') ?? undefined };
 }
 
 function checkNamespace(route: Route, namespace: string | undefined): void {

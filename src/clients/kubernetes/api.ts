@@ -8,8 +8,8 @@ import type { ResourceRef } from './resources.ts';
 import { describeResource, pathOf, resources } from './resources.ts';
 
 /**
- * The only real patches are a few annotations and the condition that makes cert-manager renew a certificate. Specs
- * can be changed only in dry runs, and Secret is not among the kinds.
+ * The only real patches are a few annotations, a Rollout's `restartAt`, and the condition that makes cert-manager renew
+ * a certificate. Specs can otherwise be changed only in dry runs, and Secret is not among the kinds.
  */
 export interface KubernetesApi {
   /** An object, or the whole response for a collection. Safe to repeat. */
@@ -21,6 +21,8 @@ export interface KubernetesApi {
   ): Promise<unknown>;
   /** Annotates an object if it is still at this resourceVersion. Returns it. Throws kubernetes-conflict. */
   annotate(change: Annotation, call: Call): Promise<unknown>;
+  /** Sets a Rollout's `restartAt` at this resourceVersion. Returns the Rollout. Throws kubernetes-conflict. */
+  setRestartAt(change: RestartAtChange, call: Call): Promise<unknown>;
   /** Replaces a Certificate's conditions at this resourceVersion. Throws kubernetes-conflict. */
   replaceConditions(change: ConditionsChange, call: Call): Promise<void>;
   /** Dry run of a change to a spec. */
@@ -54,6 +56,13 @@ export interface Annotation {
   readonly doing: string;
 }
 
+export interface RestartAtChange extends Pick<Annotation, 'mark' | 'resourceVersion' | 'doing'> {
+  readonly where: ResourceRef & { readonly kind: 'Rollout' };
+  /** In milliseconds. It must be a whole second. */
+  readonly restartAt: number;
+  readonly isDryRun?: boolean;
+}
+
 export interface ConditionsChange {
   readonly where: ResourceRef & { readonly kind: 'Certificate' };
   readonly conditions: readonly unknown[];
@@ -77,6 +86,12 @@ export type ReviewKind = 'SelfSubjectReview' | 'SelfSubjectAccessReview' | 'Self
  * of such managers.
  */
 const fieldManager = 'chatelaine';
+
+/**
+ * The bot can't annotate a Rollout, so the value that identifies a restart goes into the name of the field manager,
+ * after this prefix.
+ */
+export const restartManagerPrefix = `${fieldManager}/`;
 
 const mergePatch = 'application/merge-patch+json';
 
@@ -109,6 +124,7 @@ export function createApi(send: Send): KubernetesApi {
         },
         call,
       ),
+    setRestartAt: (change, call) => send(restartAtRequest(change), call),
     async replaceConditions({ where, conditions, resourceVersion, doing }, call) {
       const body = { metadata: { resourceVersion }, status: { conditions } };
       const status = { ...where, subresource: 'status' } as const;
@@ -237,6 +253,27 @@ function annotationPatch({
     return { metadata: { resourceVersion, annotations: { [ownAnnotations[what]]: mark } } };
   const annotations = { [restartAnnotation]: mark };
   return { metadata: { resourceVersion }, spec: { template: { metadata: { annotations } } } };
+}
+
+function restartAtRequest({
+  where,
+  restartAt,
+  mark,
+  resourceVersion,
+  doing,
+  isDryRun,
+}: RestartAtChange): ApiRequest {
+  const spec = { restartAt: new Date(restartAt).toISOString().replace('.000Z', 'Z') };
+  return {
+    method: 'PATCH',
+    verb: 'patch',
+    where,
+    doing,
+    path: pathOf(where),
+    query: { fieldManager: `${restartManagerPrefix}${mark}`, ...(isDryRun === true && { dryRun: 'All' }) },
+    contentType: mergePatch,
+    body: { metadata: { resourceVersion }, spec },
+  };
 }
 
 function createLeaseRequest(

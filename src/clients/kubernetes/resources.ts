@@ -11,6 +11,7 @@ export const resources = {
   Deployment: { base: '/apis/apps/v1', plural: 'deployments' },
   StatefulSet: { base: '/apis/apps/v1', plural: 'statefulsets' },
   DaemonSet: { base: '/apis/apps/v1', plural: 'daemonsets' },
+  Rollout: { base: '/apis/argoproj.io/v1alpha1', plural: 'rollouts' },
   CronJob: { base: '/apis/batch/v1', plural: 'cronjobs' },
   Kustomization: { base: '/apis/kustomize.toolkit.fluxcd.io/v1', plural: 'kustomizations' },
   HelmRelease: { base: '/apis/helm.toolkit.fluxcd.io/v2', plural: 'helmreleases' },

@@ -8,8 +8,10 @@ import { oneLine } from '../../core/sanitize.ts';
 import type { SecretLocation, ValueLocations } from '../../ports/other-holders.ts';
 import type { WorkloadKind } from '../../ports/workloads.ts';
 import { isFixedAtStart, readsAnyKey } from '../../ports/workloads.ts';
+import { isRolloutPod, rolloutOfReplicaSet } from '../workloads/argo-pods.ts';
 import { PodSpec, secretReferencesOf } from '../workloads/pod-spec.ts';
 import { agentReadsOf } from '../workloads/vault-agent.ts';
+import type { WorkloadSummary } from '../workloads/workload.ts';
 import type { HoldersContext } from './context.ts';
 import { explainAgent } from './direct-readers.ts';
 import type { HolderSource } from './list-holders.ts';
@@ -36,6 +38,12 @@ const Pod = z.object({
 /** `PodSpec` leaves out the literal values of environment variables. */
 const WithSpec = z.object({ spec: PodSpec });
 
+interface PodFacts {
+  readonly createdAt: number;
+  readonly agent: WorkloadSummary['agent'];
+  readonly rollout: WorkloadSummary | undefined;
+}
+
 /** A pod that only mounts the Secret as a volume doesn't count, because the kubelet updates its files. */
 export function podSource(
   context: HoldersContext,
@@ -43,22 +51,29 @@ export function podSource(
   locations: ValueLocations,
 ): HolderSource {
   const secrets = locations.secrets.filter((each) => each.namespace === namespace);
+  function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): string | undefined {
+    const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));
+    if (keepsValue(WithSpec.parse(object).spec, createdAt, unwatched))
+      return 'Its containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change.';
+    return rollout?.agent === undefined ? explainAgent(context, { namespace, agent }, locations) : undefined;
+  }
   return {
     kind: 'Pod',
     namespace,
     fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed',
     inspect(object) {
-      const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } =
-        Pod.parse(object).metadata;
+      const { metadata } = Pod.parse(object);
+      const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } = metadata;
       const owner = ownerReferences.find(({ controller }) => controller);
       // An Argo Rollout often has the same name as the Deployment from which it takes its pod template.
-      const isRollout = labels?.['rollouts-pod-template-hash'] !== undefined;
+      const isRollout = isRolloutPod(labels);
       if (deletionTimestamp != null || (owner && !isRollout && isWatched(context, namespace, owner)))
         return undefined;
-      const createdAt = Date.parse(creationTimestamp ?? '');
-      const why = keepsValue(WithSpec.parse(object).spec, createdAt, secrets)
-        ? 'Its containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change.'
-        : explainAgent(context, { namespace, agent: agentReadsOf(annotations) }, locations);
+      const why = explain(object, {
+        createdAt: Date.parse(creationTimestamp ?? ''),
+        agent: agentReadsOf(annotations),
+        rollout: isRollout ? rolloutOf(context, namespace, owner) : undefined,
+      });
       if (why === undefined) return undefined;
       return { why, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };
     },
@@ -72,6 +87,26 @@ function keepsValue(spec: PodSpec, createdAt: number, secrets: readonly SecretLo
       !(createdAt > currentSince) &&
       references.some((each) => each.secret === name && readsAnyKey(each, keys)),
   );
+}
+
+function rolloutOf(
+  { workloads }: HoldersContext,
+  namespace: Namespace,
+  owner: Owner | undefined,
+): WorkloadSummary | undefined {
+  const name = ResourceName.safeParse(rolloutOfReplicaSet(owner?.name ?? '')).data;
+  return name && workloads.summary({ kind: 'Rollout', namespace, name });
+}
+
+/**
+ * Whether a Rollout's own entry accounts for its pod. It doesn't if the pod has an earlier template that uses another
+ * Secret, or if the pod survived a restart that the status reports as finished.
+ */
+function isCoveredBy(rollout: WorkloadSummary | undefined, secret: string, podCreatedAt: number): boolean {
+  if (rollout?.argo === undefined) return false;
+  const { isRestartHandled, restartAt = 0 } = rollout.argo;
+  const hasSurvived = isRestartHandled && podCreatedAt < restartAt;
+  return !hasSurvived && rollout.references.some((each) => each.secret === secret);
 }
 
 /** The watched kinds, by the kind that owns their pods. A ReplicaSet or Job is named after its owner, plus a suffix. */

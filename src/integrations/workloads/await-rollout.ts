@@ -1,18 +1,16 @@
 /** Follows a workload's rollout until it ends. */
 
-import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
-import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { isTimeout } from '../../core/interruption.ts';
-import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/workloads.ts';
 import { isReconciled } from '../../ports/workloads.ts';
 import { evaluateReconciliation, lateReconciliation } from '../flux/secret-consumers.ts';
+import { awaitArgoRollout } from './await-argo-rollout.ts';
 import type { RolloutContext } from './context.ts';
+import { fetchWorkload } from './fetch-workload.ts';
 import { evaluateRollout, timedOutRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
-import { readWorkload } from './workload.ts';
 
 /**
  * Records a workload's current state as a baseline, so that its next rollout can be recognised no matter who starts
@@ -43,6 +41,7 @@ export async function awaitRollout(
   const { workload } = baseline;
   const waiter = new ChangeWaiter(context.changes, workload.kind, workload, context.clock);
   try {
+    if (workload.kind === 'Rollout') return await awaitArgoRollout(context, baseline, waiter, call);
     return await new RolloutWatch(context, baseline, call).run(waiter);
   } finally {
     waiter.close();
@@ -117,21 +116,5 @@ class RolloutWatch {
     if (read === 'gone' || read.uid !== this.#baseline.uid) return { state: 'gone' };
     this.#workload = read;
     return this.#evaluate();
-  }
-}
-
-async function fetchWorkload(
-  api: KubernetesApi,
-  workload: WorkloadName,
-  call: Call,
-): Promise<WorkloadSummary> {
-  const { kind, namespace, name } = workload;
-  const where = { kind, namespace, name };
-  const doing = `reading ${kind} ${formatObjectName(workload)}`;
-  const object = await api.get(where, doing, call);
-  try {
-    return readWorkload(kind, object);
-  } catch {
-    throw unexpectedResponse({ verb: 'get', where, doing });
   }
 }

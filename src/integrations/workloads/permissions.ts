@@ -8,6 +8,7 @@ export const workloadPermissions: DeclaredPermissions = {
     { group: 'apps', resource: 'deployments', verbs: [...readVerbs, 'patch'] },
     { group: 'apps', resource: 'statefulsets', verbs: [...readVerbs, 'patch'] },
     { group: 'apps', resource: 'daemonsets', verbs: [...readVerbs, 'patch'] },
+    { group: 'argoproj.io', resource: 'rollouts', verbs: [...readVerbs, 'patch'], optional: true },
     { group: 'batch', resource: 'cronjobs', verbs: readVerbs, optional: true },
     { group: '', resource: 'serviceaccounts', verbs: readVerbs, optional: true },
   ],
@@ -15,6 +16,7 @@ export const workloadPermissions: DeclaredPermissions = {
     // Threat: creating a pod that mounts a Secret.
     { group: '', resources: ['pods', 'replicationcontrollers', 'podtemplates'], verbs: writeVerbs },
     { group: 'apps', resources: anything, verbs: [...writeVerbs, ...deleteVerbs] },
+    { group: 'argoproj.io', resources: ['rollouts', 'experiments', 'analysisruns'], verbs: writeVerbs },
     { group: 'batch', resources: anything, verbs: writeVerbs },
     // Threat: entering a running pod that has a Secret.
     {

@@ -1,22 +1,26 @@
-/** Restarts a workload by annotating it. */
+/** Restarts a workload by annotating it, or an Argo Rollout by setting its `restartAt`. */
 
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, WorkloadName } from '../../ports/workloads.ts';
+import { restartArgoRollout } from './argo-restart.ts';
 import type { RolloutContext } from './context.ts';
 
 export async function restart(
-  { api, index, guard }: RolloutContext,
+  context: RolloutContext,
   workload: WorkloadName,
   mark: string,
   call: Call,
 ): Promise<RolloutBaseline> {
+  const { api, index, guard } = context;
   const { kind, namespace, name } = workload;
   const doing = `${kind === 'Kustomization' ? 'asking Flux to reconcile' : 'restarting'} ${kind} ${formatObjectName(workload)}`;
   if (kind === 'CronJob' || kind === 'HelmRelease') throw notRestartable(kind, doing);
   await guard.require(kind, doing, call);
+  if (kind === 'Rollout')
+    return restartArgoRollout(context, { kind, namespace, name }, { mark, doing }, call);
   const what = kind === 'Kustomization' ? 'reconcile' : 'restart';
   const change = { where: { kind, namespace, name }, what, mark, doing } as const;
   const { metadata } = await annotateOnce(api, change, index.summary(workload), call);

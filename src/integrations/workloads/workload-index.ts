@@ -10,9 +10,11 @@ import { parseDuration } from '../../core/time.ts';
 import type { SecretReference, Workload, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
 import { secretUses } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
+import { isArgoRestartComplete } from './argo-outcome.ts';
 import { isRestartedByReloader } from './reloader.ts';
 import { evaluateRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
+import { asTemplateOnly, withTemplateOf } from './workload-ref.ts';
 
 function describeNextUpgrade(progress: FluxProgress | undefined): string {
   const within = progress?.interval === undefined ? '' : `, within ${progress.interval}`;
@@ -32,6 +34,9 @@ export interface SecretTriggers {
  * ServiceAccounts.
  */
 export class WorkloadIndex {
+  /** The workloads as they were read. In `#summaries`, each Rollout's `workloadRef` is resolved. */
+  readonly #unresolved = new Map<string, WorkloadSummary>();
+  readonly #rolloutsByTemplate = new MultiMap();
   readonly #summaries = new Map<string, WorkloadSummary>();
   readonly #bySecret = new MultiMap();
   readonly #byAccount = new MultiMap();
@@ -46,7 +51,39 @@ export class WorkloadIndex {
   }
 
   put(summary: WorkloadSummary): void {
-    this.remove(summary.workload);
+    this.#replace(keyOf(summary.workload), summary);
+  }
+
+  remove(workload: WorkloadName): void {
+    this.#replace(keyOf(workload), undefined);
+  }
+
+  /** Also indexes the workloads again that are linked to this one by a `workloadRef`. */
+  #replace(key: string, summary: WorkloadSummary | undefined): void {
+    const [before, after] = [this.#unresolved.get(key), summary].map(templateKeyOf);
+    if (before !== undefined) this.#rolloutsByTemplate.delete(before, key);
+    if (after !== undefined) this.#rolloutsByTemplate.add(after, key);
+    if (summary === undefined) this.#unresolved.delete(key);
+    else this.#unresolved.set(key, summary);
+    for (const each of [key, before, after, ...this.#rolloutsByTemplate.get(key)]) {
+      if (each === undefined) continue;
+      this.#unindex(each);
+      const resolved = this.#resolve(each);
+      if (resolved !== undefined) this.#index(resolved);
+    }
+  }
+
+  #resolve(key: string): WorkloadSummary | undefined {
+    const summary = this.#unresolved.get(key);
+    if (summary === undefined) return undefined;
+    const template = templateKeyOf(summary);
+    if (template !== undefined) return withTemplateOf(summary, this.#unresolved.get(template));
+    const [rolloutKey = ''] = this.#rolloutsByTemplate.get(key);
+    const rollout = this.#unresolved.get(rolloutKey);
+    return rollout === undefined ? summary : asTemplateOnly(summary, rollout.workload.name);
+  }
+
+  #index(summary: WorkloadSummary): void {
     const key = keyOf(summary.workload);
     const { namespace } = summary.workload;
     this.#summaries.set(key, summary);
@@ -55,11 +92,10 @@ export class WorkloadIndex {
       this.#byAccount.add(`${namespace}/${summary.imagePullAccount}`, key);
   }
 
-  remove(workload: WorkloadName): void {
-    const key = keyOf(workload);
+  #unindex(key: string): void {
     const summary = this.#summaries.get(key);
     if (summary === undefined) return;
-    const { namespace } = workload;
+    const { namespace } = summary.workload;
     for (const secret of secretNamesOf(summary)) this.#bySecret.delete(`${namespace}/${secret}`, key);
     if (summary.imagePullAccount !== undefined)
       this.#byAccount.delete(`${namespace}/${summary.imagePullAccount}`, key);
@@ -126,6 +162,7 @@ export class WorkloadIndex {
       uses: secretUses.filter((use) => references.some((each) => each.use === use)),
       ...(references.some(({ keys, isReadOnce }) => keys ?? isReadOnce) && { references }),
       restartedBy: this.#restartedBy(summary, secret),
+      ...(workload.kind === 'Rollout' && replicas === 1 && { restartWarning: singleReplicaWarning }),
       replicas,
       ready: rollout.ready,
       restartMark: markOf(summary),
@@ -156,6 +193,9 @@ export class WorkloadIndex {
   }
 }
 
+/** Argo Rollouts evicts a pod before its replacement starts. */
+const singleReplicaWarning = 'it has one replica, so it is unavailable during the restart';
+
 /** Includes the Secrets that the workload only lists for Reloader, as an app does that reads them through the API. */
 function secretNamesOf({ references, reloader }: WorkloadSummary): readonly string[] {
   return [...references.map(({ secret }) => secret), ...(reloader?.listed ?? [])];
@@ -181,7 +221,8 @@ const jitter = 0.1;
  * Returns the annotation value that identifies the bot's last restart or reconcile request, but only once the rollout
  * is complete or Flux has handled the request successfully. Until then, pods with the previous value may still run.
  */
-function markOf({ workload, rollout, mark, flux }: WorkloadSummary): string | undefined {
+function markOf({ workload, rollout, mark, flux, argo }: WorkloadSummary): string | undefined {
+  if (argo !== undefined) return isArgoRestartComplete(argo, rollout) ? mark : undefined;
   const isComplete =
     flux === undefined
       ? evaluateRollout(workload.kind, rollout, 0)?.state === 'ready'
@@ -198,6 +239,11 @@ export interface PullAccount {
 
 function keyOf({ namespace, kind, name }: WorkloadName): string {
   return `${namespace}/${kind}/${name}`;
+}
+
+function templateKeyOf(summary: WorkloadSummary | undefined): string | undefined {
+  const name = summary?.argo?.templateFrom;
+  return summary && name && keyOf({ kind: 'Deployment', namespace: summary.workload.namespace, name });
 }
 
 const ServiceAccountManifest = z.object({

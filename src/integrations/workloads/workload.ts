@@ -8,6 +8,8 @@ import type { ReconciledKind, SecretUse, WorkloadKind, WorkloadName } from '../.
 import { isReconciled } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { readFluxConsumer, suspendedMessage } from '../flux/secret-consumers.ts';
+import type { ArgoRollout } from './argo-rollout.ts';
+import { argoRevision, readArgoRollout } from './argo-rollout.ts';
 import type { OwnPassword } from './database-images.ts';
 import { ownPasswordsOf } from './database-images.ts';
 import type { NamedReference } from './pod-spec.ts';
@@ -41,6 +43,7 @@ export interface WorkloadSummary {
   /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
   readonly rollout: RolloutStatus;
+  readonly argo?: ArgoRollout;
   /** Present only for a Flux object, which has no pods. */
   readonly flux?: FluxProgress;
 }
@@ -97,7 +100,8 @@ const Manifest = z.object({
   }),
   status: z
     .object({
-      observedGeneration: Count,
+      // In an Argo Rollout this is a string, which `readArgoRollout` parses.
+      observedGeneration: Count.catch(0),
       replicas: Count,
       updatedReplicas: Count,
       readyReplicas: Count,
@@ -125,6 +129,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but a workload. */
 export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSummary {
+  if (kind === 'Rollout') return summariseArgoRollout(object);
   return isReconciled(kind) ? summariseFluxConsumer(kind, object) : summarisePods(kind, object);
 }
 
@@ -160,6 +165,19 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
   };
 }
 
+function summariseArgoRollout(object: unknown): WorkloadSummary {
+  const summary = summarisePods('Rollout', object);
+  const argo = readArgoRollout(object);
+  const { generation, observedGeneration } = argo;
+  return {
+    ...summary,
+    argo,
+    mark: argo.requested?.mark,
+    rolledOutAt: argo.restartedAt,
+    rollout: { ...summary.rollout, generation, observedGeneration, revision: argoRevision(argo) },
+  };
+}
+
 function traitsOf(
   { ownerReferences }: Manifest['metadata'],
   { metadata, spec: pod }: z.infer<typeof Template>,
@@ -175,7 +193,9 @@ function traitsOf(
 
 /** Only kept for the kinds that don't report their rollouts. */
 function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSummary, 'createdAt'> {
-  return kind === 'StatefulSet' || kind === 'DaemonSet' ? { createdAt: metadata.creationTimestamp } : {};
+  return ['StatefulSet', 'DaemonSet', 'Rollout'].includes(kind)
+    ? { createdAt: metadata.creationTimestamp }
+    : {};
 }
 
 function summariseFluxConsumer(kind: ReconciledKind, object: unknown): WorkloadSummary {

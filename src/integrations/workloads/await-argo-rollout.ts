@@ -1,0 +1,42 @@
+/** Follows the restart or update of an Argo Rollout until it ends. */
+
+import type { ChangeWaiter } from '../../clients/kubernetes/changes.ts';
+import { ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
+import type { Call } from '../../core/call.ts';
+import { isTimeout } from '../../core/interruption.ts';
+import type { RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
+import { evaluateArgoRollout } from './argo-outcome.ts';
+import { listRolloutPods } from './argo-pods.ts';
+import type { RolloutContext } from './context.ts';
+import { fetchWorkload } from './fetch-workload.ts';
+import { timedOutRollout } from './rollout-outcome.ts';
+
+export async function awaitArgoRollout(
+  context: RolloutContext,
+  baseline: RolloutBaseline,
+  waiter: ChangeWaiter,
+  call: Call,
+): Promise<RolloutOutcome> {
+  let outcome = timedOutRollout(undefined, 0);
+  while (!call.signal.aborted) {
+    const observed = await observe(context, baseline, call).catch(ignoreUnreachable);
+    if (observed === 'gone') return { state: 'gone' };
+    outcome = observed ?? outcome;
+    if (outcome.state !== 'late') return outcome;
+    await waiter.next(context.fallbackPollMs, call.signal);
+  }
+  if (!isTimeout(call.signal)) throw call.signal.reason;
+  return outcome;
+}
+
+/** Reads the status before the pods. Otherwise a pod that is evicted in between would look like a canceled restart. */
+async function observe(
+  { api }: RolloutContext,
+  baseline: RolloutBaseline,
+  call: Call,
+): Promise<RolloutOutcome> {
+  const { uid, argo, rollout } = await fetchWorkload(api, baseline.workload, call);
+  if (uid !== baseline.uid || argo === undefined) return { state: 'gone' };
+  const pods = await listRolloutPods(api, baseline.workload, call);
+  return evaluateArgoRollout(baseline, { argo, rollout, pods });
+}

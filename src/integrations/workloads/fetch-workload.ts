@@ -1,0 +1,28 @@
+/** Reads a workload from the API server instead of the cache. */
+
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
+import type { Call } from '../../core/call.ts';
+import { formatObjectName } from '../../core/names.ts';
+import type { WorkloadName } from '../../ports/workloads.ts';
+import type { WorkloadSummary } from './workload.ts';
+import { readWorkload } from './workload.ts';
+
+export async function fetchWorkload(
+  api: KubernetesApi,
+  { kind, namespace, name }: WorkloadName,
+  call: Call,
+): Promise<WorkloadSummary> {
+  const where = { kind, namespace, name };
+  const doing = `reading ${kind} ${formatObjectName(where)}`;
+  return parseWorkload(where, await api.get(where, doing, call), doing);
+}
+
+/** Throws kubernetes-unexpected if the response isn't a workload. */
+export function parseWorkload(where: WorkloadName, response: unknown, doing: string): WorkloadSummary {
+  try {
+    return readWorkload(where.kind, response);
+  } catch {
+    throw unexpectedResponse({ verb: 'get', where, doing });
+  }
+}

@@ -6,6 +6,8 @@ import type { BotWorld } from '../support/bot-world.ts';
 /** Who speaks unless told: Ada, who may do everything. */
 const admin: string = people.admin;
 
+type WithSlack = Pick<BotWorld, 'slack'>;
+
 export type State = ReturnType<typeof stateOf>;
 
 /** A card in its last state, as the person sees it. */
@@ -26,7 +28,7 @@ export interface Asking {
 }
 
 /** Says a line and resolves with the card that answers it, in its last state. */
-export async function ask(world: BotWorld, line: string, asking: Asking = {}): Promise<Answered> {
+export async function ask(world: WithSlack, line: string, asking: Asking = {}): Promise<Answered> {
   const next = nextCard(world, asking);
   const { slack } = world;
   const seen = await slack.say({
@@ -40,7 +42,7 @@ export async function ask(world: BotWorld, line: string, asking: Asking = {}): P
 
 /** Presses the button with this label and resolves with the next card. */
 export async function pressAndSee(
-  world: BotWorld,
+  world: WithSlack,
   entry: Entry,
   label: string,
   asking: Asking = {},
@@ -51,7 +53,7 @@ export async function pressAndSee(
 }
 
 /** Presses the button with this label. */
-export async function press(world: BotWorld, entry: Entry, label: string, as = admin): Promise<void> {
+export async function press(world: WithSlack, entry: Entry, label: string, as = admin): Promise<void> {
   const { channel, ts } = entry;
   const actionId = buttonsOf(entry).find((button) => button.text.text === label)?.action_id;
   if (actionId === undefined) throw new Error(`the card has no button ${label}`);
@@ -73,7 +75,7 @@ export function buttonsOf({ blocks }: Entry): readonly ShownButton[] {
 }
 
 /** Says a line that opens a form, and resolves with the form. */
-export async function askForForm(world: BotWorld, line: string, as = admin): Promise<OpenView> {
+export async function askForForm(world: WithSlack, line: string, as = admin): Promise<OpenView> {
   const before = world.slack.modal(as)?.id;
   await world.slack.say({ user: as, channel: channels.platform, text: line });
   return world.slack.until(() => {
@@ -83,12 +85,12 @@ export async function askForForm(world: BotWorld, line: string, as = admin): Pro
 }
 
 /** A form as lines. */
-export function formText(world: BotWorld, view: OpenView): string {
+export function formText(world: WithSlack, view: OpenView): string {
   return showModal(view, namesOf(world.slack));
 }
 
 /** Begins to look: what is there now is not the answer. */
-export function nextCard(world: BotWorld, asking: Asking = {}): (what: string) => Promise<Answered> {
+export function nextCard(world: WithSlack, asking: Asking = {}): (what: string) => Promise<Answered> {
   const { as = admin, about = '', deadlineMs = 45_000 } = asking;
   const before = new Set(cardsOf(world, as).map(({ ts }) => ts));
   const names = namesOf(world.slack);
@@ -105,7 +107,7 @@ export function nextCard(world: BotWorld, asking: Asking = {}): (what: string) =
 }
 
 /** Every card of the bot that a person sees, wherever. */
-export function cardsOf({ slack }: BotWorld, as = admin): readonly Entry[] {
+export function cardsOf({ slack }: WithSlack, as = admin): readonly Entry[] {
   return slack
     .channelsOf(as)
     .flatMap(({ id }) => slack.conversation(as, id))

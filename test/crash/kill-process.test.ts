@@ -3,15 +3,11 @@ import { describe, expect, it } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import type { World } from '../../playground/world.ts';
 import { startWorld } from '../../playground/world.ts';
 import type { Bot } from '../../src/app.ts';
-import type { Clock } from '../../src/core/clock.ts';
-import { startProxy } from '../servers/record-proxy.ts';
 import { startReplicaOf } from '../support/bot-world.ts';
-import { buildBundle } from '../support/bundle.ts';
-import { hastyClock } from '../support/hasty-clock.ts';
-import { startBotProcess } from '../support/start-bot.ts';
+import type { Victim } from './victim.ts';
+import { startAsProcess, startHere } from './victim.ts';
 
 /** One effect of a rotation, as the servers see it. */
 interface Effect {
@@ -83,52 +79,6 @@ describe('a bot that is killed', () => {
     300_000,
   );
 });
-
-/** A bot that is ready. The caller must block its requests until `kill` has resolved. */
-interface Victim {
-  kill(): Promise<void>;
-}
-
-async function startAsProcess({ configuration, env }: World): Promise<Victim> {
-  const { program, ...bundle } = await buildBundle();
-  const started = await startBotProcess({ configuration, env: { ...env, ...bundle.env }, program });
-  await started.ready;
-  return started;
-}
-
-/** To the servers, a bot that is cut off from all of them is dead. It starts much faster than a process. */
-async function startHere(world: World): Promise<Victim> {
-  const hasty = hastyClock(5);
-  let state: 'alive' | 'dying' | 'dead' = 'alive';
-  const clock: Clock = {
-    ...hasty,
-    async sleep(milliseconds, signal) {
-      await hasty.sleep(state === 'alive' ? milliseconds : milliseconds / 10, signal);
-      // Stops retries that outlive `close`.
-      if (state === 'dead') await new Promise(() => undefined);
-    },
-  };
-  // Closing the bot doesn't take back an edit that is on its way to Slack.
-  const { origin, pathname } = new URL(world.slack.apiUrl);
-  const proxy = await startProxy({ name: 'slack', to: origin });
-  const { slack } = world.configuration as { readonly slack: object };
-  const configuration = { ...world.configuration, slack: { ...slack, apiUrl: proxy.url + pathname } };
-  const bot = await startReplicaOf(
-    { ...world, configuration },
-    { clock, configuration: { operations: { leaseSeconds: 10 } } },
-  );
-  await waitFor(() => bot.problems().length === 0, 'the first bot to be ready', 120_000);
-  return {
-    async kill() {
-      state = 'dying';
-      proxy.down(true);
-      world.slack.dropSockets();
-      await bot.close();
-      state = 'dead';
-      await proxy.close();
-    },
-  };
-}
 
 async function killAt({ effect, moment }: (typeof points)[number]): Promise<void> {
   const trap: { victim?: Victim; death?: Promise<void>; isCut: boolean } = { isCut: false };

@@ -1,6 +1,8 @@
 /** Records the values of Secrets and the rollouts of Deployments, on the mock and on a real cluster. */
 
 import { z } from 'zod';
+import type { KubeObject } from '../../playground/kubernetes/api/kube-object.ts';
+import type { KubernetesStandIn } from '../../playground/kubernetes/stand-in.ts';
 import type { Evidence } from './evidence.ts';
 
 const Metadata = z.object({ name: z.string(), namespace: z.string(), generation: z.int().optional() });
@@ -18,6 +20,20 @@ export class ClusterLog {
   readonly delivered: Evidence['delivered'][number][] = [];
   readonly restarts: { readonly at: number; readonly workload: string; readyAt?: number }[] = [];
   readonly #templates = new Map<string, string>();
+
+  /** Records a mock cluster from now on. */
+  static of(kubernetes: KubernetesStandIn): ClusterLog {
+    const log = new ClusterLog();
+    const note = (object: KubeObject): void => {
+      if (object.kind === 'Secret') log.noteSecret(object);
+      if (object.kind === 'Deployment') log.noteDeployment(object);
+    };
+    for (const object of [...kubernetes.objects('Secret'), ...kubernetes.objects('Deployment')]) note(object);
+    kubernetes.onChange(({ type, object }) => {
+      if (type !== 'DELETED') note(object);
+    });
+    return log;
+  }
 
   noteSecret(object: unknown): void {
     const { metadata, data = {} } = Secret.parse(object);

@@ -15,6 +15,8 @@ export interface Evidence {
   readonly delivered: readonly Delivered[];
   /** Every rollout, in order. It has a `readyAt` once its pods have replaced all old ones. */
   readonly restarts: readonly { readonly at: number; readonly workload: string; readonly readyAt?: number }[];
+  /** The clusters that come before the bot's own, in rollout order. */
+  readonly earlierStages?: readonly EarlierStage[];
   /** Every password that an app's database ever accepted, in order. */
   readonly passwords: readonly { readonly at: number; readonly app: string; readonly value: string }[];
   readonly pulls: readonly Pull[];
@@ -27,6 +29,11 @@ export interface Evidence {
   /** All that the processes wrote. */
   readonly logs: readonly string[];
   readonly crashes: readonly string[];
+}
+
+/** What was recorded in another cluster that reads the same Vault. */
+export interface EarlierStage extends Pick<Evidence, 'apps' | 'delivered' | 'restarts'> {
+  readonly name: string;
 }
 
 /** Something that can't be true or should not exist, with the proof. */

@@ -98,7 +98,7 @@ function secretValues(secret: string | undefined, app: App, { delivered }: Evide
  * A mounted file follows its Secret. An environment variable has the value that the Secret had when the rollout
  * started, and the old pods keep running until that rollout is complete.
  */
-function podValues(app: App, evidence: Evidence): readonly Held[] {
+export function podValues(app: App, evidence: Evidence): readonly Held[] {
   const inSecret = secretValues(app.secrets[0], app, evidence);
   if (!app.isRestarted) return inSecret;
   const restarted = evidence.restarts.flatMap(({ workload, at, readyAt }) => {

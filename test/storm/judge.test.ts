@@ -317,3 +317,31 @@ describe('a database password', () => {
     expect(findings(evidence)).toEqual(expected);
   });
 });
+
+describe('with an earlier stage', () => {
+  const inStaging = (more: Partial<Evidence> = {}): readonly string[] => {
+    const { apps, delivered } = good;
+    const staging = { name: 'staging', apps, delivered, ...restarted(32, 35), ...more };
+    return judge({ ...good, earlierStages: [staging] }).map(({ what }) => what);
+  };
+  const outOfOrder = 'media/app was restarted before its pods in staging had the value';
+
+  test('nothing contradicts a rotation that reached staging first', () => {
+    expect(inStaging()).toEqual([]);
+  });
+
+  test('a restart must wait for the rollout in staging', () => {
+    expect(inStaging(restarted(32, 42))).toEqual([outOfOrder]);
+  });
+
+  test('a green card must also be true in staging', () => {
+    expect(inStaging(restarted(32, undefined))).toEqual([
+      'in staging, a card is green for media/app, but its pods did not have the value',
+      outOfOrder,
+    ]);
+  });
+
+  test('an app that staging does not run is not expected there', () => {
+    expect(inStaging({ apps: [], delivered: [], restarts: [] })).toEqual([]);
+  });
+});

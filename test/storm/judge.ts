@@ -2,6 +2,7 @@ import { receivedPlaces } from '../bot/everywhere.ts';
 import { hunt, type Quarry } from '../bot/hunt.ts';
 import { type Card, quote, readCards, timeOf } from './cards.ts';
 import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
+import { inEveryCluster, stagesOutOfOrder } from './judge-clusters.ts';
 import { batchesThatWentOn, earlyDeletions, falseSuccess, greenApps, isInBatch } from './judge-pods.ts';
 import { readWrites, type Write } from './writes.ts';
 
@@ -20,11 +21,14 @@ export function judge(evidence: Evidence): readonly Contradiction[] {
     ...doubleCards(cards),
     ...doubleWrites(writes),
     ...writes.flatMap((write) => deniedWrite(write, evidence, cards)),
-    ...cards.flatMap((card) => falseSuccess(card, evidence, writes)),
-    ...cards.flatMap((card) => falseDelivery(card, evidence)),
-    ...batchesThatWentOn(evidence, writes),
-    ...earlyDeletions(evidence),
-    ...evidence.apps.flatMap((app) => outdatedApp(app, evidence, cards, writes)),
+    ...inEveryCluster(evidence, (cluster) => [
+      ...cards.flatMap((card) => falseSuccess(card, cluster, writes)),
+      ...cards.flatMap((card) => falseDelivery(card, cluster)),
+      ...batchesThatWentOn(cluster, writes),
+      ...earlyDeletions(cluster),
+      ...cluster.apps.flatMap((app) => outdatedApp(app, cluster, cards, writes)),
+    ]),
+    ...stagesOutOfOrder(evidence),
     ...proposalsLeft(evidence),
     ...cards.flatMap((card) => falseProposalCard(card, evidence)),
     ...leftovers(evidence),

@@ -29,12 +29,17 @@ const { values: given } = parseArgs({
     /** How many ask at once. */
     people: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e6)) },
+    /** With 2, most apps also run in staging, which is sometimes cut off. Not available with --real. */
+    clusters: { type: 'string', default: '1' },
     real: { type: 'boolean', default: false },
     calm: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
   },
 });
 const [rotations, proposals] = [Number(given.rotations), Number(given.proposals)];
+const clusters = Number(given.clusters);
+if (!(clusters >= 1) || (clusters > 1 && given.real))
+  throw new Error('--clusters must be at least 1, and 1 with --real');
 const { seed } = given;
 const end = Date.now() + Number(given.minutes) * 60_000;
 
@@ -48,14 +53,14 @@ const everybody = crowd(Number(given.people ?? pace.people));
 const proposers = Math.min(10, Math.ceil(everybody.length * 0.4));
 const [rotating, proposing] = [everybody.slice(0, -proposers), everybody.slice(-proposers)];
 
-const size = `--rotations ${rotations} --proposals ${proposals} --minutes ${given.minutes} --people ${everybody.length}`;
+const size = `--rotations ${rotations} --proposals ${proposals} --minutes ${given.minutes} --people ${everybody.length} --clusters ${clusters}`;
 const repeat = `npm run test:storm -- ${size}${given.real ? ' --real' : ''} --seed ${seed}`;
 
 async function storm(): Promise<Evidence> {
   const dice = createDice(seed);
   const bundle = await buildBundle();
   const open = given.real ? (await import('./real-stage.ts')).openRealServers : openStandIns;
-  const stage = await open({ apps, workspace: workspaceOf(everybody) });
+  const stage = await open({ apps, clusters, workspace: workspaceOf(everybody) });
   const { slack, ...rest } = stage.configuration as { readonly slack: object };
   const configuration = { ...rest, slack: { editsPerMinute: 200, ...slack } };
   const replicas = ['one', 'two'].map((name) => new Replica(name, { bundle, configuration, env: stage.env }));

@@ -33,7 +33,7 @@ export function watchDatabases(
 
 /** Makes the rollouts of the apps that hang do so for `milliseconds`, counted from their first restart. */
 export function hangFirstRollouts(
-  { kubernetes }: World,
+  { kubernetes }: Pick<World, 'kubernetes'>,
   apps: readonly StormApp[],
   milliseconds: number,
 ): void {

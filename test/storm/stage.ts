@@ -1,3 +1,4 @@
+import { type ClustersWorld, startClustersWorld } from '../../playground/clusters/world.ts';
 import { gitHostSeed, seedFlux } from '../../playground/git-host/seed.ts';
 import type { CommonFaults, Received } from '../../playground/http-stand-in.ts';
 import type { KubeObject } from '../../playground/kubernetes/api/kube-object.ts';
@@ -9,6 +10,7 @@ import { ClusterLog } from './cluster-log.ts';
 import type { Evidence, Pull, Version } from './evidence.ts';
 import type { StormApp } from './jobs.ts';
 import { hangFirstRollouts, watchDatabases } from './mock-apps.ts';
+import { forAllClusters, outagesOf, remoteObjectsOf, watchRemote } from './remote-clusters.ts';
 import { seedOf } from './seed.ts';
 
 /** Everything around the replicas: what people use, what can go wrong, and what was recorded. */
@@ -18,9 +20,9 @@ export interface Stage {
   /** Of the bot, with all that its environment has to hold. */
   readonly configuration: object;
   readonly env: Readonly<Record<string, string>>;
-  readonly faults: Readonly<Record<'Vault' | 'the API server' | 'the Git host', Faults>>;
+  readonly faults: Readonly<Record<string, Faults>>;
   /** What else can go wrong for a while, by its name; each answers how to end it. */
-  readonly troubles: Readonly<Record<string, () => () => void>>;
+  readonly troubles: Readonly<Record<string, () => () => void | Promise<void>>>;
   /** Those of the bot, as they are now. */
   leases(): Promise<Evidence['leases']>;
   /** Writes the data of an earlier version as a new one, like `kv rollback`. */
@@ -47,6 +49,8 @@ export type Found = Omit<Evidence, 'apps' | 'asked' | 'logs' | 'crashes'>;
 export interface StageOptions {
   readonly apps: readonly StormApp[];
   readonly workspace: SlackSeed;
+  /** With more than one, the others come before the bot's own in rollout order, and read the same Vault. */
+  readonly clusters: number;
 }
 
 /** Of the bot, whatever it runs on: as quick as it can be set, and nobody is refused. */
@@ -69,11 +73,14 @@ export const keptVersions = 100;
 export const reviewer = 'sam';
 
 /** Stand-ins for all servers. */
-export async function openStandIns({ apps, workspace }: StageOptions): Promise<Stage> {
+export async function openStandIns({ apps, workspace, clusters }: StageOptions): Promise<Stage> {
   const received: Found['received'][number][] = [];
   const { objects, vaultSeed } = seedOf(apps);
   const flux = seedFlux(`https://github.com/${gitHostSeed.repository}`);
-  const world = await startWorld({
+  const start = clusters > 1 ? startClustersWorld : startWorld;
+  const world: World & Partial<ClustersWorld> = await start({
+    clusters,
+    remoteObjects: remoteObjectsOf(apps),
     seed: { objects: [...objects, ...flux] },
     vaultSeed,
     slackSeed: workspace,
@@ -88,12 +95,13 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
       backoffMs: 200,
       progressDeadlineMs,
     },
-    configuration: quickConfiguration,
+    configuration: clusters > 1 ? forAllClusters(quickConfiguration) : quickConfiguration,
   });
-  const { slack, vault, kubernetes, gitHost, env } = world;
-  const { delivered, restarts } = watchCluster(world);
+  const { slack, vault, kubernetes, gitHost, env, remotes = [] } = world;
+  const earlierStages = remotes.map((remote) => watchRemote(remote, apps));
+  const { delivered, restarts } = ClusterLog.of(kubernetes);
   const passwords = watchDatabases(world, apps);
-  hangFirstRollouts(world, apps, 2 * progressDeadlineMs);
+  for (const cluster of [...remotes, world]) hangFirstRollouts(cluster, apps, 2 * progressDeadlineMs);
   const paths = apps.map(({ name }) => name).filter((name) => vault.list().includes(name));
   await Promise.all(paths.map((path) => keepVersions(world, path)));
   const dataOf = rememberData(world, paths);
@@ -121,8 +129,15 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
     },
     configuration: world.configuration,
     env,
-    faults: { Vault: vault.faults, 'the API server': kubernetes.faults, 'the Git host': gitHost.faults },
-    troubles: troublesOf(world),
+    faults: {
+      Vault: vault.faults,
+      'the API server': kubernetes.faults,
+      'the Git host': gitHost.faults,
+      ...Object.fromEntries(
+        remotes.map((remote) => [`the API server of ${remote.name}`, remote.kubernetes.faults]),
+      ),
+    },
+    troubles: Object.assign(troublesOf(world), ...remotes.map(outagesOf)),
     leases: async () => leases(),
     rollBack: async (path, version) => void vault.write(path, dataOf(path, version), reviewer),
     lookAround: async () => ({
@@ -130,6 +145,7 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
       received,
       delivered,
       restarts,
+      earlierStages,
       passwords,
       versions: vault.list().flatMap((path) =>
         vault.versions(path).map(({ version, state, who }) => ({
@@ -178,19 +194,6 @@ function troublesOf({ vault, kubernetes }: World): Stage['troubles'] {
     'watches are dropped': once(() => kubernetes.dropWatches()),
     'updates meet conflicts': once(() => void (kubernetes.faults.conflict = 2)),
   };
-}
-
-function watchCluster({ kubernetes }: World): ClusterLog {
-  const log = new ClusterLog();
-  const note = (object: KubeObject): void => {
-    if (object.kind === 'Secret') log.noteSecret(object);
-    if (object.kind === 'Deployment') log.noteDeployment(object);
-  };
-  for (const object of [...kubernetes.objects('Secret'), ...kubernetes.objects('Deployment')]) note(object);
-  kubernetes.onChange(({ type, object }) => {
-    if (type !== 'DELETED') note(object);
-  });
-  return log;
 }
 
 /** Returns a function that reads a version. For `paths`, it can also read deleted versions. */

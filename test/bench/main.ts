@@ -11,6 +11,7 @@ import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
 import { measureFullCache } from './measure-cache.ts';
 import { measureCli } from './measure-cli.ts';
+import { measureClusters } from './measure-clusters.ts';
 import { measureIdle } from './measure-idle.ts';
 import { measureLeak } from './measure-leak.ts';
 import { measureParsers } from './measure-parsers.ts';
@@ -49,6 +50,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
     measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
   parsers: async () => measureParsers(),
   cache: () => measureFullCache(bundle()),
+  clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),
   cli: () => measureCli(bundle()),

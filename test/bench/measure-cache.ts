@@ -98,7 +98,7 @@ export async function settledMemory(bot: Child): Promise<number | undefined> {
   return last;
 }
 
-async function askOften(slack: SlackStandIn, text: string): Promise<readonly number[]> {
+export async function askOften(slack: SlackStandIn, text: string): Promise<readonly number[]> {
   const times: number[] = [];
   for (let round = -warmUps; round < rounds; round += 1) {
     const took = await ask(slack, text);

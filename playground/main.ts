@@ -68,7 +68,7 @@ async function runPlayground(options: PlaygroundOptions): Promise<number> {
   const git = options.alone ? aloneOnHost : {};
   const scene = options.real
     ? await openRealScene(await startServers(printStatus), { record, tell: printStatus, git })
-    : await openStandInScene({ clusters: options.clusters, record, git });
+    : await openStandInScene({ clusters: options.clusters, deployer: options.deployer, record, git });
   try {
     const bot = await startBotIn(scene);
     try {

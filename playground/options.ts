@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { accounts } from './git-host/seed.ts';
 import { type PullAct, pullActs } from './git-host/website.ts';
+import type { HomelabDeployer } from './homelabs.ts';
 
 /** A message to send in Slack, or an action to perform on the Git host. */
 type Line =
@@ -22,6 +23,7 @@ export interface PlaygroundOptions {
   readonly alone: boolean;
   /** The number of clusters. If there are several, the bot's own is `production`. */
   readonly clusters: number;
+  readonly deployer: HomelabDeployer;
   readonly help: boolean;
 }
 
@@ -39,6 +41,7 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
       real: { type: 'boolean', default: false },
       alone: { type: 'boolean', default: false },
       clusters: { type: 'string', default: '1' },
+      deployer: { type: 'string', default: 'flux' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -47,13 +50,29 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
     throw new TypeError('--port is a number from 0 to 65535');
   const lines = tokens.flatMap((token) => (token.kind === 'option' ? lineOf(token.name, token.value) : []));
   const { as, help, real, alone, transcript } = values;
-  return { clusters: readClusters(values.clusters, real), port, lines, as, help, real, alone, transcript };
+  const clusters = readClusters(values.clusters, real);
+  const deployer = readDeployer(values.deployer, { real, clusters });
+  return { clusters, deployer, port, lines, as, help, real, alone, transcript };
 }
 
 function readClusters(text: string, real: boolean): number {
   if (!/^(?:[1-9]|10)$/.test(text)) throw new TypeError('--clusters must be a number from 1 to 10');
   if (real && text !== '1') throw new TypeError('--clusters can’t be used with --real');
   return Number(text);
+}
+
+const deployers: readonly HomelabDeployer[] = ['flux', 'argocd', 'none'];
+
+function readDeployer(
+  text: string,
+  { real, clusters }: Pick<PlaygroundOptions, 'real' | 'clusters'>,
+): HomelabDeployer {
+  const deployer = deployers.find((each) => each === text);
+  if (deployer === undefined) throw new TypeError(`--deployer must be flux, argocd or none, not “${text}”`);
+  if (deployer !== 'flux' && (real || clusters > 1)) {
+    throw new TypeError(`--deployer ${deployer} can’t be used with ${real ? '--real' : '--clusters'}`);
+  }
+  return deployer;
 }
 
 /** Converts one --say or --git option to a line. Other options yield no line. */

@@ -2,6 +2,7 @@
 
 import { remotePanels } from './clusters/page.ts';
 import type { RemoteCluster } from './clusters/remote-cluster.ts';
+import { argoCdPanels } from './kubernetes/argo-cd/page.ts';
 import { externalSecretRows, workloadKinds, workloadRows } from './page/cluster-rows.ts';
 import type { PagePanel, PanelRow } from './page/panels.ts';
 import { slackPanel } from './page/slack-panel.ts';
@@ -18,6 +19,7 @@ export function panelsOf(world: World, remotes: readonly RemoteCluster[] = []): 
       if (data === undefined) throw new Error(`Vault can’t read v${version} of kv/${path}`);
       vault.write(path, data, 'kv rollback');
     }),
+    ...argoCdPanels(kubernetes),
     { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
     { id: 'access', title: 'Temporary access (/secret lease)', rows: () => accessRows(world) },
     { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },

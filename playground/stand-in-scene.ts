@@ -7,6 +7,7 @@ import { pageOnLoopback } from './configuration.ts';
 import { standInHost } from './git-host/stand-in-website.ts';
 import type { JsonObject, Manifest } from './kubernetes/api/kube-object.ts';
 import { valueAt } from './kubernetes/api/kube-object.ts';
+import { argoCdSwitches } from './kubernetes/argo-cd/page.ts';
 import type { Scene } from './scene.ts';
 import { panelsOf } from './stand-in-panels.ts';
 import { switchesOf } from './stand-in-switches.ts';
@@ -34,6 +35,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
     panels: panelsOf(world, remotes),
     switches: [
       ...remotes.flatMap(remoteSwitches),
+      ...argoCdSwitches(world.kubernetes),
       ...switchesOf(world, remotes.length === 0 ? undefined : 'production'),
     ],
     close: () => world.close(),

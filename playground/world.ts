@@ -6,14 +6,13 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { peopleOnHost, signingKeys, usualConfiguration } from './configuration.ts';
 import type { GitHostSeed } from './git-host/seed.ts';
-import { issuer, seedFlux } from './git-host/seed.ts';
+import { gitHostSeed, issuer } from './git-host/seed.ts';
 import type { GitHostStandIn } from './git-host/stand-in.ts';
 import { startGitHost } from './git-host/stand-in.ts';
+import { allReady, type HomelabDeployer, homelabs } from './homelabs.ts';
 import type { Received, StandInOptions } from './http-stand-in.ts';
-import { objectsAt } from './kubernetes/api/kube-object.ts';
 import type { Timing } from './kubernetes/controller.ts';
 import type { ReadTree } from './kubernetes/flux/build.ts';
-import { seedHomelab } from './kubernetes/seed.ts';
 import type { KubernetesSeed, KubernetesStandIn } from './kubernetes/stand-in.ts';
 import { startKubernetes } from './kubernetes/stand-in.ts';
 import type { SlackSeed } from './slack/seed.ts';
@@ -30,11 +29,14 @@ import { waitFor } from './wait-for.ts';
 export interface WorldOptions {
   readonly record?: (received: Received) => void;
   readonly gate?: StandInOptions['gate'];
-  /** The cluster's initial objects. Default: the homelab that Flux deploys from the Git host. */
+  /** What deploys the repository. The cluster serves no other deployer's kinds. Default: `flux`. */
+  readonly deployer?: HomelabDeployer;
+  /** The cluster's initial objects. Default: the homelab. */
   readonly seed?: KubernetesSeed;
   readonly vaultSeed?: VaultSeed;
   /** Further KV v2 mounts, by name, with their initial secrets. */
   readonly otherMounts?: Readonly<Record<string, VaultSeed>>;
+  /** Default: the homelab's repository, laid out for the deployer. */
   readonly gitSeed?: GitHostSeed;
   readonly vaultRelease?: Release;
   readonly slackSeed?: SlackSeed;
@@ -77,11 +79,16 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     reviewToken: async (jwt) => accountOf(cluster.kubernetes, jwt),
   });
   for (const person of ['robin', 'ada']) vault.access.allow('database/readonly', person);
-  const gitHost = await startGitHost({ ...common, seed: options.gitSeed });
+  const { deployers, files, objects, deployed } = homelabs[options.deployer ?? 'flux'];
+  const gitHost = await startGitHost({
+    ...common,
+    seed: options.gitSeed ?? { ...gitHostSeed, files: files() },
+  });
   const kubernetes = await startKubernetes({
     ...common,
     vault: vault.forSync,
-    seed: options.seed ?? { objects: [...seedHomelab().objects, ...seedFlux(repositoryUrl(gitHost))] },
+    seed: options.seed ?? { objects: objects(repositoryUrl(gitHost)) },
+    deployers,
     trees: treesOf(gitHost),
     askPod: async (pod, path) => {
       const replica = vault.replicas.find(({ name }) => name === pod);
@@ -123,7 +130,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   };
   const config = join(folder, 'chatelaine.yaml');
   await writeFile(config, stringify(configuration));
-  await waitFor(() => allReady(kubernetes, 'Kustomization'), 'Flux to apply the homelab', 20_000);
+  await deployed(kubernetes);
   await waitFor(() => allReady(kubernetes, 'Certificate'), 'cert-manager to issue its certificates', 20_000);
   return {
     slack,
@@ -151,15 +158,6 @@ export function treesOf(gitHost: GitHostStandIn): ReadTree {
     const { revision, files } = await gitHost.tree(branch);
     return { commit: revision, files };
   };
-}
-
-/** Whether all objects of a kind are Ready. This includes Kustomizations created by other Kustomizations. */
-export function allReady(kubernetes: KubernetesStandIn, kind: string): boolean {
-  return kubernetes
-    .objects(kind)
-    .every(({ status }) =>
-      objectsAt(status, 'conditions').some(({ type, status: is }) => type === 'Ready' && is === 'True'),
-    );
 }
 
 function gitSection({ url, repository }: GitHostStandIn, tokenFile: string): object {

@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { seedFlux } from '../git-host/seed.ts';
+import { allReady } from '../homelabs.ts';
 import type { StandInOptions } from '../http-stand-in.ts';
 import type { Manifest } from '../kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../kubernetes/stand-in.ts';
@@ -12,7 +13,7 @@ import { startNetworkLink } from '../network-link.ts';
 import type { VaultStandIn } from '../vault/stand-in.ts';
 import { waitFor } from '../wait-for.ts';
 import type { World, WorldOptions } from '../world.ts';
-import { allReady, repositoryUrl, treesOf } from '../world.ts';
+import { repositoryUrl, treesOf } from '../world.ts';
 
 export interface RemoteCluster {
   readonly name: string;

@@ -31,7 +31,7 @@ const letsEncrypt = {
   },
 };
 
-const clusterIssuer = (spec: object): object => ({
+const clusterIssuer = (spec: object): Manifest => ({
   apiVersion: 'cert-manager.io/v1',
   kind: 'ClusterIssuer',
   metadata: { name: issuer },
@@ -49,6 +49,12 @@ const gatewayCertificate = {
     privateKey: { algorithm: 'ECDSA', rotationPolicy: 'Always' },
   },
 };
+
+/** The homelab's issuer and its certificate, as they are in the cluster. */
+export const certificateObjects: readonly Manifest[] = [
+  clusterIssuer(letsEncrypt),
+  { ...gatewayCertificate, metadata: { ...gatewayCertificate.metadata, namespace: 'network' } },
+];
 
 /** An app's directory. `manifests` has the files other than kustomization.yaml and the HelmRelease, by file name. */
 interface App {

@@ -30,6 +30,12 @@ export interface KubernetesFaults extends CommonFaults {
   readonly missingGroups: Set<string>;
   /** External Secrets is a release before 0.16, which serves v1beta1 instead of v1. */
   oldExternalSecrets: boolean;
+  /** Kinds whose CRDs aren't installed, even if others in their API group are. */
+  readonly missingKinds: Set<string>;
+  /** The Argo CD controllers aren't running. */
+  argoCdDown: boolean;
+  /** An admission webhook rejects every change that Argo CD applies. */
+  syncsFail: boolean;
   /** New Jobs fail. */
   jobsFail: boolean;
   /** Writes to Leases are answered with 500. */
@@ -63,6 +69,9 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     databaseOperatorAway: false,
     missingGroups: new Set(),
     oldExternalSecrets: false,
+    missingKinds: new Set(),
+    argoCdDown: false,
+    syncsFail: false,
     jobsFail: false,
     leaseWritesFail: false,
     loseAnswer: 0,

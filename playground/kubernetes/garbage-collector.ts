@@ -4,7 +4,7 @@ import type { ObjectApi } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
 import { administrator } from './put-object.ts';
 
-const owned = ['Secret', 'ExternalSecret'];
+const owned = ['Secret', 'ExternalSecret', 'Application'];
 
 /** Removes objects whose owner is gone, like the garbage collector. Returns a function that stops this. */
 export function collectGarbage(api: ObjectApi): () => void {

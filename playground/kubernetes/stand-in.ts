@@ -25,11 +25,11 @@ import { startCertManager } from './cert-manager.ts';
 import { Passwords, startCloudNativePg } from './cloud-native-pg.ts';
 import type { ControllerContext, Timing } from './controller.ts';
 import { combineControllers, defaultTiming } from './controller.ts';
+import { type SimulatedDeployer, startDeployers } from './deployers.ts';
 import { startOperator } from './external-secrets/operator.ts';
 import type { KubernetesFaults } from './faults.ts';
 import { newFaults } from './faults.ts';
 import type { ReadTree } from './flux/build.ts';
-import { startFlux } from './flux/flux.ts';
 import { collectGarbage } from './garbage-collector.ts';
 import { startJobs } from './jobs.ts';
 import { administrator, putObject } from './put-object.ts';
@@ -45,7 +45,9 @@ export interface KubernetesSeed {
 export interface KubernetesOptions extends StandInOptions {
   readonly vault: VaultForSync;
   readonly seed?: KubernetesSeed;
-  /** Reads the Git repositories that Flux fetches. If absent, Flux doesn't run and its objects aren't reconciled. */
+  /** The deployers whose kinds are served. Default: Flux. */
+  readonly deployers?: readonly SimulatedDeployer[];
+  /** Reads the Git repositories that the deployers fetch. If absent, their objects aren't reconciled. */
   readonly trees?: ReadTree;
   readonly timing?: Partial<Timing>;
   /** Handles requests that are proxied to pods through the API server. */
@@ -132,7 +134,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     startReloader(api, timing.reloaderMs),
     startCertManager(context),
     startCloudNativePg(context, passwords),
-    ...(options.trees === undefined ? [] : [startFlux(context, options.trees)]),
+    ...startDeployers(context, options.deployers ?? ['flux'], options.trees),
     startJobs(context),
   ]);
   const answer = serveApi({ api, tokens, watches, faults, askPod: options.askPod });

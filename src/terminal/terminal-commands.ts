@@ -38,6 +38,12 @@ export const playgroundSpec: CommandSpec = {
       description: 'Simulate a homelab with one admin, robin, whose merge counts as approval',
     },
     {
+      name: 'deployer',
+      value: 'NAME',
+      choices: ['flux', 'argocd', 'none'],
+      description: 'Tool that deploys the repository: flux (with SOPS), argocd or none. Default: flux',
+    },
+    {
       name: 'real',
       description: 'Use real servers for everything except Slack. Requires a clone of the repository and Go',
     },

@@ -27,33 +27,37 @@ export function publicEndpoint(path: string): Reply | undefined {
 }
 
 /** Serves API discovery: the groups, versions and resources. Returns undefined for any other path. */
-export function discovery(path: string): Reply | undefined {
+export function discovery(path: string, served = resourceTypes): Reply | undefined {
   const [root, group, groupVersion, ...more] = path.split('/').filter((part) => part !== '');
   if (more.length > 0) return undefined;
   if (root === 'api' && groupVersion === undefined) {
     if (group === undefined) return { status: 200, body: { kind: 'APIVersions', versions: ['v1'] } };
-    return resourceList('', group);
+    return resourceList(served, '', group);
   }
   if (root !== 'apis') return undefined;
   if (group === undefined) {
-    return { status: 200, body: { kind: 'APIGroupList', apiVersion: 'v1', groups: groups().map(groupOf) } };
+    return {
+      status: 200,
+      body: { kind: 'APIGroupList', apiVersion: 'v1', groups: groups(served).map(groupOf) },
+    };
   }
-  if (groupVersion !== undefined) return resourceList(group, groupVersion);
-  if (!groups().includes(group)) return undefined;
+  if (groupVersion !== undefined) return resourceList(served, group, groupVersion);
+  if (!groups(served).includes(group)) return undefined;
   return { status: 200, body: { kind: 'APIGroup', apiVersion: 'v1', ...groupOf(group) } };
 }
 
-function groups(): readonly string[] {
-  return [...new Set(resourceTypes.map((type) => type.group))].filter((group) => group !== '');
+function groups(served: readonly ResourceType[]): readonly string[] {
+  return [...new Set(served.map((type) => type.group))].filter((group) => group !== '');
 }
 
 function groupOf(name: string): Readonly<Record<string, unknown>> {
-  const preferredVersion = { groupVersion: `${name}/v1`, version: 'v1' };
+  const served = resourceTypes.find(({ group }) => group === name)?.version;
+  const preferredVersion = { groupVersion: `${name}/${served}`, version: served };
   return { name, versions: [preferredVersion], preferredVersion };
 }
 
-function resourceList(group: string, version: string): Reply | undefined {
-  const types = resourceTypes.filter((type) => type.group === group && type.version === version);
+function resourceList(served: readonly ResourceType[], group: string, version: string): Reply | undefined {
+  const types = served.filter((type) => type.group === group && type.version === version);
   const [first] = types;
   if (first === undefined) return undefined;
   const body = {

@@ -53,7 +53,7 @@ function asManifest(value: Json): Manifest {
 }
 
 /** RFC 7386: null removes a key, objects are merged, anything else is replaced. */
-function mergePatch(target: Json | undefined, patch: Json): Json {
+export function mergePatch(target: Json | undefined, patch: Json): Json {
   if (!isObject(patch)) return patch;
   const result: Record<string, Json> = isObject(target) ? { ...target } : {};
   for (const [key, value] of Object.entries(patch)) {
@@ -64,7 +64,7 @@ function mergePatch(target: Json | undefined, patch: Json): Json {
 }
 
 /** The lists in workloads that a strategic merge patch merges by a key. */
-const mergeKeys: Readonly<Record<string, string>> = {
+export const mergeKeys: Readonly<Record<string, string>> = {
   containers: 'name',
   initContainers: 'name',
   env: 'name',

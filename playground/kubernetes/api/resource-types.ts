@@ -65,6 +65,10 @@ export const resourceTypes: readonly ResourceType[] = [
   custom('kustomize.toolkit.fluxcd.io', 'Kustomization'),
   custom('source.toolkit.fluxcd.io', 'GitRepository'),
   { ...custom('helm.toolkit.fluxcd.io', 'HelmRelease'), version: 'v2' },
+  // An Application has no status subresource, so permission to patch it also covers its status.
+  { ...custom('argoproj.io', 'Application'), version: 'v1alpha1', status: false },
+  { ...custom('argoproj.io', 'ApplicationSet'), version: 'v1alpha1' },
+  { ...custom('argoproj.io', 'AppProject'), version: 'v1alpha1', status: false },
   custom('postgresql.cnpg.io', 'Cluster'),
   custom('postgresql.cnpg.io', 'DatabaseRole'),
   { ...builtIn('k8s.mariadb.com', 'v1alpha1', 'User', 'status', 'generation'), custom: true },

@@ -7,7 +7,7 @@ import type { ApiRequest, ApiServer } from './object-handlers.ts';
 import { handleObjectRequest } from './object-handlers.ts';
 import { openapi } from './openapi.ts';
 import { isAuthorized } from './rbac.ts';
-import { resourceTypes, typeOfKind } from './resource-types.ts';
+import { type ResourceType, resourceTypes, typeOfKind } from './resource-types.ts';
 import { answerReview, reviews } from './reviews.ts';
 import { readRoute, readUnknown, verbOf } from './route.ts';
 import { forbidden, forbiddenPath, noSuchResource, StatusError, unauthorized } from './status-errors.ts';
@@ -62,16 +62,25 @@ function answer(server: ApiServer, received: Received): Reply {
   const open = publicEndpoint(url.pathname);
   if (open !== undefined) return open;
   const caller = authenticate(server.tokens, received);
-  const told = discovery(url.pathname) ?? openapi(url.pathname);
+  const { missingGroups, missingKinds } = server.faults;
+  const isServed = ({ group, kind }: ResourceType): boolean =>
+    !missingGroups.has(group) && !missingKinds.has(kind);
+  const told = discovery(url.pathname, resourceTypes.filter(isServed)) ?? openapi(url.pathname);
   if (caller === anonymous && told !== undefined) throw forbiddenPath(url.pathname);
   const special = told ?? answerReviews(server, received, url.pathname, caller);
   if (special !== undefined) return special;
   const route = readRoute(url.pathname);
   const verb = route === undefined ? undefined : verbOf(received.method, route, url.searchParams);
   if (route === undefined || verb === undefined) return unknownPath(server, received, url, caller);
-  const request: ApiRequest = { received, route, verb, query: url.searchParams, caller };
+  return answerForObjects(server, { received, route, verb, query: url.searchParams, caller });
+}
+
+/** Like a real API server, this checks permissions before it reports that a CRD is missing. */
+function answerForObjects(server: ApiServer, request: ApiRequest): Reply {
   authorize(server, request);
-  return handleObjectRequest(server, request);
+  return server.faults.missingKinds.has(request.route.type.kind)
+    ? noSuchPage
+    : handleObjectRequest(server, request);
 }
 
 /** Answers a request for an API group or version that a fault has removed. Returns undefined for any other request. */

@@ -108,7 +108,7 @@ function readFile(files: Files, path: string): readonly Manifest[] {
   return readYaml(files.get(path) ?? '')
     .filter((value) => value !== null && value !== undefined)
     .map((value) => {
-      if (isManifest(value)) return value;
+      if (isNamedManifest(value)) return value;
       throw new BuildError(
         'BuildFailed',
         `kustomize build failed: accumulating resources: '${path}': missing metadata.name or kind in object`,
@@ -116,7 +116,7 @@ function readFile(files: Files, path: string): readonly Manifest[] {
     });
 }
 
-function isManifest(value: unknown): value is Manifest {
+export function isNamedManifest(value: unknown): value is Manifest {
   return (
     isObject(value) &&
     textAt(value, 'apiVersion') !== undefined &&
@@ -126,7 +126,7 @@ function isManifest(value: unknown): value is Manifest {
 }
 
 /** Overrides the namespace in the file, as kustomize does. Namespaces themselves have none. */
-function inNamespace(manifest: Manifest, namespace: string): Manifest {
+export function inNamespace(manifest: Manifest, namespace: string): Manifest {
   return manifest.kind === 'Namespace'
     ? manifest
     : { ...manifest, metadata: { ...manifest.metadata, namespace } };

@@ -1,0 +1,44 @@
+/** Decides whether an Application's sync policy starts a sync. */
+
+import type { JsonObject } from '../api/kube-object.ts';
+import { sameJson, textAt, valueAt } from '../api/kube-object.ts';
+import { type App, sourceFields } from './application.ts';
+import type { Resource } from './compare.ts';
+
+/** Either the operation to start, or the message of a SyncError condition, or neither. */
+interface Decision {
+  readonly operation?: JsonObject;
+  readonly error?: string;
+}
+
+/** Argo CD syncs each revision once. It repeats a sync only to self-heal, and never repeats one that failed. */
+export function decideAutoSync(
+  app: App,
+  revisions: readonly string[],
+  resources: readonly Resource[],
+): Decision {
+  const { automated, retry = { limit: 5 } } = app.syncPolicy;
+  if (automated?.enabled !== true || app.object['operation'] !== undefined) return {};
+  const { prune, selfHeal, allowEmpty } = automated;
+  if (resources.every(({ isSynced, desired }) => isSynced || (desired === undefined && !prune))) return {};
+  const fields = sourceFields(app, revisions);
+  const target = { ...fields.revisions, ...fields.sources };
+  const listed = `[${revisions.join(' ')}]`;
+  const repeated = decideRepeat(app, target, listed, selfHeal);
+  if (repeated !== undefined) return repeated;
+  if (!allowEmpty && resources.every(({ desired }) => desired === undefined)) {
+    return { error: `Skipping sync attempt to ${listed}: auto-sync will wipe out all resources` };
+  }
+  return { operation: { initiatedBy: { automated: true }, retry, sync: { prune, ...target } } };
+}
+
+/** Returns a decision if the last sync had the same target and must not be repeated. */
+function decideRepeat(app: App, target: JsonObject, listed: string, selfHeal: boolean): Decision | undefined {
+  const last = app.object.status?.['operationState'];
+  const isSame = Object.entries(target).every(([field, value]) =>
+    sameJson(value, valueAt(last, 'syncResult', field)),
+  );
+  if (!isSame) return undefined;
+  if (textAt(last, 'phase') === 'Succeeded') return selfHeal ? undefined : {};
+  return { error: `Failed last sync attempt to ${listed}: ${textAt(last, 'message')}` };
+}

@@ -1,0 +1,77 @@
+/** Writes the result of a comparison to an Application's status, and starts an automated sync if one is due. */
+
+import type { JsonObject, KubeObject } from '../api/kube-object.ts';
+import { objectsAt } from '../api/kube-object.ts';
+import { wholeSeconds } from '../api/object-api.ts';
+import type { ControllerContext } from '../controller.ts';
+import { type App, argoCdNamespace, patchArgoObject, setStatus, sourceFields } from './application.ts';
+import { decideAutoSync } from './auto-sync.ts';
+import { compareApp, type Resource } from './compare.ts';
+import type { Rendered } from './render.ts';
+
+/** The revision in the status changes here, before anything has been applied. */
+export function reportComparison(context: ControllerContext, app: App, rendered: Rendered): void {
+  const { api, now } = context;
+  const { revisions, sourceTypes, manifests } = rendered;
+  const resources = compareApp(api, app, manifests);
+  const { operation, error } = decideAutoSync(app, revisions, resources);
+  if (operation !== undefined) patchArgoObject(api, app.object, { operation });
+  setStatus(api, app.object, {
+    controllerNamespace: argoCdNamespace,
+    reconciledAt: wholeSeconds(now()),
+    sync: syncStatus(app, revisions, resources.every(({ isSynced }) => isSynced) ? 'Synced' : 'OutOfSync'),
+    resources:
+      resources.length === 0
+        ? null
+        : resources.map((each) => entryOf(each, each.isSynced ? 'Synced' : 'OutOfSync')),
+    conditions: error === undefined ? null : [conditionOf(context, app.object, 'SyncError', error)],
+    ...(app.hasMultipleSources ? { sourceTypes } : { sourceType: sourceTypes[0] ?? '' }),
+  });
+}
+
+/** Without manifests, every live object appears to need pruning, and the revision is not a commit. */
+export function reportComparisonError(context: ControllerContext, app: App, reason: string): void {
+  const { api, now } = context;
+  const message = `Failed to load target state: failed to generate manifest: ${reason}`;
+  const revisions = app.sources.map(({ targetRevision }) => targetRevision);
+  const resources = compareApp(api, app, []).map((each) => entryOf(each, 'Unknown'));
+  setStatus(api, app.object, {
+    reconciledAt: wholeSeconds(now()),
+    sync: syncStatus(app, revisions, 'Unknown'),
+    resources: resources.length === 0 ? null : resources,
+    conditions: [conditionOf(context, app.object, 'ComparisonError', message)],
+    sourceType: null,
+    sourceTypes: null,
+  });
+}
+
+export function reportInvalidSpec(context: ControllerContext, object: KubeObject, message: string): void {
+  patchArgoObject(context.api, object, {
+    status: {
+      sync: { status: 'Unknown' },
+      conditions: [conditionOf(context, object, 'InvalidSpecError', message)],
+    },
+  });
+}
+
+function syncStatus(app: App, revisions: readonly string[], status: string): JsonObject {
+  const fields = sourceFields(app, revisions);
+  const destination = app.object.spec?.['destination'] ?? {};
+  return { status, ...fields.revisions, comparedTo: { destination, ...fields.sources } };
+}
+
+function entryOf({ id, desired }: Resource, status: string): JsonObject {
+  return { ...id, status, ...(desired === undefined ? { requiresPruning: true } : {}) };
+}
+
+/** An unchanged condition keeps its transition time. */
+function conditionOf(
+  { now }: ControllerContext,
+  object: KubeObject,
+  type: string,
+  message: string,
+): JsonObject {
+  const current = objectsAt(object, 'status', 'conditions');
+  const same = current.find((each) => each['type'] === type && each['message'] === message);
+  return same ?? { type, message, lastTransitionTime: wholeSeconds(now()) };
+}

@@ -1,13 +1,19 @@
 /** Opens the connections to every configured cluster and Vault. */
 
 import type { VaultAdapter } from './clients/vault/connect.ts';
-import { allVaults, fullLayoutOf, mountsOf } from './config/fleet-layout.ts';
+import { DuplicateVaults } from './clients/vault/duplicate-vaults.ts';
+import { addressesOf, allVaults, fullLayoutOf, mountsOf } from './config/fleet-layout.ts';
+import type { Configuration } from './config/schema.ts';
 import type { StartOptions } from './connect.ts';
 import { clusterOptions, identityOf, openVault } from './connect.ts';
+import { withLogFields } from './core/log.ts';
 import type { ClusterName } from './core/names.ts';
+import { ClusterUsability } from './integrations/cluster-usability.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
-import { connectKubernetes } from './integrations/connect.ts';
-import type { FleetMount } from './ports/fleet.ts';
+import { connectCluster } from './integrations/connect.ts';
+import { DuplicateClusters } from './integrations/duplicate-clusters.ts';
+import type { VaultIdentity } from './integrations/external-secrets/stores.ts';
+import type { FleetLayout, FleetMount } from './ports/fleet.ts';
 
 type MountName = Pick<FleetMount, 'vault' | 'mount'>;
 
@@ -25,30 +31,9 @@ export interface FleetConnections {
 
 /** Waits for no server, so one that is down doesn't delay the start. Throws config-invalid. */
 export async function connectFleet(options: StartOptions): Promise<FleetConnections> {
-  const { configuration } = options.loaded;
-  const layout = fullLayoutOf(configuration);
-  const logins: VaultAdapter[] = [];
-  const vaults = new Map<string, VaultAdapter>();
-  const clusters = new Map<string, KubernetesAdapter>();
-  for (const section of allVaults(configuration)) {
-    const login = openVault(options, section === configuration.vault ? undefined : section);
-    logins.push(login);
-    for (const mount of mountsOf(section)) {
-      const name = { vault: section.name, mount };
-      const vault = login.withMount(mount);
-      vaults.set(keyOf(name), vault);
-      const users = layout.mounts.find((each) => keyOf(each) === keyOf(name))?.clusters ?? [];
-      for (const cluster of layout.home === undefined ? [undefined] : users) {
-        const remote = configuration.clusters.find((entry) => entry.name === cluster && !entry.local);
-        const adapter = await connectKubernetes({
-          ...clusterOptions(options, remote),
-          vault: identityOf(section, mount),
-          replication: vault.replication,
-        });
-        clusters.set(keyOf(name, cluster), adapter);
-      }
-    }
-  }
+  const layout = fullLayoutOf(options.loaded.configuration);
+  const { logins, vaults, duplicates } = connectVaults(options);
+  const clusters = connectClusters(options, layout, vaults);
   const vaultOf = (mount: MountName): VaultAdapter => lookUp(vaults, keyOf(mount));
   const clusterOf = (name: ClusterName | undefined, mount: MountName): KubernetesAdapter =>
     lookUp(clusters, keyOf(mount, name ?? layout.home));
@@ -59,11 +44,79 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
     main: vaultOf(layout.main),
     start() {
       for (const login of logins) login.start();
+      duplicates.start();
     },
     async close() {
+      duplicates.stop();
       await Promise.all([...logins, ...clusters.values()].map((each) => each.close()));
     },
   };
+}
+
+/** Creates one login for each Vault, and one adapter for each of its mounts. */
+function connectVaults(options: StartOptions) {
+  const { configuration } = options.loaded;
+  const duplicates = new DuplicateVaults(options.clock);
+  const vaults = new Map<string, VaultAdapter>();
+  const logins = allVaults(configuration).map((section) => {
+    const { name, namespace } = section;
+    const login =
+      section === configuration.vault
+        ? openVault(options)
+        : openVault({ ...options, log: withLogFields(options.log, { vault: name }) }, section, (signal) =>
+            duplicates.assertUnique(name, signal),
+          );
+    duplicates.add({ name, namespace, clusterId: (signal) => login.clusterId(signal) });
+    for (const mount of mountsOf(section)) vaults.set(keyOf({ vault: name, mount }), login.withMount(mount));
+    return login;
+  });
+  return { logins, vaults, duplicates };
+}
+
+/** Creates one connection for each cluster, and one adapter for each mount that it uses. */
+function connectClusters(
+  options: StartOptions,
+  layout: FleetLayout,
+  vaults: ReadonlyMap<string, VaultAdapter>,
+): ReadonlyMap<string, KubernetesAdapter> {
+  const { configuration } = options.loaded;
+  const duplicates = new DuplicateClusters(configuration.kubernetes.namespace);
+  const adapters = new Map<string, KubernetesAdapter>();
+  // The bot's own cluster comes first: it is the only one that can fail here, and it is kept if another is the same.
+  for (const remote of [undefined, ...configuration.clusters.filter(({ local }) => !local)]) {
+    const name = remote?.name ?? layout.home;
+    const used = mountsUsedBy(configuration, layout, name);
+    const [first, ...others] = used.map(({ mount, identity }) => ({
+      vault: identity,
+      replication: lookUp(vaults, keyOf(mount)).replication,
+    }));
+    if (first === undefined) continue;
+    const log = name === undefined ? options.log : withLogFields(options.log, { cluster: name });
+    const usability = new ClusterUsability(log);
+    const onAccount = name && duplicates.add(name, usability);
+    const opened = connectCluster({ ...clusterOptions(options, remote), log, usability, onAccount }, [
+      first,
+      ...others,
+    ]);
+    for (const [at, { mount }] of used.entries()) adapters.set(keyOf(mount, name), opened[at] ?? opened[0]);
+  }
+  return adapters;
+}
+
+/** Returns a cluster's mounts, each with the URLs by which its secret stores are recognised. */
+function mountsUsedBy(
+  configuration: Configuration,
+  layout: FleetLayout,
+  cluster: ClusterName | undefined,
+): readonly { readonly mount: FleetMount; readonly identity: VaultIdentity }[] {
+  const mounts = layout.mounts.filter(({ clusters }) => cluster === undefined || clusters.includes(cluster));
+  const sections = allVaults(configuration).filter(({ name }) => mounts.some(({ vault }) => vault === name));
+  return sections.flatMap((section) => {
+    const otherVaults = sections.filter((each) => each !== section).flatMap(addressesOf);
+    return mounts
+      .filter(({ vault }) => vault === section.name)
+      .map((mount) => ({ mount, identity: { ...identityOf(section, mount.mount), otherVaults } }));
+  });
 }
 
 function keyOf({ vault, mount }: MountName, cluster?: ClusterName): string {

@@ -6,8 +6,9 @@ import type { GitAdapter, GitAuth } from './clients/git/connect.ts';
 import { connectGit } from './clients/git/connect.ts';
 import type { ClusterAccess } from './clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
-import type { VaultAdapter } from './clients/vault/connect.ts';
+import type { VaultAdapter, VaultOptions } from './clients/vault/connect.ts';
 import { connectVault } from './clients/vault/connect.ts';
+import { gitopsOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { Configuration } from './config/schema.ts';
 import type { ClusterEntry } from './config/schema-clusters.ts';
@@ -17,7 +18,7 @@ import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { fillSecretPath } from './core/path-templates.ts';
 import { RecordStore } from './engine/records.ts';
-import type { KubernetesAdapter, KubernetesOptions } from './integrations/connect.ts';
+import type { ClusterOptions, KubernetesAdapter } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';
 import type { VaultIdentity } from './integrations/external-secrets/stores.ts';
 import { deletedPathRecords } from './proposals/deleted-paths.ts';
@@ -92,12 +93,13 @@ export function openKubernetes(
 export function clusterOptions(
   { loaded, clock, log, version }: StartOptions,
   remote?: ClusterEntry,
-): Omit<KubernetesOptions, 'vault'> {
+): ClusterOptions {
   const { configuration } = loaded;
   const { git } = configuration;
   const snapshots = remote === undefined ? configuration.recovery?.snapshots : undefined;
   return {
     access: clusterAccess(remote ?? configuration.kubernetes),
+    remote,
     namespace: configuration.kubernetes.namespace,
     version,
     repository: git && {
@@ -152,8 +154,9 @@ export function createProposalServices(
   if (git === undefined || configuration.git === undefined) return undefined;
   const { people, approval, labels, expiryDays, graceDays } = configuration.git;
   const { mount } = configuration.vault;
+  const gitops = gitopsOf(configuration);
   return {
-    manifests: createManifests({ ...configuration.gitops, mount }, (kind) =>
+    manifests: createManifests({ ...gitops, mount }, (kind) =>
       kubernetes.schemaOf(kind, { signal: AbortSignal.timeout(schemaTimeoutMs), requestId: 'schema' }),
     ),
     encrypter: createEncrypter({ random: randomBytes, clock }),
@@ -165,16 +168,21 @@ export function createProposalServices(
     labels,
     expiryDays,
     graceDays,
-    pathFor: (target) => fillSecretPath(configuration.gitops.secretPath, target),
+    pathFor: (target) => fillSecretPath(gitops.secretPath, target),
     generatedBy: `Chatelaine ${version}`,
   };
 }
 
 /** Opens an entry of `vaults`, or the main Vault if `other` is undefined. Makes no call yet. Throws config-invalid. */
-export function openVault({ loaded, clock, log }: StartOptions, other?: VaultSection): VaultAdapter {
+export function openVault(
+  { loaded, clock, log }: StartOptions,
+  other?: VaultSection,
+  beforeRequest?: VaultOptions['beforeRequest'],
+): VaultAdapter {
   const { address, namespace, mount, caFile, auth, replicas } = other ?? loaded.configuration.vault;
   return connectVault({
     name: other?.name,
+    beforeRequest,
     address,
     mount,
     auth:

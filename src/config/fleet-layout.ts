@@ -50,6 +50,10 @@ export function mountsOf({ mount, otherMounts }: VaultSection): readonly VaultMo
   return [mount, ...otherMounts];
 }
 
+export function addressesOf({ address, knownAs }: VaultSection): readonly string[] {
+  return [address, ...knownAs];
+}
+
 export function vaultNamesOf({ vault }: FleetSections, entry: ClusterEntry): readonly string[] {
   return entry.vaults ?? [vault.name];
 }

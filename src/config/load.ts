@@ -5,6 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { decodeText } from '../core/yaml.ts';
 import type { Grant } from '../permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
+import { fleetProblems, grantClusterProblems } from './fleet-problems.ts';
 import { Configuration } from './schema.ts';
 import type { SecretSource } from './schema-fields.ts';
 import type { Problem } from './schema-problems.ts';
@@ -63,6 +64,9 @@ export interface CheckedConfiguration {
 function checkConfiguration(text: string, environment: Environment): CheckedConfiguration {
   const checked = checkFile(text, Configuration);
   if ('errors' in checked) return { faults: checked.errors };
+  // Clusters and Vaults that contradict each other can't be connected to, not even by the doctor.
+  const contradictions = fleetProblems(checked.value);
+  if (contradictions.length > 0) return { faults: contradictions.map(checked.describe) };
   const secrets = environment.terminal === true ? [] : secretProblems(checked.value, environment);
   const loaded: LoadedConfiguration = {
     configuration: checked.value,
@@ -71,9 +75,12 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
   };
   return {
     loaded,
-    faults: [...secrets, ...groupProblems(checked.value), ...peopleProblems(checked.value)].map(
-      checked.describe,
-    ),
+    faults: [
+      ...secrets,
+      ...groupProblems(checked.value),
+      ...peopleProblems(checked.value),
+      ...grantClusterProblems(checked.value),
+    ].map(checked.describe),
   };
 }
 

@@ -71,6 +71,10 @@ const ClusterEntry = z.strictObject({
     description:
       'Names of the Vaults that this cluster reads (default: the one in `vault`). The URL of a secret store is compared only with these Vaults.',
   }),
+  maxObjects: z.int().min(1).max(1_000_000).default(20_000).meta({
+    description:
+      'Maximum number of cached objects of one kind in a remote cluster. The bot stops using a cluster that has more, so that it can’t exhaust the memory that the others need.',
+  }),
   gitops: GitopsOverrides.optional().meta({
     description: 'Overrides of the top-level `gitops` for this cluster',
   }),

@@ -21,6 +21,8 @@ export interface LogFields {
   readonly step?: string | undefined;
   readonly actor?: string | undefined;
   readonly command?: string | undefined;
+  readonly cluster?: string | undefined;
+  readonly vault?: string | undefined;
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
   readonly path?: string | undefined;
@@ -63,6 +65,8 @@ const allowedFields: Readonly<Record<keyof LogFields, true>> = {
   step: true,
   actor: true,
   command: true,
+  cluster: true,
+  vault: true,
   namespace: true,
   name: true,
   path: true,
@@ -87,6 +91,15 @@ function allowed(fields: LogFields): LogFields {
       Object.hasOwn(allowedFields, key) && (Array.isArray(value) || typeof value !== 'object'),
   );
   return Object.fromEntries(entries);
+}
+
+/** Adds these fields to every line. */
+export function withLogFields(log: Log, always: LogFields): Log {
+  const at =
+    (level: keyof Log) =>
+    (fields: LogFields, message: string): void =>
+      log[level]({ ...always, ...fields }, message);
+  return { trace: at('trace'), debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
 /** Discards everything. Used in tests, and for plain output on the command line. */

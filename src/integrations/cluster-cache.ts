@@ -9,6 +9,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { Namespace, ResourceName } from '../core/names.ts';
 import type { ClusterHealth } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
+import type { ClusterUsability } from './cluster-usability.ts';
 import type { StoreRef } from './external-secrets/external-secret.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
 import { SecretIndex } from './external-secrets/secret-index.ts';
@@ -41,8 +42,21 @@ const reviewKinds: readonly ResourceKind[] = ['GitRepository', 'Kustomization'];
 /** Kinds that may not be installed. Everything else works without them. */
 const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'Rollout', 'VaultDynamicSecret'];
 
+export interface CacheOptions {
+  /** The KV mounts that the cluster uses. */
+  readonly mounts: readonly [VaultIdentity, ...VaultIdentity[]];
+  readonly repository?: ReviewedRepository | undefined;
+  readonly usability: ClusterUsability;
+  /** Sees each ServiceAccount as the API server sends it. */
+  readonly onAccount?: ((object: unknown) => void) | undefined;
+}
+
 export class ClusterCache {
+  /** One index for each mount, in the order of `mounts`. They share the cached objects. */
+  readonly indexes: readonly SecretIndex[];
+  /** The first index, for questions that don't depend on the mount. */
   readonly secrets: SecretIndex;
+  readonly #usability: ClusterUsability;
   readonly workloads: WorkloadIndex;
   readonly changes = new Changes();
   readonly #appliedFromGit: AppliedFromGit | undefined;
@@ -53,10 +67,15 @@ export class ClusterCache {
 
   constructor(
     context: Omit<InformerContext, 'onChange'>,
-    identity: VaultIdentity,
-    repository?: ReviewedRepository,
+    { mounts: [first, ...others], repository, usability, onAccount }: CacheOptions,
   ) {
-    this.secrets = new SecretIndex(identity);
+    this.secrets = new SecretIndex(first);
+    this.indexes = [this.secrets, ...others.map((identity) => new SecretIndex(identity))];
+    this.#usability = usability;
+    usability.onDisabled(() => {
+      for (const waiter of this.#readyChecks) waiter();
+      this.stop();
+    });
     this.#appliedFromGit = repository && new AppliedFromGit(repository);
     this.workloads = new WorkloadIndex(this.secrets, context.clock);
     this.#support = new SupportWatch(context.send, () =>
@@ -76,7 +95,7 @@ export class ClusterCache {
       ...([...podKinds, 'Rollout', 'CronJob', 'HelmRelease'] as const).map((kind) =>
         this.#watchWorkloads(informerContext, kind),
       ),
-      this.#watchServiceAccounts(informerContext),
+      this.#watchServiceAccounts(informerContext, onAccount),
       this.#watchKustomizations(informerContext),
       ...(this.#appliedFromGit === undefined
         ? []
@@ -91,7 +110,7 @@ export class ClusterCache {
   #buildViews(): void {
     if (this.#viewsBuilt || !this.health().ready) return;
     this.#viewsBuilt = true;
-    this.secrets.all();
+    for (const index of this.indexes) index.all();
   }
 
   start(): void {
@@ -104,6 +123,8 @@ export class ClusterCache {
   }
 
   health(): ClusterHealth {
+    const disabled = this.#usability.problem;
+    if (disabled !== undefined) return { ready: false, problems: [disabled.wrong], externalSecrets: 0 };
     const states = this.#states();
     const unsupported = this.#support.unsupported();
     const mayBeMissing = unsupported === undefined ? extraKinds : [...extraKinds, ...secretKinds];
@@ -119,9 +140,10 @@ export class ClusterCache {
     return { ready, problems, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
   }
 
-  /** Resolves once everything has been listed. Rejects with the signal's reason. */
+  /** Resolves once everything has been listed. Rejects with the signal's reason, or if the cluster is disabled. */
   async ready(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
+    this.#usability.assertUsable('loading the cluster state');
     if (this.health().ready) return;
     await new Promise<void>((resolve, reject) => {
       const end = (settle: () => void): void => {
@@ -130,16 +152,18 @@ export class ClusterCache {
         settle();
       };
       const check = (): void => {
-        if (this.health().ready) end(resolve);
+        if (this.health().ready || this.#usability.problem !== undefined) end(resolve);
       };
       const stop = (): void => end(() => reject(signal.reason as Error));
       this.#readyChecks.add(check);
       signal.addEventListener('abort', stop, { once: true });
     });
+    this.#usability.assertUsable('loading the cluster state');
   }
 
   /** Whether all ExternalSecrets and their stores have been listed. */
   hasSecrets(): boolean {
+    if (this.#usability.problem !== undefined) return false;
     return this.#states().every((state) => !secretKinds.includes(state.kind) || isUsable(state));
   }
 
@@ -171,6 +195,7 @@ export class ClusterCache {
   }
 
   #require(kinds: readonly ResourceKind[]): void {
+    this.#usability.assertUsable('reading the cluster state');
     const missing = this.#states().filter((state) => kinds.includes(state.kind) && !isUsable(state));
     if (missing.length === 0) return;
     if (missing.some(({ kind }) => secretKinds.includes(kind))) this.#support.assertSupported();
@@ -190,16 +215,20 @@ export class ClusterCache {
     return this.#informers.map((informer) => informer.state());
   }
 
+  #inEachIndex(change: (index: SecretIndex) => void): void {
+    for (const index of this.indexes) change(index);
+  }
+
   #watchSecrets(context: InformerContext) {
     return new SupervisedInformer(context, {
       kind: 'ExternalSecret',
       read: readExternalSecret,
       put: (summary) => {
-        this.secrets.put(summary);
+        this.#inEachIndex((index) => index.put(summary));
         this.changes.publish('ExternalSecret', summary.name);
       },
       remove: (name) => {
-        this.secrets.remove(toObjectName(name));
+        this.#inEachIndex((index) => index.remove(toObjectName(name)));
         this.changes.publish('ExternalSecret', name);
       },
     });
@@ -209,8 +238,8 @@ export class ClusterCache {
     return new SupervisedInformer(context, {
       kind,
       read: (object) => readStore(kind, object),
-      put: (store) => this.secrets.putStore(store),
-      remove: (name) => this.secrets.removeStore({ kind, ...name }),
+      put: (store) => this.#inEachIndex((index) => index.putStore(store)),
+      remove: (name) => this.#inEachIndex((index) => index.removeStore({ kind, ...name })),
     });
   }
 
@@ -218,8 +247,8 @@ export class ClusterCache {
     return new SupervisedInformer(context, {
       kind: 'VaultDynamicSecret',
       read: readGenerator,
-      put: (generator) => this.secrets.putGenerator(generator),
-      remove: (name) => this.secrets.removeGenerator(name),
+      put: (generator) => this.#inEachIndex((index) => index.putGenerator(generator)),
+      remove: (name) => this.#inEachIndex((index) => index.removeGenerator(name)),
     });
   }
 
@@ -269,10 +298,13 @@ export class ClusterCache {
     });
   }
 
-  #watchServiceAccounts(context: InformerContext) {
+  #watchServiceAccounts(context: InformerContext, onAccount: CacheOptions['onAccount']) {
     return new SupervisedInformer(context, {
       kind: 'ServiceAccount',
-      read: readServiceAccount,
+      read(object) {
+        onAccount?.(object);
+        return readServiceAccount(object);
+      },
       put: (account) => this.workloads.putAccount(account),
       remove: (name) => this.workloads.removeAccount(name),
     });

@@ -6,6 +6,7 @@ import type { Send } from '../clients/kubernetes/request.ts';
 import type { Call } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { ClusterCache } from './cluster-cache.ts';
+import type { SecretIndex } from './external-secrets/secret-index.ts';
 import type { VaultReads } from './external-secrets/vault-reads.ts';
 import { vaultReadsOf } from './external-secrets/vault-reads.ts';
 
@@ -28,7 +29,7 @@ const cacheTimeoutMs = 5_000;
 const Namespaced = z.object({ metadata: z.object({ namespace: z.string() }) });
 
 /** The bot has no permission to list namespaces. It lists ServiceAccounts instead, because every namespace has one. */
-export function createInventory(send: Send, cache: ClusterCache): ClusterInventory {
+export function createInventory(send: Send, cache: ClusterCache, secrets: SecretIndex): ClusterInventory {
   const waitForCaches = async ({ signal }: Call): Promise<void> => {
     await cache.ready(AbortSignal.any([signal, AbortSignal.timeout(cacheTimeoutMs)])).catch(() => undefined);
     signal.throwIfAborted();
@@ -42,7 +43,7 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
         // Done first, so that a failure doesn't have to wait for the caches.
         const { items } = await listAll(send, 'ServiceAccount', read, call);
         await waitForCaches(call);
-        const secretNamespaces = cache.secrets.all().map(({ namespace }) => namespace);
+        const secretNamespaces = secrets.all().map(({ namespace }) => namespace);
         return [...new Set([...items, ...secretNamespaces])].toSorted();
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
@@ -51,7 +52,7 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
     },
     async vaultReads(awaitingValues, call) {
       await waitForCaches(call);
-      return vaultReadsOf(cache.hasSecrets() ? cache.secrets.all() : [], awaitingValues);
+      return vaultReadsOf(cache.hasSecrets() ? secrets.all() : [], awaitingValues);
     },
   };
 }

@@ -29,15 +29,18 @@ import type { GuardOptions } from './admission/policy-guard.ts';
 import { PolicyGuard } from './admission/policy-guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
 import { createCertificatesCheck } from './cert-manager/doctor.ts';
+import type { CacheOptions } from './cluster-cache.ts';
 import { ClusterCache } from './cluster-cache.ts';
 import type { ClusterInventory } from './cluster-inventory.ts';
 import { createInventory } from './cluster-inventory.ts';
+import { ClusterUsability } from './cluster-usability.ts';
 import { createDatabases } from './databases/databases.ts';
 import type { DatabasesCheckOptions } from './databases/doctor/context.ts';
 import { createDatabasesCheck } from './databases/doctor/doctor.ts';
 import { createClusterCheck } from './doctor.ts';
 import type { ExternalSecretsCheckOptions } from './external-secrets/doctor.ts';
 import { createExternalSecretsCheck } from './external-secrets/doctor.ts';
+import type { SecretIndex } from './external-secrets/secret-index.ts';
 import { createSecretSync } from './external-secrets/secret-sync.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
@@ -45,6 +48,8 @@ import { createFluxDeployer } from './flux/deployer.ts';
 import { createFluxCheck } from './flux/doctor.ts';
 import { createHolderSearch } from './other-holders/other-holders.ts';
 import { findProbes } from './probes.ts';
+import type { RemoteCluster } from './remote-cluster.ts';
+import { cacheLimitOf, loadRemoteConfig } from './remote-cluster.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
 import { createWorkloads } from './workloads/workloads.ts';
 
@@ -71,7 +76,16 @@ export interface KubernetesOptions {
   readonly timing?: Partial<Timing>;
   /** The CronJob that takes Raft snapshots, if there is one. */
   readonly snapshots?: ObjectName;
+  /** Absent for the bot's own cluster. */
+  readonly remote?: RemoteCluster | undefined;
+  /** Lets the caller disable the cluster later. */
+  readonly usability?: ClusterUsability;
+  readonly onAccount?: CacheOptions['onAccount'];
 }
+
+export type MountOptions = Pick<KubernetesOptions, 'vault' | 'replication'>;
+
+export type ClusterOptions = Omit<KubernetesOptions, keyof MountOptions>;
 
 export interface Timing {
   /** How long External Secrets may retry before a failure is reported. It retries after 1, 3 and 7 s. */
@@ -119,19 +133,47 @@ const defaultTiming: Timing = {
 
 const snapshotPolicy = 'snapshot-job-only';
 
-/**
- * An unreachable API server is not an error here: the caches keep retrying, and `cluster.health()` reports
- * their state. Throws config-invalid if the options don't say how to reach a cluster.
- */
+/** Connects to a cluster for one KV mount. See `connectCluster`. */
 export async function connectKubernetes(options: KubernetesOptions): Promise<KubernetesAdapter> {
+  const [adapter] = connectCluster(options, [options]);
+  return adapter;
+}
+
+/**
+ * Returns one adapter for each mount. They share one connection and one set of informers, so closing one closes all.
+ * An unreachable API server is not an error here: the caches keep retrying, and `cluster.health()` reports their
+ * state. Throws config-invalid if the options don't say how to reach the bot's own cluster.
+ */
+export function connectCluster(
+  options: ClusterOptions,
+  [first, ...others]: readonly [MountOptions, ...MountOptions[]],
+): readonly [KubernetesAdapter, ...KubernetesAdapter[]] {
+  const shared = openCluster(options, [first.vault, ...others.map(({ vault }) => vault)]);
+  const { cache } = shared;
+  const adapterFor = (mount: MountOptions, at: number): KubernetesAdapter =>
+    createAdapter({ ...options, ...mount }, shared, cache.indexes[at] ?? cache.secrets);
+  const adapters = [adapterFor(first, 0), ...others.map((mount, at) => adapterFor(mount, at + 1))] as const;
+  if (shared.usability.problem === undefined) cache.start();
+  return adapters;
+}
+
+/** Creates the parts that all mounts share. */
+function openCluster(options: ClusterOptions, mounts: CacheOptions['mounts']) {
   const { log, clock = systemClock, random = Math.random, policy = 'annotations-only' } = options;
+  const { remote, usability = new ClusterUsability(log) } = options;
   const userAgent = userAgentOf(options);
-  const connection = openConnection(loadKubeConfig(options.access), clock, userAgent);
+  const config =
+    remote === undefined ? loadKubeConfig(options.access) : loadRemoteConfig(options.access, usability);
+  const connection = openConnection(config, clock, userAgent);
   const serverClock = new ServerClock(clock, log);
-  const send = createSend({ connection, clock, serverClock, log, random, userAgent });
+  const send = usability.guard(createSend({ connection, clock, serverClock, log, random, userAgent }));
   const api = createApi(send);
   const sharedApi = withSharedLists(api, clock);
-  const cache = new ClusterCache({ connection, send, clock, log, random }, options.vault, options.repository);
+  const limit = remote && cacheLimitOf(remote, usability);
+  const cache = new ClusterCache(
+    { connection, send, clock, log, random, limit },
+    { ...options, mounts, usability },
+  );
   const guardOptions: GuardOptions = {
     api,
     clock,
@@ -140,10 +182,19 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     isCacheReady: () => cache.health().ready,
   };
   const guard = new PolicyGuard(guardOptions);
+  return { connection, clock, serverClock, send, api, sharedApi, cache, guardOptions, guard, usability };
+}
+
+function createAdapter(
+  options: KubernetesOptions,
+  shared: ReturnType<typeof openCluster>,
+  secrets: SecretIndex,
+): KubernetesAdapter {
+  const { connection, clock, serverClock, send, api, sharedApi, cache, guardOptions, guard } = shared;
   const context = { api, send, changes: cache.changes, guard, clock, ...defaultTiming, ...options.timing };
   const secretSync = createSecretSync({
     ...context,
-    index: cache.secrets,
+    index: secrets,
     replication: options.replication,
     requireSecrets: () => cache.requireSecrets(),
     requireLogins: () => cache.requireLogins(),
@@ -156,7 +207,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
       api: sharedApi,
       clock,
       workloads: cache.workloads,
-      secrets: cache.secrets,
+      secrets,
       mount: options.vault.mount,
       requireCaches() {
         cache.requireSecrets();
@@ -164,7 +215,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
       },
     }),
   });
-  const inventory = createInventory(send, cache);
+  const inventory = createInventory(send, cache, secrets);
   const { namespace, vault, snapshots: cronJob } = options;
   const deployer = createFluxDeployer({
     ...context,
@@ -176,7 +227,6 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     cronJob === undefined
       ? undefined
       : { api, clock, cronJob, policy: snapshotPolicy, pollMs: context.fallbackPollMs };
-  cache.start();
   return {
     cluster: {
       health: () => cache.health(),
@@ -197,7 +247,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
       createClusterCheck({
         ...guardOptions,
-        stores: () => cache.secrets.stores(),
+        stores: () => secrets.stores(),
         namespace,
         namespaces: (call) => inventory.namespaces(call),
         snapshots: snapshotContext,
@@ -211,7 +261,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
           return secretSync.failures(call);
         },
         awaitingValues,
-        unsupportedReferences: () => cache.secrets.unsupportedReferences(),
+        unsupportedReferences: () => secrets.unsupportedReferences(),
       }),
       createDatabasesCheck({
         api,
@@ -242,7 +292,7 @@ interface DoctorOptions extends Pick<ExternalSecretsCheckOptions, 'role' | 'repl
   readonly dynamicRole?: DatabasesCheckOptions['dynamicRole'];
 }
 
-function userAgentOf({ version, replica }: KubernetesOptions): string {
+function userAgentOf({ version, replica }: ClusterOptions): string {
   const who = replica === undefined ? '' : ` replica/${headerSafe(replica)}`;
   return `chatelaine/${headerSafe(version)}${who}`;
 }

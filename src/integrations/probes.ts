@@ -20,7 +20,7 @@ export async function findProbes(
     case 'ExternalSecret':
     case 'SecretStore':
     case 'ClusterSecretStore':
-      return externalSecretsProbes(cache.secrets, kind);
+      return cache.indexes.flatMap((index) => externalSecretsProbes(index, kind));
     case 'Kustomization':
     case 'GitRepository':
       return fluxProbes(api, kind, call);

@@ -78,7 +78,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/slack': ['src/core', 'src/ports', 'src/dispatcher'],
   'src/terminal': ['src/core', 'src/ports', 'src/dispatcher'],
   'src/web': ['src/core', 'src/ports', 'src/engine', 'src/secrets'],
-  'src/config': ['src/core', 'src/ports', 'src/permissions', 'src/secrets', 'src/rotation'],
+  'src/config': [
+    'src/core',
+    'src/ports',
+    'src/permissions',
+    'src/secrets',
+    'src/rotation',
+    'src/clients/vault/address.ts',
+    'src/clients/kubernetes/kubeconfig.ts',
+  ],
   // `init` uses the manifest planner, and the schema of the configuration that it writes.
   'src/init': [
     'src/core',

@@ -24,6 +24,15 @@ export interface InformerContext {
   readonly random: () => number;
   /** Called when the state of an informer may have changed. */
   readonly onChange: () => void;
+  /** Without it, the cache has no size limit. */
+  readonly limit?: CacheLimit | undefined;
+}
+
+export interface CacheLimit {
+  /** The most objects of one kind. */
+  readonly maxObjects: number;
+  /** Called when a kind has more. It must stop the informer. */
+  readonly onExceeded: (kind: ResourceKind) => void;
 }
 
 /** Reads and stores the objects of one kind. */
@@ -51,6 +60,7 @@ export class SupervisedInformer<T> {
   #permanent = false;
   #problem: string | undefined;
   #failures = 0;
+  #size = 0;
   #gotNoResponse = false;
 
   constructor(context: InformerContext, handler: ObjectHandler<T>) {
@@ -66,16 +76,23 @@ export class SupervisedInformer<T> {
     });
     const call: Call = { signal: this.#stop.signal, requestId: 'cache' };
     const list = async () => {
-      const { items, resourceVersion } = await listAll(context.send, handler.kind, slim, call);
+      let count = 0;
+      const read = (object: unknown) => (this.#fits(++count) ? slim(object) : undefined);
+      const { items, resourceVersion } = await listAll(context.send, handler.kind, read, call);
       return { items: items.filter((each) => each.summary !== undefined), metadata: { resourceVersion } };
     };
     const delayFn = (ms: number): Promise<void> =>
       context.clock.sleep(ms, this.#stop.signal).catch(() => undefined);
     const path = pathOf({ kind: handler.kind });
     this.#informer = new ListWatch(path, this.#watch, list, false, undefined, undefined, { delayFn });
-    this.#informer.on('add', (object) => this.#put(object));
+    this.#informer.on('add', (object) => {
+      if (this.#fits(++this.#size)) this.#put(object);
+    });
     this.#informer.on('update', (object) => this.#put(object));
-    this.#informer.on('delete', (object) => this.#remove(object));
+    this.#informer.on('delete', (object) => {
+      this.#size -= 1;
+      this.#remove(object);
+    });
     this.#informer.on('error', (error: unknown) => this.#fail(error));
   }
 
@@ -118,6 +135,13 @@ export class SupervisedInformer<T> {
     if (!listing) this.#failures = 0;
     if (!listing) this.#problem = undefined;
     this.#context.onChange();
+  }
+
+  #fits(count: number): boolean {
+    const { limit } = this.#context;
+    if (limit === undefined || count <= limit.maxObjects) return true;
+    if (!this.#stop.signal.aborted) limit.onExceeded(this.#handler.kind);
+    return false;
   }
 
   #slim(object: unknown): SlimObject<T> | undefined {

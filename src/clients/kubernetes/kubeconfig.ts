@@ -77,10 +77,8 @@ function loadAddress(
   { server, tokenFile, caFile }: ClusterAccess & { how: 'server' },
 ): void {
   if (!URL.canParse(server)) throw invalid('the API server address is not a valid URL');
-  const { protocol, hostname } = new URL(server);
-  const plain = protocol === 'http:';
-  // Threat: the token is sent over a network in plaintext.
-  if (plain && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname)) {
+  const plain = new URL(server).protocol === 'http:';
+  if (isPlaintextOverNetwork(server)) {
     throw invalid('the API server URL must start with https://, except for loopback addresses');
   }
   config.loadFromClusterAndUser(
@@ -93,4 +91,15 @@ function loadAddress(
     },
     tokenFile === undefined ? { name: 'nobody' } : tokenFileUser(tokenFile),
   );
+}
+
+/** A configuration without a server, for a cluster to which no request will be sent. */
+export function emptyKubeConfig(): KubeConfig {
+  return new KubeConfig();
+}
+
+/** Threat: the token is sent over a network in plaintext. */
+export function isPlaintextOverNetwork(server: string): boolean {
+  const { protocol, hostname } = new URL(server);
+  return protocol === 'http:' && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname);
 }

@@ -16,6 +16,7 @@ import { fetchAppliedIndex } from './applied-index.ts';
 import type { VaultAuth } from './auth.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import { createBotClient } from './bot-client.ts';
+import { fetchClusterId } from './cluster-id.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import type { VaultDoctorOptions } from './doctor.ts';
 import { createVaultDoctorCheck } from './doctor.ts';
@@ -42,6 +43,8 @@ export interface VaultOptions {
   readonly replicas?: readonly ReplicaAddress[];
   /** PEM file of the CA that signed the server's certificate. */
   readonly caFile?: string;
+  /** Awaited before each request that uses the bot's token. If it throws, the request isn't sent. */
+  readonly beforeRequest?: ((signal: AbortSignal) => Promise<void>) | undefined;
   readonly log: Log;
   readonly clock?: Clock;
   /** Returns a number from 0 to 1. Adds jitter to renewals and retries. */
@@ -53,6 +56,8 @@ export interface VaultAdapter {
   readonly replication: Replication;
   /** Whether the server is OpenBao or HashiCorp Vault. Undefined until it has responded. Makes no request. */
   readonly product: () => VaultProduct | undefined;
+  /** See `fetchClusterId`. */
+  clusterId(signal: AbortSignal): Promise<string | undefined>;
   /** Creates the doctor checks. */
   inspector(reads: VaultDoctorOptions['reads']): DoctorCheck;
   /** The adapter for another KV v2 mount. It shares this adapter's login and connections, and their lifetime. */
@@ -70,7 +75,9 @@ export interface VaultAdapter {
 export function connectVault(options: VaultOptions): VaultAdapter {
   const { auth, log, clock = systemClock, random = Math.random } = options;
   const address = trimEndSlashes(options.address);
-  const transport = new Transport(options.caFile === undefined ? undefined : readCa(options.caFile));
+  const transport = new Transport(
+    options.caFile === undefined ? undefined : readCa(options.caFile, options.name),
+  );
   const connection: VaultConnection = {
     send: openClient(address, options.namespace, transport),
     transport,
@@ -81,6 +88,7 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const detector = new ProductDetector(connection);
   const sendAsBot = createBotClient(connection, session, log);
   const send: RequestAsBot = async (info, request, call) => {
+    if (options.beforeRequest !== undefined) await options.beforeRequest(call.signal);
     const response = await sendAsBot(info, request, call);
     await detector.detect(address, call.signal);
     return response;
@@ -134,6 +142,7 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
       appliedIndex: (replica, { signal }) => fetchAppliedIndex(replica.address, connection, signal),
     },
     product: () => detector.product,
+    clusterId: (signal) => fetchClusterId(address, connection, signal),
     inspector: (reads) =>
       createVaultDoctorCheck({
         connection,
@@ -155,7 +164,7 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
   };
 }
 
-function readCa(file: string): string {
+function readCa(file: string, name: string | undefined): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
@@ -164,7 +173,7 @@ function readCa(file: string): string {
       doing: 'connecting to Vault',
       wrong: `${file} can’t be read`,
       state: 'Nothing was started.',
-      next: 'Check vault.caFile in the configuration.',
+      next: `Check ${name === undefined ? 'vault.caFile' : `the caFile of Vault ${name}`} in the configuration.`,
     });
   }
 }

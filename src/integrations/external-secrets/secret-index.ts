@@ -22,7 +22,7 @@ import type { SecretView } from './secret-view.ts';
 import { mayReferTo, mayTakeKeys, valueReferences, viewSecret, withFound } from './secret-view.ts';
 import { describeUnknownFields } from './spec-fields.ts';
 import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
-import { layoutInOwnVault, mayBeOwnVault, pointsAtMount } from './stores.ts';
+import { isOfOtherVault, layoutInOwnVault, mayBeOwnVault, pointsAtMount } from './stores.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
   readonly server: string;
@@ -311,7 +311,7 @@ export class SecretIndex {
     );
   }
 
-  /** The ExternalSecrets that might refer to a path, whichever store they name. */
+  /** The ExternalSecrets that might refer to a path, through any store that isn't known to read another Vault. */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
     return [...this.#summaries.values()]
       .filter((summary) => {
@@ -323,6 +323,7 @@ export class SecretIndex {
         // the active user at this path, although apps in other namespaces depend on it.
         return [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = storeOf(reference.store);
+          if (isOfOtherVault(store, this.#identity)) return false;
           if (through !== undefined && this.layoutOf(reference.store, name.namespace) !== undefined)
             return false;
           return mayReferTo(reference, store, { mount: this.#identity.mount, path });

@@ -128,6 +128,8 @@ export interface VaultIdentity {
   readonly namespace?: string;
   /** The KV v2 mount, without leading or trailing slashes. */
   readonly mount: string;
+  /** The URLs of the other configured Vaults that the cluster uses. */
+  readonly otherVaults?: readonly string[];
 }
 
 /** Whether a store can read the bot's mount: its path is that mount, or it has no path and the keys name the mount. */
@@ -154,9 +156,20 @@ export function layoutInOwnVault(
 export function mayBeOwnVault(store: StoreSummary, identity: VaultIdentity): boolean {
   const { vault } = store;
   if (vault === undefined || layoutInOwnVault(store, identity) !== undefined) return false;
+  if (isOfOtherVault(store, identity)) return false;
   // Two Vault namespaces that are both named and differ never share a secret.
   const [theirs, ours] = [trimSlashes(vault.namespace), trimSlashes(identity.namespace ?? '')];
   return theirs === '' || ours === '' || theirs === ours;
+}
+
+/** Whether a store is known to read a different server, because the configuration lists that server as another Vault. */
+export function isOfOtherVault(
+  store: Pick<StoreSummary, 'vault'> | undefined,
+  { addresses, otherVaults = [] }: VaultIdentity,
+): boolean {
+  const server = store?.vault?.server;
+  const matches = (address: string): boolean => server !== undefined && isSameVault(address, server);
+  return otherVaults.some(matches) && !addresses.some(matches);
 }
 
 export function storeResource({ kind, namespace, name }: StoreName): ResourceRef {

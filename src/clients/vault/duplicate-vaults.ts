@@ -1,0 +1,102 @@
+/** Finds two configured Vaults that are the same one, for example under different URLs. */
+
+import type { Clock } from '../../core/clock.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { trimSlashes } from '../../core/text.ts';
+
+export interface ConfiguredVault {
+  readonly name: string;
+  readonly namespace?: string | undefined;
+  /** See `fetchClusterId`. */
+  readonly clusterId: (signal: AbortSignal) => Promise<string | undefined>;
+}
+
+interface Entry extends ConfiguredVault {
+  id?: string | undefined;
+  pending?: Promise<void> | undefined;
+  askedAt?: number;
+}
+
+/** How often an earlier Vault that was sealed or unreachable is asked again. */
+const retryMs = 30_000;
+
+/**
+ * Threat: two entries for one Vault have separate locks and separate readers. A rotation through one entry would be
+ * reported as verified while the other entry's clusters keep the old value.
+ */
+export class DuplicateVaults {
+  readonly #clock: Clock;
+  readonly #entries: Entry[] = [];
+  readonly #stop = new AbortController();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Of two equal entries, the first added is kept. */
+  add(vault: ConfiguredVault): void {
+    this.#entries.push({ ...vault });
+  }
+
+  /** Fetches the IDs in the background, so that the first command doesn't have to wait for them. */
+  start(): void {
+    if (this.#entries.length > 1) for (const entry of this.#entries) void this.#ask(entry);
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  /**
+   * Throws config-invalid if this Vault is the same as an earlier one. A Vault that is sealed or unreachable while this
+   * one responds is taken to be a different one until it responds, so that its outage doesn't spread.
+   */
+  async assertUnique(name: string, signal: AbortSignal): Promise<void> {
+    const at = this.#entries.findIndex((each) => each.name === name);
+    const own = this.#entries[at];
+    if (own === undefined) return;
+    const earlier = this.#entries.slice(0, at);
+    await this.#learn(own, earlier);
+    signal.throwIfAborted();
+    const same = earlier.find((each) => isSameEntry(own, each));
+    if (same === undefined) return;
+    throw new ChatelaineError({
+      code: 'config-invalid',
+      doing: `connecting to Vault ${name}`,
+      wrong: `${name} and ${same.name} are the same Vault, so ${name} isn’t used`,
+      state: 'Nothing changed.',
+      next: `Remove ${name} from \`vaults\`, list ${same.name} for its clusters, and add its URL to the \`knownAs\` of ${same.name}.`,
+    });
+  }
+
+  async #learn(own: Entry, earlier: readonly Entry[]): Promise<void> {
+    if (own.id === undefined) await this.#ask(own);
+    if (own.id === undefined) return;
+    const now = this.#clock.monotonic();
+    const unknown = earlier.filter(({ id }) => id === undefined);
+    // An answer from before this Vault first responded doesn't count, because both may have been sealed then.
+    const [first, repeated] = [
+      unknown.filter(({ askedAt = -Infinity }) => askedAt < (own.askedAt ?? now)),
+      unknown.filter(({ askedAt = now }) => now - askedAt >= retryMs),
+    ];
+    for (const entry of repeated) void this.#ask(entry);
+    await Promise.all(first.map((entry) => this.#ask(entry)));
+  }
+
+  #ask(entry: Entry): Promise<void> {
+    entry.pending ??= this.#fetch(entry);
+    return entry.pending;
+  }
+
+  async #fetch(entry: Entry): Promise<void> {
+    entry.id = await entry.clusterId(this.#stop.signal);
+    entry.askedAt = this.#clock.monotonic();
+    entry.pending = undefined;
+  }
+}
+
+/** The namespaces of one server count as separate Vaults. */
+function isSameEntry(one: Entry, other: Entry): boolean {
+  if (one.id === undefined || one.id === '' || one.id !== other.id) return false;
+  return trimSlashes(one.namespace ?? '') === trimSlashes(other.namespace ?? '');
+}

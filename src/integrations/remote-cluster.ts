@@ -1,0 +1,40 @@
+/** Keeps a remote cluster that is misconfigured or too large from affecting the others. */
+
+import type { CacheLimit } from '../clients/kubernetes/informer.ts';
+import type { ClusterAccess } from '../clients/kubernetes/kubeconfig.ts';
+import { emptyKubeConfig, loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
+import { resources } from '../clients/kubernetes/resources.ts';
+import { isKnownError } from '../core/errors.ts';
+import type { ClusterName } from '../core/names.ts';
+import type { ClusterUsability } from './cluster-usability.ts';
+
+export interface RemoteCluster {
+  readonly name: ClusterName;
+  /** The most cached objects of one kind. */
+  readonly maxObjects: number;
+}
+
+/** Like `loadKubeConfig`, but disables the cluster instead of throwing. */
+export function loadRemoteConfig(
+  access: ClusterAccess,
+  usability: ClusterUsability,
+): ReturnType<typeof loadKubeConfig> {
+  try {
+    return loadKubeConfig(access);
+  } catch (error) {
+    if (!isKnownError(error, 'config-invalid')) throw error;
+    usability.disable({ wrong: error.wrong, next: 'Correct its entry in `clusters`, then restart the bot.' });
+    return emptyKubeConfig();
+  }
+}
+
+export function cacheLimitOf({ maxObjects }: RemoteCluster, usability: ClusterUsability): CacheLimit {
+  return {
+    maxObjects,
+    onExceeded: (kind) =>
+      usability.disable({
+        wrong: `there are more than ${maxObjects} ${resources[kind].plural}, which is the cluster’s cache limit`,
+        next: 'Raise its `maxObjects` in `clusters` and the bot’s memory limit, then restart the bot.',
+      }),
+  };
+}

@@ -6,7 +6,7 @@ import { SupervisedInformer } from '../clients/kubernetes/informer.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { Namespace, ResourceName } from '../core/names.ts';
+import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import type { ClusterHealth } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import type { ClusterUsability } from './cluster-usability.ts';
@@ -62,6 +62,7 @@ export class ClusterCache {
   readonly #appliedFromGit: AppliedFromGit | undefined;
   readonly #informers: readonly SupervisedInformer<never>[];
   readonly #support: SupportWatch;
+  readonly #kustomizations = new Set<string>();
   #viewsBuilt = false;
   readonly #readyChecks = new Set<() => void>();
 
@@ -194,6 +195,11 @@ export class ClusterCache {
     return this.#appliedFromGit;
   }
 
+  /** Whether any Flux Kustomization has been listed. Flux's CRDs often stay behind after it is uninstalled. */
+  hasFlux(): boolean {
+    return this.#kustomizations.size > 0;
+  }
+
   #require(kinds: readonly ResourceKind[]): void {
     this.#usability.assertUsable('reading the cluster state');
     const missing = this.#states().filter((state) => kinds.includes(state.kind) && !isUsable(state));
@@ -283,16 +289,19 @@ export class ClusterCache {
   /** Kustomizations feed two indexes: they show which objects were reviewed, and they use Secrets themselves. */
   #watchKustomizations(context: InformerContext) {
     const applied = this.#appliedFromGit;
+    const names = this.#kustomizations;
     const { put, remove, read } = this.#workloadHandler('Kustomization');
     return new SupervisedInformer(context, {
       kind: 'Kustomization',
       read: (object) => ({ tracked: applied && readCachedKustomization(object), summary: read(object) }),
       put({ tracked, summary }) {
         if (tracked !== undefined) applied?.putKustomization(tracked);
+        names.add(formatObjectName(summary.workload));
         put(summary);
       },
       remove(name) {
         applied?.removeKustomization(toObjectName(name));
+        names.delete(`${name.namespace}/${name.name}`);
         remove(name);
       },
     });

@@ -37,6 +37,7 @@ import { ClusterUsability } from './cluster-usability.ts';
 import { createDatabases } from './databases/databases.ts';
 import type { DatabasesCheckOptions } from './databases/doctor/context.ts';
 import { createDatabasesCheck } from './databases/doctor/doctor.ts';
+import { createDeployer } from './deployers.ts';
 import { createClusterCheck } from './doctor.ts';
 import type { ExternalSecretsCheckOptions } from './external-secrets/doctor.ts';
 import { createExternalSecretsCheck } from './external-secrets/doctor.ts';
@@ -217,11 +218,12 @@ function createAdapter(
   });
   const inventory = createInventory(send, cache, secrets);
   const { namespace, vault, snapshots: cronJob } = options;
-  const deployer = createFluxDeployer({
+  const flux = createFluxDeployer({
     ...context,
     repository: options.repository,
     appliedFromGit: () => cache.requireAppliedFromGit(),
   });
+  const deployer = createDeployer({ ...context, namespace, flux, hasFlux: () => cache.hasFlux() });
   const certificates = createCertificates(context);
   const snapshotContext =
     cronJob === undefined

@@ -2,6 +2,7 @@
 
 import type { DeclaredPermissions } from '../ports/rbac.ts';
 import { accountPermissions } from './account/permissions.ts';
+import { argoPermissions } from './argo-cd/permissions.ts';
 import { certManagerPermissions } from './cert-manager/permissions.ts';
 import { databasePermissions } from './databases/permissions.ts';
 import { externalSecretsPermissions } from './external-secrets/permissions.ts';
@@ -14,6 +15,7 @@ const declared = [
   externalSecretsPermissions,
   workloadPermissions,
   fluxPermissions,
+  argoPermissions,
   certManagerPermissions,
   databasePermissions,
   otherHolderPermissions,

@@ -4,6 +4,7 @@ import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Probe } from '../clients/kubernetes/probes.ts';
 import type { Call } from '../core/call.ts';
 import type { ProtectedKind } from './admission/policy-guard.ts';
+import { argoProbes } from './argo-cd/probes.ts';
 import { certificateProbes } from './cert-manager/probes.ts';
 import { ClusterCache } from './cluster-cache.ts';
 import { externalSecretsProbes } from './external-secrets/probes.ts';
@@ -24,6 +25,9 @@ export async function findProbes(
     case 'Kustomization':
     case 'GitRepository':
       return fluxProbes(api, kind, call);
+    case 'Application':
+    case 'ApplicationSet':
+      return argoProbes(api, kind, call);
     case 'Certificate':
       return certificateProbes(api, call);
     default:

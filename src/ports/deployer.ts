@@ -9,8 +9,10 @@ import type { Call } from '../core/call.ts';
 import type { CommitId, Namespace, ObjectName } from '../core/names.ts';
 
 export interface Deployer {
-  /** The product's name, for messages: `Flux`. */
+  /** Names the deployers that the last call to `deployments` found, for messages: `Flux`, `Argo CD`. */
   readonly name: string;
+  /** True if `reviewedSources` is always empty in this cluster. Only Flux can show that an object matches Git. */
+  readonly cannotVerifyReview?: boolean;
   /**
    * Reads what is deployed now. Nothing is cached. A deployer that isn't installed deploys nothing, which is not an
    * error. Throws kubernetes-denied, kubernetes-unreachable.
@@ -37,6 +39,8 @@ export interface Deployer {
 
 /** Answers questions about what was deployed at one moment, without further requests. */
 export interface Deployments {
+  /** The names of the deployers that have something to deploy to this cluster. */
+  readonly deployers: readonly string[];
   /** Finds the unit that applies a file or directory. The caller checks whether a kustomization file lists it. */
   coverageOf(location: GitLocation): Coverage;
   /** Lists the units that build exactly this directory, either as their path or as a component. */
@@ -68,6 +72,8 @@ export interface AppliedSecret {
 export interface GitBranch {
   readonly url: string;
   readonly branch: string;
+  /** Whether it is the repository's default branch, which Argo CD calls `HEAD`. Assumed if absent. */
+  readonly isDefault?: boolean;
 }
 
 /** A file or directory in a branch. */
@@ -185,11 +191,37 @@ export interface CommitToApply {
    * per commit. If absent, only this exact commit counts.
    */
   readonly isDescendant?: (commit: CommitId, call: Call) => Promise<boolean>;
+  readonly change: ObjectChange;
+  /**
+   * Called when the reason for a delay is first known, and whenever it changes. The wait continues afterwards. Only
+   * Argo CD calls it, because only Argo CD may need a person to sync.
+   */
+  readonly onDelay?: (delay: ApplyDelay) => Promise<void>;
+}
+
+/** What a commit does to one object. Argo CD tracks each object separately, and is verified for this one. */
+export interface ObjectChange {
+  readonly object: AppliedObject;
+  readonly file: GitLocation;
+  readonly isRemoved: boolean;
+  /** A database that the commit may change too. */
+  readonly database?: AppliedObject | undefined;
+}
+
+export interface ApplyDelay {
+  /** The reason and the remedy, without the last full stop. It never quotes the deployer. */
+  readonly what: string;
+  readonly needsPerson: boolean;
 }
 
 export type ApplyOutcome =
-  /** As reported by the deployer. The applied object can still fail, so the caller verifies its status. */
-  | { readonly state: 'applied'; readonly commit: CommitId }
+  /**
+   * As reported by the deployer. The applied object can still fail, so the caller verifies its status. `by` is the
+   * Application that applied it, which an ApplicationSet may have generated in the meantime.
+   */
+  | { readonly state: 'applied'; readonly commit: CommitId; readonly by?: ObjectName }
+  /** The deployer applied the object, but keeps reporting a difference from Git. `what` explains that. */
+  | { readonly state: 'unconfirmed'; readonly what: string }
   /** `what` names the suspended object. Nothing is applied until someone resumes it. */
   | { readonly state: 'suspended'; readonly what: string }
   /** `commit` is the commit that failed, if known. The message never quotes the deployer, which could leak a Secret. */

@@ -107,6 +107,8 @@ export interface RepositoryInfo {
   /** The web page's URL. */
   readonly url: string;
   readonly base: BranchName;
+  /** The branch that `HEAD` points to, if the host reports it. */
+  readonly defaultBranch?: string | undefined;
   readonly archived: boolean;
   readonly isPrivate: boolean;
   /**

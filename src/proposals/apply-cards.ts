@@ -17,6 +17,8 @@ import { ApplyState } from './proposal.ts';
 
 export function applyCard(state: ApplyState, status: OperationStatus): Card {
   const { progress } = state;
+  if (status.phase === 'working' && progress.applied?.state === 'waiting')
+    return proposalCard(progress, delayNotice(progress));
   if (status.phase === 'working') {
     return proposalCard(progress, {
       state: 'working',
@@ -25,6 +27,19 @@ export function applyCard(state: ApplyState, status: OperationStatus): Card {
   }
   if (status.fault !== undefined) return stoppedCard(state, status.fault);
   return progress.live?.state === 'done' ? liveCard(state) : notLiveCard(state);
+}
+
+/** Says what a person has to do before the change reaches the cluster. */
+export function delayNotice(progress: ProposalProgress): Card {
+  const { applied } = progress;
+  return {
+    state: 'waiting',
+    title: `${describeProposed(progress)}: merged, but not applied yet`,
+    lines: [
+      ...(applied === undefined ? [] : [describeStep(applied)]),
+      'Chatelaine will continue automatically once the change is in the cluster.',
+    ],
+  };
 }
 
 function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['fault']>): Card {
@@ -40,7 +55,7 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
     title: unfinishedTitle(progress),
     lines: [
       formatWords(
-        `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'The change remains in Git, and Flux will apply it.'}`,
+        `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'The change remains in Git, and will still be deployed.'}`,
       ),
       ...(hasConflict ? [] : missingValueLines(state)),
       adviceLine(fault),
@@ -169,7 +184,7 @@ function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly 
   const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
   return [
     ...(cause === undefined ? [] : [describeStep(cause)]),
-    'Flux will retry automatically once the cause is fixed.',
+    'The change will take effect once the cause is fixed.',
   ];
 }
 
@@ -179,12 +194,15 @@ function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | u
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
   if (kind === 'File')
     return [
-      'Flux doesn’t manage this file. Apply it to the nodes yourself.',
+      'This file isn’t deployed automatically. Apply it to the nodes yourself.',
       ['For Talos: ', { code: 'talhelper genconfig' }, ', then ', { code: 'talhelper gencommand apply' }],
     ];
   if (kind !== 'Secret') return undefined;
   return [
-    ['Flux doesn’t apply this file. Someone with the age key must run: ', { code: applyCommand(path) }],
+    [
+      'This file isn’t deployed automatically. Someone with the age key must run: ',
+      { code: applyCommand(path) },
+    ],
   ];
 }
 

@@ -112,7 +112,7 @@ function stepsAfterApproval(progress: ProposalProgress): readonly (StepProgress 
   return [
     merged ?? waitingStep('merge'),
     written,
-    applied ?? waitingStep('apply with Flux'),
+    applied ?? waitingStep('apply to the cluster'),
     live ?? waitingStep(change === 'remove' ? 'verify the removal' : `verify ${target} in the cluster`),
     deleted,
   ];

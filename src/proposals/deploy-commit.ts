@@ -1,81 +1,144 @@
 /** Asks the deployer to apply the merge commit of a proposal. */
 
+import { createHash } from 'node:crypto';
 import type { Call } from '../core/call.ts';
+import { replyFor } from '../core/card.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import type { CommitId } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
+import { dayMs } from '../core/time.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { ApplyOutcome } from '../ports/deployer.ts';
+import type { ApplyDelay, ApplyOutcome, CommitToApply, ObjectChange, UnitName } from '../ports/deployer.ts';
+import { deployerOf } from '../ports/deployer.ts';
+import { delayNotice } from './apply-cards.ts';
+import { findDeployTarget } from './deploy-target.ts';
 import type { StepProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
 import { requireGitHost } from './services.ts';
+import { waitForArrival } from './verify-live.ts';
+
+/** How long a merged pull request waits if a person may have to sync or apply it. */
+const manualApplyTimeoutMs = 14 * dayMs;
 
 /** The operation's step: applies the commit, and saves the outcome for the card. Safe to repeat. */
 export async function deployCommit(context: StepContext<ApplyState>): Promise<void> {
-  const { commit, object, progress, applyMs } = context.state;
+  const { commit, progress } = context.state;
   if (progress.applied?.state === 'done') return;
-  const report = (applied: StepProgress): Promise<void> =>
-    context.save({ progress: { ...context.state.progress, applied } });
-  const short = commit.slice(0, 7);
-  await report({ state: 'working', words: `waiting for ${context.deployer.name} to apply ${short}` });
   try {
-    const call = context.within(applyMs);
-    await report(await applyCommit(context, { object, commit, mark: context.id }, call));
+    await saveApplied(context, await deploy(context));
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
-    await report({
+    await saveApplied(context, {
       state: 'failed',
-      words: `couldn’t ask ${context.deployer.name} to apply ${short}: ${error.wrong}`,
+      words: `couldn’t ask ${context.deployer.name} to apply ${commit.slice(0, 7)}: ${error.wrong}`,
     });
   }
 }
 
-type DeployPorts = Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>;
+function saveApplied(context: StepContext<ApplyState>, { state, words }: StepProgress): Promise<void> {
+  return context.save({
+    progress: { ...context.state.progress, applied: { state, words: words.slice(0, 500) } },
+  });
+}
 
-interface MergedObject {
-  readonly object: ApplyState['object'];
-  readonly commit: CommitId;
+async function deploy(context: StepContext<ApplyState>): Promise<StepProgress> {
+  const { commit, progress, applyMs } = context.state;
+  const target = await findDeployTarget(context, context.state, context.within(applyMs));
+  // Without a pull request, the requester's command is still waiting for the result.
+  const longMs = progress.proposal === undefined ? applyMs : manualApplyTimeoutMs;
+  if (target.unit === undefined) {
+    return target.isAppliedElsewhere
+      ? awaitObject(context, target.why, longMs)
+      : { state: 'skipped', words: `didn’t trigger ${context.deployer.name}: ${target.why}` };
+  }
+  const { unit, change } = target;
+  const isFlux = unit.kind === undefined;
+  await saveApplied(context, {
+    state: 'working',
+    words: `waiting for ${deployerOf(unit)} to apply ${commit.slice(0, 7)}`,
+  });
+  const request = {
+    unit,
+    change,
+    commit,
+    mark: context.id,
+    onDelay: (delay: ApplyDelay) => showDelay(context, delay),
+  };
+  const outcome = await applyCommit(context, request, context.within(isFlux ? applyMs : longMs));
+  // An ApplicationSet deletes the Application of a directory whose last file was removed.
+  if (outcome.state === 'gone' && !isFlux)
+    return awaitObject(context, `${outcome.what} no longer exists`, longMs);
+  return describeOutcome(outcome, unit);
+}
+
+/** Waits for a change that no known unit applies. A person or a pipeline may apply it. */
+async function awaitObject(
+  context: StepContext<ApplyState>,
+  why: string,
+  timeoutMs: number,
+): Promise<StepProgress> {
+  const { commit, object } = context.state;
+  const short = commit.slice(0, 7);
+  await saveApplied(context, { state: 'waiting', words: describeManualApply(why, object, commit) });
+  const arrival = await waitForArrival(context, context.within(timeoutMs));
+  if (arrival === 'seen') return { state: 'done', words: `the change from ${short} has reached the cluster` };
+  return arrival === 'invisible'
+    ? { state: 'skipped', words: `can’t confirm that ${short} was applied: ${why}` }
+    : { state: 'unsure', words: `stopped waiting for ${short} to be applied: ${why}` };
+}
+
+export function describeManualApply(why: string, { path }: ApplyState['object'], commit: CommitId): string {
+  return `${why}. Unless something else deploys ${path}, apply commit ${commit.slice(0, 7)} yourself`;
+}
+
+/** Shows the reason on the card. If a person has to act, it also notifies the requester, once for each reason. */
+async function showDelay(context: StepContext<ApplyState>, { what, needsPerson }: ApplyDelay): Promise<void> {
+  await saveApplied(context, { state: needsPerson ? 'waiting' : 'working', words: what });
+  const { progress } = context.state;
+  if (!needsPerson || progress.proposal === undefined) return;
+  const name = `delay ${createHash('sha256').update(what).digest('hex').slice(0, 8)}`;
+  await context.reply(replyFor(context.actor, delayNotice(progress)), name);
+}
+
+interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'commit' | 'onDelay'> {
+  readonly change: ObjectChange;
   /** Identifies the request, so that a retry doesn't trigger the deployer again. */
   readonly mark: string;
 }
 
-/**
- * Asks the deployer to apply a commit of the base branch, and waits for it. If no unit covers the file, the step is
- * skipped, because something else may apply it. Safe to repeat.
- */
-export async function applyCommit(
-  ports: DeployPorts,
-  { object, commit, mark }: MergedObject,
+/** Asks the deployer to apply a commit of the base branch, and waits for it. Safe to repeat. */
+export function applyCommit(
+  ports: Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>,
+  { mark, ...request }: ApplyRequest,
   call: Call,
-): Promise<StepProgress> {
+): Promise<ApplyOutcome> {
   const { deployer, clock } = ports;
   const host = requireGitHost(ports);
-  const { url } = await retryWhileUnavailable(clock, call, () => host.info(call));
-  const deployments = await retryWhileUnavailable(clock, call, () => deployer.deployments(call));
-  const coverage = deployments.coverageOf({ url, branch: host.base, path: object.path });
-  const [unit, why] = coverage.state === 'covered' ? [coverage.unit.id] : [object.builtBy, coverage.why];
-  if (unit === undefined) return { state: 'skipped', words: `didn’t trigger ${deployer.name}: ${why}` };
   const isDescendant = (other: CommitId): Promise<boolean> =>
-    retryWhileUnavailable(clock, call, () => host.isDescendant({ ancestor: commit, of: other }, call));
-  const outcome = await deployer.apply({ unit, commit, isDescendant }, mark, call);
-  return describeOutcome(outcome, deployer.name, formatObjectName(unit));
+    retryWhileUnavailable(clock, call, () =>
+      host.isDescendant({ ancestor: request.commit, of: other }, call),
+    );
+  return deployer.apply({ ...request, isDescendant }, mark, call);
 }
 
-function describeOutcome(outcome: ApplyOutcome, deployer: string, unit: string): StepProgress {
+function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {
+  const deployer = deployerOf(unit);
   switch (outcome.state) {
     case 'applied':
-      return { state: 'done', words: `${deployer} applied ${outcome.commit.slice(0, 7)} (${unit})` };
+      return {
+        state: 'done',
+        words: `${deployer} applied ${outcome.commit.slice(0, 7)} (${formatObjectName(outcome.by ?? unit)})`,
+      };
+    case 'unconfirmed':
+      return { state: 'unsure', words: outcome.what };
     case 'suspended':
       return { state: 'unsure', words: `${deployer} isn’t applying changes right now: ${outcome.what}` };
     case 'failed':
-      return {
-        state: 'failed',
-        words: `${deployer} failed: ${outcome.what}: ${outcome.message}`.slice(0, 500),
-      };
+      return { state: 'failed', words: `${deployer} failed: ${outcome.what}: ${outcome.message}` };
     case 'late':
-      return { state: 'unsure', words: `${deployer} has not applied it yet: ${outcome.what}`.slice(0, 500) };
+      return { state: 'unsure', words: `${deployer} has not applied it yet: ${outcome.what}` };
     case 'gone':
-      return { state: 'failed', words: `${deployer} can't apply it: ${outcome.what}`.slice(0, 500) };
+      return { state: 'failed', words: `${deployer} can't apply it: ${outcome.what}` };
   }
 }

@@ -5,6 +5,7 @@ import { formatWords, sentence } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
+import type { ApplyDelay } from '../ports/deployer.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 
@@ -75,12 +76,19 @@ function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): T
   ];
 }
 
-/** Shown until the ExternalSecret is in the cluster. Values can't be entered before that. */
-export function awaitingDeployerCard(progress: ProposalProgress, deployer: string): Card {
+/**
+ * Shown until the ExternalSecret is in the cluster. Values can't be entered before that. `delay` says what holds it
+ * up, if that is known.
+ */
+export function awaitingDeployerCard(progress: ProposalProgress, deployer: string, delay?: ApplyDelay): Card {
+  const needsPerson = delay?.needsPerson === true;
   return proposalCard(progress, {
-    state: 'info',
-    title: `${describeProposed(progress)}: merged, waiting for ${deployer}`,
-    lines: ['You will be asked to enter the value once the change reaches the cluster.'],
+    state: needsPerson ? 'waiting' : 'info',
+    title: `${describeProposed(progress)}: merged, ${needsPerson ? 'but not applied yet' : `waiting for ${deployer}`}`,
+    lines: [
+      ...(delay === undefined ? [] : [formatWords(sentence(delay.what))]),
+      'You will be asked to enter the value once the change reaches the cluster.',
+    ],
   });
 }
 

@@ -4,9 +4,11 @@ import type { Call } from '../core/call.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { CommitId } from '../core/names.ts';
 import { start } from '../engine/start.ts';
+import type { ApplyDelay } from '../ports/deployer.ts';
 import { existingProperties } from '../secrets/existing-keys.ts';
 import { applyType } from './apply.ts';
-import { applyCommit } from './deploy-commit.ts';
+import { applyCommit, describeManualApply } from './deploy-commit.ts';
+import { findDeployTarget } from './deploy-target.ts';
 import {
   awaitingDeployerCard,
   awaitingValuesCard,
@@ -33,6 +35,10 @@ export class VerifiedProposals {
   readonly #deploying = new Set<string>();
   /** When an ExternalSecret was first seen in the cluster but not in the deployer's inventory, by proposal ID. */
   readonly #unlistedSince = new Map<string, number>();
+  /** What holds up an ExternalSecret that isn't in the cluster yet, by proposal ID. */
+  readonly #delays = new Map<string, ApplyDelay>();
+  /** The delays that the requester has been notified of. */
+  readonly #notified = new WeakSet<ApplyDelay>();
 
   constructor(options: ProposalWatchOptions, messages: ProposalMessages, onApplyEnded: (id: string) => void) {
     this.#options = options;
@@ -49,7 +55,7 @@ export class VerifiedProposals {
    * or how. If the proposal expires first, it is applied without them.
    */
   async check(stored: StoredProposal, commit: CommitId, call: Call): Promise<void> {
-    const { gitops, vault, deployer } = this.#options;
+    const { gitops, vault } = this.#options;
     const messages = this.#messages;
     const { record } = stored;
     const { expiresAt, progress } = record;
@@ -58,12 +64,20 @@ export class VerifiedProposals {
     if (outage !== undefined) return messages.show(record, awaitingVaultCard(progress, outage), call);
     const missing = isExpired ? [] : ((await missingValues(vault, record, call)) ?? []);
     if (missing.length === 0) return this.#startApply(stored, commit, call);
-    if (!(await this.#ensureDeployed(record, commit)))
-      return messages.show(record, awaitingDeployerCard(progress, deployer.name), call);
+    if (!(await this.#ensureDeployed(record, commit))) return this.#showDeploying(record, call);
     await messages.show(record, awaitingValuesCard(progress, missing, expiresAt), call);
     if (record.valuesRequested === true) return;
     await messages.post(record, valuesNeededCard(progress, missing), 'needs values', call);
     await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
+  }
+
+  async #showDeploying(record: ProposalRecord, call: Call): Promise<void> {
+    const delay = this.#delays.get(record.id);
+    const card = awaitingDeployerCard(record.progress, this.#options.deployer.name, delay);
+    await this.#messages.show(record, card, call);
+    if (delay?.needsPerson !== true || this.#notified.has(delay)) return;
+    await this.#messages.reply(record, card, 'is not applied', call);
+    this.#notified.add(delay);
   }
 
   /** Returns why Vault is unavailable, if it is. Unsealing can take hours, which is longer than an operation waits. */
@@ -87,11 +101,14 @@ export class VerifiedProposals {
     const { cluster, secretSync, deployer, log, applyMs } = this.#options;
     const { id, object, requestId, actor } = record;
     if (!cluster.health().ready) return false;
-    if (secretSync.externalSecret(object) !== undefined) return this.#trackInventory(record);
+    if (secretSync.externalSecret(object) !== undefined) {
+      this.#delays.delete(id);
+      return deployer.cannotVerifyReview === true || this.#trackInventory(record);
+    }
     if (this.#deploying.has(id) || (await freezeBlocking(this.#options, record)) !== undefined) return false;
     const call = { signal: AbortSignal.timeout(applyMs), requestId, actor };
     this.#deploying.add(id);
-    void applyCommit(this.#options, { object, commit, mark: id }, call)
+    void this.#deploy(record, commit, call)
       .catch((error: unknown) => {
         log.warn(
           { requestId, reason: describeUnknown(error) },
@@ -100,6 +117,17 @@ export class VerifiedProposals {
       })
       .finally(() => this.#deploying.delete(id));
     return false;
+  }
+
+  async #deploy(record: ProposalRecord, commit: CommitId, call: Call): Promise<void> {
+    const onDelay = async (delay: ApplyDelay): Promise<void> => {
+      this.#delays.set(record.id, delay);
+    };
+    const target = await findDeployTarget(this.#options, record, call);
+    if (target.unit !== undefined)
+      await applyCommit(this.#options, { ...target, commit, mark: record.id, onDelay }, call);
+    else if (target.isAppliedElsewhere)
+      await onDelay({ what: describeManualApply(target.why, record.object, commit), needsPerson: false });
   }
 
   /**
@@ -145,6 +173,7 @@ export class VerifiedProposals {
       .finally(() => {
         this.#beingApplied.delete(id);
         this.#unlistedSince.delete(id);
+        this.#delays.delete(id);
         this.#onApplyEnded(id);
       });
     this.#beingApplied.add(id);

@@ -9,7 +9,7 @@ import type { CommitId, ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Context } from '../engine/operation.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
-import type { Deployer, Deployments } from '../ports/deployer.ts';
+import type { Deployer, Deployments, GitBranch } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { Plan, RepositorySnapshot, RepositoryView } from './manifests/manifests.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
@@ -83,8 +83,8 @@ export function snapshotAt(
   let requested: Promise<Deployments> | undefined;
   const read = async () => {
     requested ??= deployer.deployments(call);
-    const [deployments, { url }] = await Promise.all([requested, host.info(call)]);
-    return { deployments, base: { url, branch: host.base } };
+    const [deployments, base] = await Promise.all([requested, baseBranch(host, call)]);
+    return { deployments, base };
   };
   return {
     repository: repositoryView(host, commit, call),
@@ -105,6 +105,11 @@ export function snapshotAt(
       return deployments.applierOf(object, base);
     },
   };
+}
+
+export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> {
+  const { url, defaultBranch = host.base } = await host.info(call);
+  return { url, branch: host.base, isDefault: defaultBranch === host.base };
 }
 
 /** Overlays planned files on a snapshot, so that another plan can build on them. */

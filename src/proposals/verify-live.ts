@@ -32,6 +32,50 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
   await saveLive(context, { state: 'failed', words: `${object.kind} ${name} ${unchanged}` });
 }
 
+/**
+ * Waits until the object in the cluster shows the change, for as long as the call lasts. 'invisible' means that the
+ * object looks the same with and without the change.
+ */
+export async function waitForArrival(
+  context: StepContext<ApplyState>,
+  call: Call,
+): Promise<'seen' | 'invisible' | 'late'> {
+  const intervalMs = (pauses: number): number => Math.min(pollMs * (1 + Math.floor(pauses / 20)), maxPollMs);
+  const arrival = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, () =>
+    checkArrival(context, call).catch((error: unknown) => {
+      if (call.signal.aborted || isTransient(error)) return undefined;
+      throw error;
+    }),
+  );
+  context.call.signal.throwIfAborted();
+  return arrival ?? 'late';
+}
+
+async function checkArrival(
+  context: StepContext<ApplyState>,
+  call: Call,
+): Promise<'seen' | 'invisible' | undefined> {
+  const { object, progress } = context.state;
+  if (progress.change === 'remove') {
+    const gone = await checkGone(context, call);
+    if (gone === 'not-yet') return undefined;
+    return gone.state === 'done' ? 'seen' : 'invisible';
+  }
+  const name = { namespace: object.namespace, name: object.name };
+  if (object.kind === 'Certificate') return (await context.certificates.find(name, call)) && 'seen';
+  if (object.kind !== 'ExternalSecret') return 'invisible';
+  const secret = context.cluster.health().ready ? context.secretSync.externalSecret(name) : undefined;
+  return secret && arrivalOf(secret, context.state);
+}
+
+function arrivalOf(secret: SyncedSecret, state: ApplyState): 'seen' | 'invisible' | undefined {
+  if (!readsNewProperties(secret, state)) return undefined;
+  const { change } = state.progress;
+  const isVisible =
+    change === 'add' ? !readsWholePath(secret, state) : change === 'new' || change === 'overlap';
+  return isVisible ? 'seen' : 'invisible';
+}
+
 function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused?: boolean): Promise<void> {
   return context.save({ progress: { ...context.state.progress, live }, isUnused });
 }
@@ -52,6 +96,8 @@ function isSecretUnused({
 type CheckResult = StepProgress | 'not-yet';
 
 const pollMs = 500;
+
+const maxPollMs = 15_000;
 
 /** These errors occur briefly while the deployer applies an object. */
 const retryableCodes = ['kubernetes-missing', 'kubernetes-conflict'] as const;
@@ -171,12 +217,17 @@ async function checkDatabase(
  * Whether the ExternalSecret in the cluster already includes the change. Always true if it reads the whole path,
  * because no difference would be visible.
  */
-function readsNewProperties({ reads, dualLogin }: SyncedSecret, { progress, path }: ApplyState): boolean {
-  if (progress.change === 'overlap') return dualLogin !== undefined;
-  if (progress.change !== 'add') return true;
-  const ofPath = reads.filter((read) => read.path === path);
-  if (ofPath.some(({ how, property }) => how !== 'data' || property === undefined)) return true;
-  return progress.properties.every((each) => ofPath.some(({ property }) => property === each));
+function readsNewProperties(secret: SyncedSecret, state: ApplyState): boolean {
+  const { progress, path } = state;
+  if (progress.change === 'overlap') return secret.dualLogin !== undefined;
+  if (progress.change !== 'add' || readsWholePath(secret, state)) return true;
+  return progress.properties.every((each) =>
+    secret.reads.some((read) => read.path === path && read.property === each),
+  );
+}
+
+function readsWholePath({ reads }: SyncedSecret, { path }: ApplyState): boolean {
+  return reads.some((read) => read.path === path && (read.how !== 'data' || read.property === undefined));
 }
 
 function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {

@@ -7,6 +7,7 @@ import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { compilePattern } from '../permissions/patterns.ts';
+import { deployerOf } from '../ports/deployer.ts';
 import type { SecretOwner } from '../ports/secret-sync.ts';
 import { userOfScope } from './batch-selection.ts';
 import type { ManualStep } from './batch-state.ts';
@@ -104,7 +105,7 @@ async function listAppliedSecrets({ deployer, call }: RequestContext): Promise<r
     const namespace = Namespace.safeParse(rest.namespace).data;
     if (namespace === undefined) return [];
     const file = unit.decrypts === true ? 'its SOPS file' : 'its manifest';
-    const why = `${deployer.name} applies it through ${formatObjectName(unit.id)}. Replace the values in ${file}, then restart its workloads.`;
+    const why = `${deployerOf(unit.id)} applies it through ${formatObjectName(unit.id)}. Replace the values in ${file}, then restart its workloads.`;
     const entry = { kind: 'Secret', namespace, name, state: 'stale', why } as const;
     return { namespace, name, secret: ResourceName.safeParse(name).data, entry };
   });

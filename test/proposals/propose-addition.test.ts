@@ -37,7 +37,7 @@ describe('a new property for an existing secret', () => {
       'working needs approval from someone other than the requester',
       'waiting merge',
       'waiting write another-key to kv/media/jellyfin',
-      'waiting apply with Flux',
+      'waiting apply to the cluster',
       'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);

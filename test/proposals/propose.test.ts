@@ -35,7 +35,7 @@ describe('a new secret', () => {
       'working needs approval from someone other than the requester',
       'waiting merge',
       'waiting write api-key to kv/media/jellyseerr',
-      'waiting apply with Flux',
+      'waiting apply to the cluster',
       'waiting verify media/jellyseerr in the cluster',
     ]);
     expect(house.gitHost.fileAt(branchOf(house), file)).toContain('key: kv/data/media/jellyseerr');

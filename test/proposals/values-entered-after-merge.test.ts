@@ -79,7 +79,7 @@ describe('a value that only a person has, for an existing secret', () => {
     expect(stepsOf(cardOf(house)).slice(2)).toEqual([
       expect.stringMatching(/^done merged by kim as [0-9a-f]{7}$/),
       'working waiting for someone to enter smtp',
-      'waiting apply with Flux',
+      'waiting apply to the cluster',
       'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);

@@ -62,7 +62,7 @@ export function expectStory(
       'Asked by @robin',
       ...opened,
       '· merge',
-      '· apply with Flux',
+      '· apply to the cluster',
     ]),
   );
   expect(linesOf(approved)).toEqual(

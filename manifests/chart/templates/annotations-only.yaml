@@ -6,6 +6,8 @@
 #   allowed.
 # - SecretStore, ClusterSecretStore: the `chatelaine.dev/look-again` annotation, which triggers a revalidation.
 # - Kustomization, GitRepository: the `reconcile.fluxcd.io/requestedAt` annotation, like `flux reconcile`.
+# - Application, ApplicationSet: Argo CD's refresh annotation. An Application has no status subresource, so `patch`
+#   would otherwise reach its spec, its status, and the `operation` field that starts a sync.
 # - Certificate status: the Issuing condition, like `cmctl renew`. Other status fields select the next private key.
 # - Workloads: the `chatelaine.dev/restarted-by` annotation in the pod template, which restarts the pods.
 # - Argo Rollout: `spec.restartAt`, like `kubectl argo rollouts restart`.
@@ -53,11 +55,13 @@ spec:
       expression: request.resource.resource in ['kustomizations', 'gitrepositories']
     - name: isRollout
       expression: request.resource.resource == 'rollouts'
+    - name: isArgo
+      expression: request.resource.resource in ['applications', 'applicationsets']
     # Excludes subresources (scale, status), creation and all other kinds.
     - name: isUpdate
       expression: >-
         request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '') &&
-        (variables.isSecret || variables.isStore || variables.isFlux ||
+        (variables.isSecret || variables.isStore || variables.isFlux || variables.isArgo ||
         request.resource.resource in ['deployments', 'statefulsets', 'daemonsets', 'rollouts'])
     # The only allowed subresource. A status update can't change the metadata or spec.
     - name: isRenewal
@@ -70,6 +74,8 @@ spec:
         variables.isSecret ? ['force-sync'] :
         variables.isStore ? ['chatelaine.dev/look-again'] :
         variables.isFlux ? ['reconcile.fluxcd.io/requestedAt'] :
+        request.resource.resource == 'applications' ? ['argocd.argoproj.io/refresh'] :
+        request.resource.resource == 'applicationsets' ? ['argocd.argoproj.io/application-set-refresh'] :
         request.resource.resource == 'daemonsets' ? ['deprecated.daemonset.template.generation'] : []
     - name: now
       expression: 'variables.isUpdate && has(object.metadata.annotations) ? dyn(object.metadata.annotations) : dyn({})'
@@ -101,11 +107,11 @@ spec:
       expression: 'has(variables.statusBefore.conditions) ? variables.statusBefore.conditions : dyn([])'
   validations:
     - expression: variables.isUpdate || variables.isRenewal
-      message: chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and Flux objects, and renew Certificates
+      message: chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and GitOps objects, and renew Certificates
     - expression: >-
         variables.now.all(k, k in variables.mayAnnotate || (k in variables.before && variables.now[k] == variables.before[k])) &&
         variables.before.all(k, k in variables.mayAnnotate || k in variables.now)
-      message: chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores and reconcile.fluxcd.io/requestedAt on Flux objects
+      message: chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores, and the reconcile or refresh annotation on GitOps objects
     # The API server changes the first three fields on every update.
     - expression: >-
         !variables.isUpdate ||
@@ -119,6 +125,11 @@ spec:
       message: chatelaine may not change the spec of a secret store
     - expression: '!variables.isUpdate || !variables.isFlux || object.spec == oldObject.spec'
       message: chatelaine may not change the spec of a Flux object
+    - expression: >-
+        !variables.isUpdate || !variables.isArgo ||
+        (dyn(object).all(k, k == 'metadata' || (k in dyn(oldObject) && dyn(object)[k] == dyn(oldObject)[k])) &&
+        dyn(oldObject).all(k, k in dyn(object)))
+      message: chatelaine may not change the spec, operation or status of an Argo CD object
     - expression: >-
         variables.status.all(k, k == 'conditions' ||
         (k in variables.statusBefore && variables.status[k] == variables.statusBefore[k])) &&

@@ -50,6 +50,10 @@ rules:
   - apiGroups: [helm.toolkit.fluxcd.io]
     resources: [helmreleases]
     verbs: [get, list, watch]
+  # See what Argo CD applies, and request a refresh.
+  - apiGroups: [argoproj.io]
+    resources: [applications, applicationsets]
+    verbs: [get, list, patch]
   # Check certificates, and explain why one isn't issued.
   - apiGroups: [cert-manager.io]
     resources: [certificates, certificaterequests, issuers, clusterissuers]

@@ -17,6 +17,8 @@ const stores = ['secretstores', 'clustersecretstores'];
 
 const fluxObjects = ['kustomizations', 'gitrepositories'];
 
+const argoObjects = ['applications', 'applicationsets'];
+
 /** Groups in which every request of the bot is checked. */
 const groups = [
   'external-secrets.io',
@@ -36,13 +38,14 @@ const restartedBy = 'chatelaine.dev/restarted-by';
 
 export const policyMessages = {
   update:
-    'chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and Flux objects, and renew Certificates',
+    'chatelaine may only annotate existing ExternalSecrets, secret stores, workloads and GitOps objects, and renew Certificates',
   annotations:
-    'chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores and reconcile.fluxcd.io/requestedAt on Flux objects',
+    'chatelaine may only change the annotations force-sync on ExternalSecrets, chatelaine.dev/look-again on secret stores, and the reconcile or refresh annotation on GitOps objects',
   metadata: 'chatelaine may not change labels, owners, finalizers or other metadata',
   secretSpec: 'chatelaine may not change the spec of an ExternalSecret',
   storeSpec: 'chatelaine may not change the spec of a secret store',
   fluxSpec: 'chatelaine may not change the spec of a Flux object',
+  argoFields: 'chatelaine may not change the spec, operation or status of an Argo CD object',
   certificateStatus: "chatelaine may only change the conditions in a Certificate's status",
   certificateConditions:
     'chatelaine may only set the Issuing condition of a Certificate, to trigger a renewal',
@@ -76,6 +79,8 @@ function annotationsOf(resource: string): readonly string[] | undefined {
   if (resource === 'externalsecrets') return ['force-sync'];
   if (stores.includes(resource)) return ['chatelaine.dev/look-again'];
   if (fluxObjects.includes(resource)) return ['reconcile.fluxcd.io/requestedAt'];
+  if (resource === 'applications') return ['argocd.argoproj.io/refresh'];
+  if (resource === 'applicationsets') return ['argocd.argoproj.io/application-set-refresh'];
   return workloads.includes(resource) ? [] : undefined;
 }
 
@@ -99,6 +104,8 @@ function problemOf(request: AdmissionRequest): string | undefined {
 }
 
 function specProblem(resource: string, object: KubeObject, previous: KubeObject): string | undefined {
+  if (argoObjects.includes(resource))
+    return equalExcept(['metadata'], object, previous) ? undefined : policyMessages.argoFields;
   if (sameJson(object.spec, previous.spec)) return undefined;
   if (resource === 'rollouts')
     return equalExcept(['restartAt'], object.spec, previous.spec) ? undefined : policyMessages.rolloutSpec;

@@ -95,6 +95,7 @@ async function readRepositoryInfo(
     repository: host.repository,
     url: repository.html_url,
     base,
+    defaultBranch: repository.default_branch,
     archived: repository.archived,
     isPrivate: repository.private,
     isMergerGuessed: repository.autodetect_manual_merge === true,

@@ -5,6 +5,7 @@ import { CommitId } from '../../core/names.ts';
 
 export const Repository = z.object({
   archived: z.boolean(),
+  default_branch: z.string().optional(),
   private: z.boolean(),
   html_url: z.string(),
   autodetect_manual_merge: z.boolean().nullish(),

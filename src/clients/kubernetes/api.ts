@@ -47,8 +47,8 @@ export interface Annotation {
   readonly where: ResourceRef;
   /**
    * Which annotation to set. `sync` forces an ExternalSecret to sync. `revalidate` makes External Secrets check a
-   * store again. `reconcile` makes Flux reconcile an object. `restart` changes a pod template, which restarts the
-   * workload.
+   * store again. `reconcile` makes Flux reconcile an object. `refresh` and `refreshSet` make Argo CD read Git.
+   * `restart` changes a pod template, which restarts the workload.
    */
   readonly what: keyof typeof ownAnnotations | 'restart';
   readonly mark: string;
@@ -231,11 +231,13 @@ export function createApi(send: Send): KubernetesApi {
   };
 }
 
-/** The annotations that the bot sets on objects. The last one is what `flux reconcile` sets. */
+/** The annotations that the bot sets on objects. The Flux and Argo CD ones are those that their own tools set. */
 export const ownAnnotations = {
   sync: 'force-sync',
   revalidate: 'chatelaine.dev/look-again',
   reconcile: 'reconcile.fluxcd.io/requestedAt',
+  refresh: 'argocd.argoproj.io/refresh',
+  refreshSet: 'argocd.argoproj.io/application-set-refresh',
 } as const;
 
 /**

@@ -19,7 +19,14 @@ const requiredKinds: readonly GuardedKind[] = ['ExternalSecret', 'Deployment', '
  * A cluster may have no objects of these kinds, which isn't reported. The RBAC audit reports kinds that can't be
  * read.
  */
-const optionalKinds: readonly ProtectedKind[] = ['Rollout', 'Kustomization', 'GitRepository', 'Certificate'];
+const optionalKinds: readonly ProtectedKind[] = [
+  'Rollout',
+  'Kustomization',
+  'GitRepository',
+  'Application',
+  'ApplicationSet',
+  'Certificate',
+];
 
 /**
  * Checks whether the admission policy is enforced for each kind. It uses a new guard, so that no cached result is

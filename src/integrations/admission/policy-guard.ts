@@ -21,7 +21,7 @@ export interface GuardOptions {
 }
 
 /** Kinds that the bot may change, but only as far as the policy allows. */
-export type ProtectedKind = GuardedKind | 'GitRepository' | 'Certificate';
+export type ProtectedKind = GuardedKind | 'GitRepository' | 'Application' | 'ApplicationSet' | 'Certificate';
 
 const enforcedCacheMs = 5 * 60_000;
 

@@ -2,6 +2,7 @@
 
 import { normalize } from 'node:path/posix';
 import { z } from 'zod';
+import { ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { boundedText, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
@@ -26,6 +27,8 @@ export interface ApplicationSpec {
 
 export interface Application extends ObjectName, ApplicationSpec {
   readonly resourceVersion: string;
+  /** The Application that deployed this one, according to its tracking annotation or label. */
+  readonly trackedBy?: string;
   /** The name of the ApplicationSet in the same namespace that generated it. */
   readonly generatedBy?: string;
   /** Argo CD removes the refresh annotation after it has written the refreshed status. */
@@ -37,6 +40,7 @@ export interface Application extends ObjectName, ApplicationSpec {
   readonly resources: readonly ManagedResource[];
   /** The messages can quote a Secret, so they must not be shown or stored. */
   readonly conditions: readonly { readonly type: string; readonly message: string }[];
+  /** Absent if the last sync was a dry run, or used someone's local files. */
   readonly lastSync?: LastSync;
 }
 
@@ -83,12 +87,15 @@ export interface LastSync {
   /** It can quote a Secret, so it must not be shown or stored. */
   readonly message: string;
   readonly retries: number;
+  /** The objects that the sync applied. */
+  readonly applied: readonly AppliedObject[];
   /** The objects that the sync left in the cluster although they are no longer in Git. */
   readonly notPruned: readonly AppliedObject[];
 }
 
 export interface ApplicationSet extends ObjectName {
   readonly resourceVersion: string;
+  readonly trackedBy?: string;
   readonly isRefreshing: boolean;
   readonly generators: readonly GitGenerator[];
   /** Whether the set syncs its Applications itself, in stages. */
@@ -109,10 +116,7 @@ export interface GitGenerator {
   readonly isCombined: boolean;
 }
 
-export const refreshAnnotations = {
-  Application: 'argocd.argoproj.io/refresh',
-  ApplicationSet: 'argocd.argoproj.io/application-set-refresh',
-} as const;
+const refreshAnnotations = { Application: ownAnnotations.refresh, ApplicationSet: ownAnnotations.refreshSet };
 
 /** Lists in a spec are cut to this length. */
 const maxItems = 100;
@@ -170,6 +174,7 @@ const Metadata = z.object({
   name: ResourceName,
   resourceVersion: Text,
   annotations: z.record(z.string(), z.unknown()).nullish(),
+  labels: z.record(z.string(), z.unknown()).nullish(),
   ownerReferences: shortList(z.object({ kind: Text, name: Text })),
 });
 
@@ -193,6 +198,9 @@ const Status = z.object({
     .object({
       phase: Text,
       message: Text,
+      operation: z
+        .object({ sync: z.object({ dryRun: Flag, manifests: z.unknown().optional() }).nullish() })
+        .nullish(),
       retryCount: z.number().default(0),
       syncResult: z
         .object({ ...revisionFields, resources: listOf(z.object({ ...objectFields, status: Text })) })
@@ -232,12 +240,22 @@ export function readApplication(object: unknown): Application | undefined {
   };
 }
 
-function identityOf(
-  { namespace, name, resourceVersion, annotations }: z.infer<typeof Metadata>,
-  kind: keyof typeof refreshAnnotations,
-) {
+function identityOf(metadata: z.infer<typeof Metadata>, kind: keyof typeof refreshAnnotations) {
+  const { namespace, name, resourceVersion, annotations } = metadata;
   const isRefreshing = annotations?.[refreshAnnotations[kind]] !== undefined;
-  return { namespace, name, resourceVersion, isRefreshing };
+  return { namespace, name, resourceVersion, isRefreshing, trackedBy: readTrackedBy({ metadata }) };
+}
+
+const Tracked = z.object({ metadata: Metadata.pick({ annotations: true, labels: true }) });
+
+/** The Application that an object's tracking annotation or label names: `name`, or `namespace_name`. */
+export function readTrackedBy(object: unknown): string | undefined {
+  const { annotations, labels } = Tracked.safeParse(object).data?.metadata ?? {};
+  const id =
+    annotations?.['argocd.argoproj.io/tracking-id'] ??
+    labels?.['argocd.argoproj.io/instance'] ??
+    labels?.['app.kubernetes.io/instance'];
+  return OptionalText.safeParse(id).data?.split(':')[0];
 }
 
 function specOf(spec: Spec): ApplicationSpec {
@@ -337,9 +355,16 @@ function hydratedCommits({ sourceHydrator, sync, operationState }: Status) {
 
 function lastSyncOf({ operationState }: Status): LastSync | undefined {
   if (operationState === undefined) return undefined;
-  const { phase, message, retryCount, syncResult } = operationState;
-  const notPruned = syncResult.resources.filter(({ status }) => status === 'PruneSkipped');
-  return { phase, message, retries: retryCount, notPruned };
+  const { phase, message, retryCount, syncResult, operation } = operationState;
+  if (operation?.sync?.dryRun === true || operation?.sync?.manifests != null) return undefined;
+  const withStatus = (wanted: string) => syncResult.resources.filter(({ status }) => status === wanted);
+  return {
+    phase,
+    message,
+    retries: retryCount,
+    applied: withStatus('Synced'),
+    notPruned: withStatus('PruneSkipped'),
+  };
 }
 
 const GitGeneratorSpec = z.object({

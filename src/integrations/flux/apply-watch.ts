@@ -7,8 +7,8 @@ import { ownAnnotations, undefinedIfMissing } from '../../clients/kubernetes/api
 import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
+import { commitMatcher } from '../../core/commit-matcher.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
-import { isRecoverable } from '../../core/interruption.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { pollUntilDeadline } from '../../core/poll.ts';
@@ -38,7 +38,7 @@ export class ApplyWatch {
   readonly #request: CommitToApply;
   readonly #mark: string;
   readonly #call: Call;
-  readonly #knownDescendants = new Map<CommitId, boolean>();
+  readonly #contains: (commit: CommitId) => Promise<boolean>;
   #attempts = 0;
   #handledAt: number | undefined;
   /** The object that is currently failing, and since when. */
@@ -51,6 +51,7 @@ export class ApplyWatch {
     this.#request = request;
     this.#mark = mark;
     this.#call = call;
+    this.#contains = commitMatcher(request, call);
   }
 
   async run(): Promise<ApplyOutcome> {
@@ -155,25 +156,6 @@ export class ApplyWatch {
     this.#failing = undefined;
     this.#waitingFor = what;
     return 'waiting';
-  }
-
-  /**
-   * Whether a commit is the requested one or has it in its history. If that can't be determined now, the next
-   * round asks again.
-   */
-  async #contains(commit: CommitId): Promise<boolean> {
-    const { commit: requested, isDescendant } = this.#request;
-    if (commit === requested) return true;
-    const known = this.#knownDescendants.get(commit);
-    if (known !== undefined || isDescendant === undefined) return known ?? false;
-    try {
-      const contains = await isDescendant(commit, this.#call);
-      this.#knownDescendants.set(commit, contains);
-      return contains;
-    } catch (error) {
-      if (!isRecoverable(error, this.#call)) throw error;
-      return false;
-    }
   }
 
   async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {

@@ -21,6 +21,7 @@ export function fluxDeployments(status: FluxStatus): Deployments {
   const following = (branch: GitBranch): readonly Kustomization[] =>
     flux.kustomizations.filter((each) => isBuiltFrom(flux, each, branch));
   return {
+    deployers: flux.kustomizations.length + flux.sources.length === 0 ? [] : ['Flux'],
     coverageOf: (location) =>
       isInstalled ? findCoverage(flux, location) : uncovered('Flux is not installed in this cluster'),
     unitsBuilding: (location) =>

@@ -95,9 +95,9 @@ describe('Flux', () => {
     const cluster = await startCluster();
     const coverage = async () =>
       (await cluster.adapter.deployer.deployments(call())).coverageOf({ url, branch: 'main', path: 'apps' });
-    expect(await coverage()).toMatchObject({ why: 'no GitRepository points at this repository' });
+    expect(await coverage()).toMatchObject({ why: 'no GitOps controller was found in this cluster' });
     cluster.standIn.faults.missingGroups.add('kustomize.toolkit.fluxcd.io');
-    expect(await coverage()).toMatchObject({ why: 'Flux is not installed in this cluster' });
+    expect(await coverage()).toMatchObject({ why: 'no GitOps controller was found in this cluster' });
     expect(await apply(cluster, commit('a'))).toMatchObject({ state: 'gone' });
   });
 

@@ -1,0 +1,195 @@
+/** Asks Argo CD to refresh an Application, then waits until it has applied a change. */
+
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
+import type { Call } from '../../core/call.ts';
+import { commitMatcher } from '../../core/commit-matcher.ts';
+import { isKnownError, isTransient } from '../../core/errors.ts';
+import type { CommitId, ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
+import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
+import { localObjects } from './deployments.ts';
+import { comparisonError, explainArgoFailure } from './explain-failure.ts';
+import type { Application } from './objects.ts';
+import { readApplication, readApplicationSet } from './objects.ts';
+import type { ArgoKind, RefreshOptions } from './refresh.ts';
+import { Refresher } from './refresh.ts';
+import type { ArgoReader } from './status.ts';
+import { readArgoObjects } from './status.ts';
+import type { SyncProgress } from './sync-progress.ts';
+import { nameApplication, syncProgress } from './sync-progress.ts';
+import { containsPath, tracksBranch } from './units.ts';
+
+export interface ArgoWatchOptions extends RefreshOptions, ArgoReader {
+  /** How long a problem must last before it is reported. Argo CD updates its status in several steps. */
+  readonly failureGraceMs: number;
+  readonly pollMs: number;
+}
+
+type Unfinished = Exclude<SyncProgress, { state: 'applied' }>;
+
+/** Normal progress is reported as a delay after this many grace periods. */
+const slowFactor = 8;
+
+/** The pause between checks grows to this multiple of `pollMs`, because a person may take days to sync. */
+const maxPollFactor = 30;
+
+export class ArgoApplyWatch {
+  readonly #options: ArgoWatchOptions;
+  readonly #request: CommitToApply;
+  readonly #call: Call;
+  readonly #contains: (commit: CommitId | undefined) => Promise<boolean>;
+  readonly #refreshers: Readonly<Record<ArgoKind, Refresher>>;
+  /** Undefined until the ApplicationSet has generated the Application. */
+  #name: ObjectName | undefined;
+  #current: Unfinished & { readonly since: number };
+  #reported: string | undefined;
+
+  constructor(options: ArgoWatchOptions, request: CommitToApply, call: Call) {
+    this.#options = options;
+    this.#request = request;
+    this.#call = call;
+    this.#contains = commitMatcher(request, call);
+    this.#refreshers = {
+      Application: new Refresher(options, 'Application'),
+      ApplicationSet: new Refresher(options, 'ApplicationSet'),
+    };
+    this.#name = request.unit.kind === 'ApplicationSet' ? undefined : request.unit;
+    this.#current = {
+      state: 'pending',
+      what: 'Argo CD hasn’t responded yet',
+      since: options.clock.monotonic(),
+    };
+  }
+
+  async run(): Promise<ApplyOutcome> {
+    const { clock, pollMs } = this.#options;
+    const intervalMs = (pauses: number): number =>
+      pollMs * Math.min(1 + Math.floor(pauses / 20), maxPollFactor);
+    const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs }, async () => {
+      const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
+      return step.state === 'applied' || step.state === 'gone' ? step : this.#keepWaiting(step as Unfinished);
+    });
+    return outcome ?? { state: 'late', what: this.#current.what };
+  }
+
+  /** Reports a state once it has lasted. Returns an outcome only if more waiting is useless. */
+  async #keepWaiting({ state, what }: Unfinished): Promise<ApplyOutcome | undefined> {
+    const { clock, failureGraceMs } = this.#options;
+    const now = clock.monotonic();
+    const since = this.#current.state === state ? this.#current.since : now;
+    this.#current = { state, what, since };
+    // An earlier report is out of date by now, so the next one doesn't wait for `slowFactor`.
+    const isSlow = state === 'unconfirmed' || (state === 'pending' && this.#reported === undefined);
+    if (now - since < failureGraceMs * (isSlow ? slowFactor : 1) || this.#call.signal.aborted)
+      return undefined;
+    if (state === 'unconfirmed') return { state, what };
+    if (what !== this.#reported) await this.#request.onDelay?.({ what, needsPerson: state === 'blocked' });
+    this.#reported = what;
+    return undefined;
+  }
+
+  /** The wait survives an outage of the API server, and Argo CD writing the Application at the same time. */
+  #tolerate(error: unknown): Unfinished {
+    if (this.#call.signal.aborted || isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing'))
+      return this.#current;
+    if (!isTransient(error)) throw error;
+    return { state: 'pending', what: `the request to Kubernetes failed: ${error.wrong}` };
+  }
+
+  async #check(): Promise<ApplyOutcome | Unfinished> {
+    if (this.#name === undefined) return this.#findGenerated();
+    const application = await this.#read('Application', this.#name, readApplication);
+    if (application !== undefined) return this.#checkApplication(application);
+    return { state: 'gone', what: `Application ${formatObjectName(this.#name)}` };
+  }
+
+  async #findGenerated(): Promise<ApplyOutcome | Unfinished> {
+    const { unit, change } = this.#request;
+    const what = `ApplicationSet ${formatObjectName(unit)}`;
+    const argo = await readArgoObjects(this.#options, this.#call);
+    const set = argo?.sets.find(({ namespace, name }) => namespace === unit.namespace && name === unit.name);
+    if (argo === undefined || set === undefined) return { state: 'gone', what };
+    const generated = localObjects(argo).applications.find(
+      ({ namespace, generatedBy, sources }) =>
+        namespace === set.namespace &&
+        generatedBy === set.name &&
+        sources.some(({ path }) => path !== undefined && containsPath(path, change.file.path)),
+    );
+    this.#name = generated && { namespace: generated.namespace, name: generated.name };
+    if (generated !== undefined) return this.#checkApplication(generated);
+    await this.#refreshers.ApplicationSet.request(set, this.#call);
+    return this.#awaitingRefresh(
+      'ApplicationSet',
+      `${what} has not generated an Application for ${change.file.path} yet`,
+    );
+  }
+
+  async #checkApplication(application: Application): Promise<ApplyOutcome | Unfinished> {
+    const { commit, change } = this.#request;
+    const what = nameApplication(application);
+    const sources = application.sources.filter((each) => tracksBranch(each, change.file));
+    const [first] = sources;
+    if (first === undefined)
+      return {
+        state: 'blocked',
+        what: `${what} doesn’t track the branch ${change.file.branch}. Check its \`targetRevision\``,
+      };
+    const error = comparisonError(application);
+    const hasCommit = await this.#allContain(sources.map(({ compared }) => compared));
+    if (error !== undefined || !hasCommit) {
+      await this.#refreshers.Application.request(application, this.#call);
+      return error === undefined
+        ? this.#awaitingRefresh(
+            'Application',
+            `${what} has not ${application.isHydrated ? 'hydrated' : 'fetched'} commit ${commit.slice(0, 7)} yet`,
+          )
+        : {
+            state: 'blocked',
+            what: `${what} can’t be compared with Git. ${explainArgoFailure(application, error)}`,
+          };
+    }
+    const isAttempted = await this.#allContain(sources.map(({ attempted }) => attempted));
+    const sync = isAttempted ? application.lastSync : undefined;
+    const progress = syncProgress(
+      { application, sync, isAutomated: await this.#isAutomated(application) },
+      change,
+    );
+    return progress.state === 'applied'
+      ? { state: 'applied', commit: first.compared ?? commit, by: this.#name }
+      : progress;
+  }
+
+  #awaitingRefresh(kind: ArgoKind, what: string): Unfinished {
+    const { refusal } = this.#refreshers[kind];
+    return {
+      state: 'pending',
+      what: refusal === undefined ? what : `${what}. The bot couldn’t request a refresh: ${refusal}`,
+    };
+  }
+
+  async #allContain(commits: readonly (CommitId | undefined)[]): Promise<boolean> {
+    return (await Promise.all([...new Set(commits)].map(this.#contains))).every(Boolean);
+  }
+
+  /** An ApplicationSet with a rolling sync turns off automated syncs, and starts each sync itself. */
+  async #isAutomated({ isAutomated, namespace, generatedBy }: Application): Promise<boolean> {
+    if (isAutomated || generatedBy === undefined) return isAutomated;
+    const set = await this.#read('ApplicationSet', { namespace, name: generatedBy }, readApplicationSet);
+    return set?.isRollingSync === true;
+  }
+
+  async #read<Parsed>(
+    kind: ArgoKind,
+    { namespace, name }: { readonly namespace: string; readonly name: string },
+    parse: (object: unknown) => Parsed | undefined,
+  ): Promise<Parsed | undefined> {
+    const where = { kind, namespace, name };
+    const doing = `reading ${kind} ${namespace}/${name}`;
+    const object = await undefinedIfMissing(this.#options.api.get(where, doing, this.#call));
+    const parsed = parse(object);
+    if (object !== undefined && parsed === undefined) throw unexpectedResponse({ verb: 'get', where, doing });
+    return parsed;
+  }
+}

@@ -1,0 +1,136 @@
+/** Answers the Deployer port's questions from Argo CD's Applications and ApplicationSets. */
+
+import { formatObjectName } from '../../core/names.ts';
+import { isSameRepository } from '../../core/repository-url.ts';
+import type {
+  AppliedObject,
+  Applier,
+  Coverage,
+  Deployments,
+  DeployUnit,
+  GitBranch,
+  GitLocation,
+  UnitName,
+} from '../../ports/deployer.ts';
+import { localDestinations } from './destinations.ts';
+import type { LocalObjects } from './new-directories.ts';
+import { futureUnits } from './new-directories.ts';
+import type { Application } from './objects.ts';
+import type { ArgoObjects } from './status.ts';
+import { containsPath, tracksBranch, unitsOf } from './units.ts';
+
+/** Leaves out the Applications that deploy to other clusters, which list objects under the same names. */
+export function localObjects(argo: ArgoObjects): LocalObjects {
+  const isLocal = localDestinations(argo);
+  const applications = argo.applications.filter(({ destination }) => isLocal(destination));
+  return { applications, sets: argo.sets, isLocal };
+}
+
+export function argoDeployments(argo: ArgoObjects): Deployments {
+  const local = localObjects(argo);
+  const { applications } = local;
+  const following = (branch: GitBranch): readonly DeployUnit[] =>
+    applications.flatMap((each) => unitsOf(unitName(each), each, branch));
+  return {
+    deployers: applications.length + argo.sets.length === 0 ? [] : ['Argo CD'],
+    coverageOf: (location) =>
+      findCoverage([...following(location), ...futureUnits(local, location)], location) ?? {
+        state: 'uncovered',
+        why: explainUncovered(argo, local, location),
+      },
+    unitsBuilding: (location) =>
+      following(location).filter(
+        ({ path, components = [] }) => path === location.path || components.includes(location.path),
+      ),
+    unitsFollowing: following,
+    followedBranch: (url) => mostFollowedBranch(applications, url),
+    applierOf: (object, branch) => findApplier(applications, object, branch),
+    // Argo CD finds its credentials by label, so no Application names a Secret.
+    usersOfSecret: () => [],
+    appliedSecrets: () =>
+      applications.flatMap((each) =>
+        each.resources
+          .filter(({ group, kind }) => group === '' && kind === 'Secret')
+          .map(({ namespace, name }) => ({ namespace, name, unit: { id: unitName(each), decrypts: false } })),
+      ),
+  };
+}
+
+function unitName({ namespace, name }: Application): UnitName {
+  return { kind: 'Application', namespace, name };
+}
+
+export function isSameObject(one: AppliedObject, other: AppliedObject): boolean {
+  return (['name', 'namespace', 'kind', 'group'] as const).every((field) => one[field] === other[field]);
+}
+
+/**
+ * Uses each Application's list of resources, not the object's tracking annotation. The list works in every tracking
+ * mode, and someone who can only write the object can't change it.
+ */
+function findApplier(
+  applications: readonly Application[],
+  object: AppliedObject,
+  branch: GitBranch | undefined,
+): Applier | undefined {
+  const lists = (isPruned: boolean) => (application: Application) =>
+    application.resources.some((each) => isSameObject(each, object) && each.requiresPruning === isPruned);
+  // While an object moves between Applications, the old one lists it until it is pruned.
+  const found = applications.find(lists(false)) ?? applications.find(lists(true));
+  if (found === undefined) return undefined;
+  const { namespace, name, sources } = found;
+  const [covering, ...alsoCovering] = branch === undefined ? [] : unitsOf(unitName(found), found, branch);
+  const source = sources.find(({ path }) => path !== undefined) ?? sources[0];
+  return {
+    kind: 'Application',
+    namespace,
+    name,
+    source: source && `${source.url} at ${source.revision}`,
+    covering,
+    alsoCovering,
+  };
+}
+
+/** Picks the unit with the longest path that contains the file. An existing Application wins over a predicted one. */
+function findCoverage(units: readonly DeployUnit[], { path }: GitLocation): Coverage | undefined {
+  const containing = units.filter((unit) => containsPath(unit.path, path));
+  const longest = Math.max(...containing.map((unit) => unit.path.length));
+  const closest = containing.filter((unit) => unit.path.length === longest);
+  const [unit] = closest;
+  if (unit === undefined) return undefined;
+  const names = closest.filter(({ id }) => id.kind === unit.id.kind).map(({ id }) => formatObjectName(id));
+  const [first, second] = new Set(names);
+  return second === undefined
+    ? { state: 'covered', unit }
+    : { state: 'uncovered', why: `${first} and ${second} both apply ${unit.path || 'the root'}` };
+}
+
+function explainUncovered(argo: ArgoObjects, { isLocal }: LocalObjects, location: GitLocation): string {
+  const [near] = argo.applications
+    .flatMap((application) => application.sources.map((source) => ({ application, source })))
+    .filter(({ source: { url, path } }) => path !== undefined && isSameRepository(url, location.url))
+    .filter(({ source }) => containsPath(source.path ?? '', location.path))
+    .toSorted(
+      (a, b) => Number(isLocal(b.application.destination)) - Number(isLocal(a.application.destination)),
+    );
+  if (near === undefined)
+    return `no Application has a source in this repository that contains ${location.path || 'the root'}`;
+  const what = `Application ${formatObjectName(near.application)}`;
+  return tracksBranch(near.source, location)
+    ? `${what} deploys this directory to another cluster`
+    : `${what} tracks ${near.source.revision}, not the branch ${location.branch}`;
+}
+
+/** A tag can't be told from a branch by its name, so the most common revision is used. It may be `HEAD`. */
+function mostFollowedBranch(applications: readonly Application[], url: string): GitBranch | undefined {
+  const sources = applications
+    .flatMap((each) => each.sources)
+    .filter(
+      (each) =>
+        isSameRepository(each.url, url) && !/^(?:[0-9a-f]{40,64}|refs\/tags\/.*)$/.test(each.revision),
+    );
+  const [[found] = []] = [...Map.groupBy(sources, ({ revision }) => revision).values()].toSorted(
+    (a, b) => b.length - a.length,
+  );
+  return found && { url: found.url, branch: found.revision.replace(/^refs\/heads\//, '') };
+}

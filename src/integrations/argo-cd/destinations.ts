@@ -1,0 +1,56 @@
+/** Works out which Applications deploy to this cluster. One Argo CD can manage many clusters. */
+
+import type { Application, ApplicationSet, Destination } from './objects.ts';
+
+/** An object that exists in this cluster, with the Application that its tracking annotation or label names. */
+export interface TrackedObject {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly trackedBy?: string | undefined;
+}
+
+/** Whether a destination is the built-in name or address of the cluster in which Argo CD runs. */
+export function isInCluster({ server, name }: Destination): boolean {
+  return server === undefined
+    ? name === 'in-cluster'
+    : /^https:\/\/kubernetes\.default(?:\.svc(?:\.cluster\.local)?)?(?::443)?\/?$/.test(server);
+}
+
+interface Evidence {
+  readonly applications: readonly Application[];
+  readonly sets: readonly ApplicationSet[];
+  readonly own?: TrackedObject | undefined;
+}
+
+/**
+ * Returns a test for whether a destination is this cluster. Other names for a cluster are defined in Secrets, which
+ * the bot can't read. So such a name counts only if an Application that uses it has deployed an object that is here.
+ */
+export function localDestinations({
+  applications,
+  sets,
+  own,
+}: Evidence): (destination: Destination) => boolean {
+  const here: readonly TrackedObject[] = [
+    ...applications.map((each) => ({ ...each, kind: 'Application' })),
+    ...sets.map((each) => ({ ...each, kind: 'ApplicationSet' })),
+    ...(own === undefined ? [] : [own]),
+  ];
+  const byTracker = Map.groupBy(here, ({ trackedBy }) => trackedBy);
+  const hasObjectHere = ({ namespace, name, resources }: Application): boolean =>
+    [name, `${namespace}_${name}`]
+      .flatMap((tracker) => byTracker.get(tracker) ?? [])
+      .some((object) =>
+        resources.some(
+          (each) =>
+            each.kind === object.kind && each.namespace === object.namespace && each.name === object.name,
+        ),
+      );
+  const aliases = new Set(applications.filter(hasObjectHere).map(({ destination }) => nameOf(destination)));
+  return (destination) => isInCluster(destination) || aliases.has(nameOf(destination));
+}
+
+function nameOf({ server, name }: Destination): string {
+  return server ?? `name ${name}`;
+}

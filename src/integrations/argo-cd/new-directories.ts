@@ -1,0 +1,94 @@
+/** Predicts the Application that an ApplicationSet will generate for a new directory. */
+
+import { matchesSegments } from '../../core/directory-filter.ts';
+import type { DeployUnit, GitLocation } from '../../ports/deployer.ts';
+import type { Application, ApplicationSet, ApplicationSpec, Destination, GitGenerator } from './objects.ts';
+import { containsPath, tracksBranch, unitsOf } from './units.ts';
+
+export interface LocalObjects {
+  /** Only the Applications that deploy to this cluster. */
+  readonly applications: readonly Application[];
+  readonly sets: readonly ApplicationSet[];
+  readonly isLocal: (destination: Destination) => boolean;
+}
+
+/** Returns the units that will build a path once its directory exists. A set whose result is unclear is left out. */
+export function futureUnits(objects: LocalObjects, location: GitLocation): readonly DeployUnit[] {
+  return objects.sets.flatMap((set) =>
+    set.generators
+      .filter((generator) => tracksBranch(generator, location))
+      .flatMap((generator) => {
+        const folders = foldersOf(location.path).filter((folder) => isGenerated(generator, folder));
+        if (folders.length === 0 || !isPredictable(objects, set, generator)) return [];
+        const id = { kind: 'ApplicationSet', namespace: set.namespace, name: set.name } as const;
+        return folders.flatMap((folder) => unitsOf(id, render(set.template, folder), location));
+      })
+      .filter(({ path }) => !path.includes('{{') && containsPath(path, location.path)),
+  );
+}
+
+/** Lists the directories on a path, outermost first. The last segment counts unless it looks like a file name. */
+function foldersOf(path: string): readonly string[] {
+  const segments = path.split('/');
+  const count = /^[A-Za-z0-9][\w-]*$/.test(segments.at(-1) ?? '') ? segments.length : segments.length - 1;
+  return Array.from({ length: count }, (_, index) => segments.slice(0, index + 1).join('/'));
+}
+
+/** An exclusion wins, wherever it is in the list. */
+function isGenerated({ directories }: GitGenerator, folder: string): boolean {
+  const matching = directories.filter(({ path }) => matchesSegments(path, folder));
+  return matching.length > 0 && matching.every(({ exclude }) => !exclude);
+}
+
+/**
+ * Whether the template alone says what is generated for this cluster. If other settings have a say, an existing
+ * Application must confirm that the set deploys directories here the way that the template suggests.
+ */
+function isPredictable(
+  { applications, isLocal }: LocalObjects,
+  { namespace, name, template, isPatched }: ApplicationSet,
+  generator: GitGenerator,
+): boolean {
+  if (!generator.isCombined && !isPatched && isLocal(template.destination)) return true;
+  return applications
+    .filter((each) => each.namespace === namespace && each.generatedBy === name)
+    .flatMap(({ sources }) => sources.flatMap(({ path }) => path ?? []))
+    .some((path) =>
+      foldersOf(`${path}/_`).some(
+        (folder) =>
+          isGenerated(generator, folder) &&
+          render(template, folder).sources.some((each) => each.path === path),
+      ),
+    );
+}
+
+/** Fills in the generator's path parameters. Any other expression stays, which makes that field unusable. */
+function render(template: ApplicationSpec, folder: string): ApplicationSpec {
+  const fill = (text: string | undefined): string | undefined =>
+    text?.replaceAll(/\{\{([^{}]*)\}\}/g, (whole, name: string) => parameter(name.trim(), folder) ?? whole);
+  return {
+    ...template,
+    destination: { ...template.destination, namespace: fill(template.destination.namespace) },
+    sources: template.sources.map((source) => ({
+      ...source,
+      path: fill(source.path),
+      kustomizeNamespace: fill(source.kustomizeNamespace),
+      releaseName: fill(source.releaseName),
+      valueFiles: source.valueFiles.map((file) => fill(file) ?? file),
+    })),
+  };
+}
+
+/** Supports both syntaxes: `path.basename` and `path[1]`, or `.path.basename` and `index .path.segments 1`. */
+function parameter(name: string, folder: string): string | undefined {
+  const segments = folder.split('/');
+  const [, plain, indexed] = /^(?:path\[(\d+)\]|index +\.path\.segments +(\d+))$/.exec(name) ?? [];
+  if ((plain ?? indexed) !== undefined) return segments[Number(plain ?? indexed)];
+  if (name === 'path' || name === '.path.path') return folder;
+  if (/^\.?path\.basename$/.test(name)) return segments.at(-1);
+  if (!/^\.?path\.basenameNormalized$/.test(name)) return undefined;
+  return segments
+    .at(-1)
+    ?.toLowerCase()
+    .replaceAll(/[^a-z0-9.-]/g, '-');
+}

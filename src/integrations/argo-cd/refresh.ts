@@ -1,0 +1,67 @@
+/** Asks Argo CD to read Git now, instead of at its next poll. */
+
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { AdmissionGuard } from '../../ports/admission.ts';
+import type { Application, ApplicationSet } from './objects.ts';
+
+export type ArgoKind = 'Application' | 'ApplicationSet';
+
+export interface RefreshOptions {
+  readonly api: KubernetesApi;
+  readonly guard: AdmissionGuard<ArgoKind>;
+  readonly clock: Clock;
+  /** The pause before the second request. A Git host may take a moment to serve a merge that it has reported. */
+  readonly refetchAfterMs: number;
+}
+
+/** After this many requests, Argo CD's own polling is enough. */
+const maxRequests = 4;
+
+const annotations = {
+  Application: { what: 'refresh', mark: 'normal' },
+  ApplicationSet: { what: 'refreshSet', mark: 'true' },
+} as const;
+
+/** Sends the refresh requests for one object, with growing pauses. A refresh never starts a manual sync. */
+export class Refresher {
+  readonly #options: RefreshOptions;
+  readonly #kind: ArgoKind;
+  #requests = 0;
+  #nextAt = 0;
+  /** Why the last request was refused. Argo CD still finds the commit at its next poll. */
+  refusal: string | undefined;
+
+  constructor(options: RefreshOptions, kind: ArgoKind) {
+    this.#options = options;
+    this.#kind = kind;
+  }
+
+  /** Does nothing if a refresh is under way or the next request isn't due. A refusal is not thrown. */
+  async request(object: Application | ApplicationSet, call: Call): Promise<void> {
+    const { api, guard, clock, refetchAfterMs } = this.#options;
+    if (object.isRefreshing || this.#requests >= maxRequests || clock.monotonic() < this.#nextAt) return;
+    const { namespace, name, resourceVersion } = object;
+    const kind = this.#kind;
+    const doing = `asking Argo CD to refresh ${kind} ${namespace}/${name}`;
+    try {
+      await guard.require(kind, doing, call);
+      await api.annotate(
+        { where: { kind, namespace, name }, ...annotations[kind], resourceVersion, doing },
+        call,
+      );
+      this.refusal = undefined;
+    } catch (error) {
+      if (
+        call.signal.aborted ||
+        !isKnownError(error, 'policy-not-enforced', 'kubernetes-denied', 'kubernetes-refused-by-policy')
+      )
+        throw error;
+      this.refusal = error.wrong;
+    }
+    this.#nextAt = clock.monotonic() + refetchAfterMs * 2 ** this.#requests;
+    this.#requests += 1;
+  }
+}

@@ -1,0 +1,110 @@
+/** Decides from an Application's status whether a change has been applied, and who has to act if it hasn't. */
+
+import { formatObjectName } from '../../core/names.ts';
+import type { AppliedObject, ObjectChange } from '../../ports/deployer.ts';
+import { isSameObject } from './deployments.ts';
+import { explainArgoFailure } from './explain-failure.ts';
+import type { Application, LastSync, ManagedResource } from './objects.ts';
+
+/** `what` is one or more sentences, without the last full stop. */
+export type SyncProgress =
+  | { readonly state: 'applied' }
+  /** 'pending' needs only time, 'blocked' needs a person, and 'unconfirmed' won't change. */
+  | { readonly state: 'pending' | 'blocked' | 'unconfirmed'; readonly what: string };
+
+export interface ComparedApplication {
+  /** Its status must be from a comparison with a commit that contains the change. */
+  readonly application: Application;
+  /** The last sync, if it was for a commit that contains the change. */
+  readonly sync: LastSync | undefined;
+  /** Whether the Application or its ApplicationSet starts a sync without being asked. */
+  readonly isAutomated: boolean;
+}
+
+/** Only the changed objects count, because the Application as a whole may be OutOfSync for other reasons. */
+export function syncProgress(compared: ComparedApplication, change: ObjectChange): SyncProgress {
+  const { database } = change;
+  const own = objectProgress(compared, change);
+  const entry = database && compared.application.resources.find((each) => isSameObject(each, database));
+  return own.state === 'applied' && entry !== undefined && entry.status !== 'Synced'
+    ? outOfSync(compared, entry)
+    : own;
+}
+
+function objectProgress(compared: ComparedApplication, { object, isRemoved }: ObjectChange): SyncProgress {
+  const { application } = compared;
+  const entry = application.resources.find((each) => isSameObject(each, object));
+  const isInGit = entry !== undefined && !entry.requiresPruning;
+  if (isRemoved ? entry === undefined : isInGit && entry.status === 'Synced') return { state: 'applied' };
+  if (entry !== undefined && isInGit !== isRemoved) return outOfSync(compared, entry);
+  const what = `${nameApplication(application)} ${isRemoved ? 'still builds' : 'doesn’t build'} ${nameObject(object)}`;
+  return blocked(`${what}. Check which files it includes, and whether the change was reverted`);
+}
+
+function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncProgress {
+  const { application, sync, isAutomated } = compared;
+  const what = nameApplication(application);
+  if (sync !== undefined && isFailing(application, sync)) return failedSync(application, sync);
+  if (application.isSyncing) return { state: 'pending', what: `${what} is still syncing` };
+  if (entry.requiresPruning && needsManualPrune(compared, entry))
+    return blocked(
+      `${what} doesn’t delete ${nameObject(entry)} automatically. Sync it with pruning in Argo CD, or run \`${syncCommand(application)} --prune\``,
+    );
+  if (sync?.applied.some((each) => isSameObject(each, entry)) === true) {
+    const diff = `argocd app diff ${formatObjectName(application)}`;
+    return {
+      state: 'unconfirmed',
+      what: `${what} synced ${nameObject(entry)}, but still reports it as OutOfSync. To see the difference, run \`${diff}\``,
+    };
+  }
+  return isAutomated
+    ? {
+        state: 'pending',
+        what: `${what} has not synced ${nameObject(entry)} yet. Check whether a sync window blocks it`,
+      }
+    : blocked(
+        `${what} doesn’t sync automatically. Sync it in Argo CD, or run \`${syncCommand(application)}\``,
+      );
+}
+
+/** Argo CD keeps a sync running between its retries. */
+function isFailing({ isSyncing }: Application, { phase, retries }: LastSync): boolean {
+  return phase === 'Running' ? retries > 0 : phase !== 'Succeeded' && !isSyncing;
+}
+
+function failedSync(application: Application, { message }: LastSync): SyncProgress {
+  const what = `the sync of ${nameApplication(application)}`;
+  const why = explainArgoFailure(application, message);
+  return blocked(
+    application.isSyncing
+      ? `${what} is failing, and Argo CD is retrying it. ${why}`
+      : `${what} failed. ${why}. After fixing the cause, run \`${syncCommand(application)}\``,
+  );
+}
+
+/** Automatic pruning also leaves an object that opts out of it, and the last object of an Application. */
+function needsManualPrune({ application, sync }: ComparedApplication, entry: ManagedResource): boolean {
+  return (
+    !application.prunes ||
+    sync?.notPruned.some((each) => isSameObject(each, entry)) === true ||
+    application.conditions.some(
+      ({ type, message }) => type === 'SyncError' && message.includes('wipe out all'),
+    )
+  );
+}
+
+function blocked(what: string): SyncProgress {
+  return { state: 'blocked', what };
+}
+
+function syncCommand(application: Application): string {
+  return `argocd app sync ${formatObjectName(application)}`;
+}
+
+export function nameApplication(application: Application): string {
+  return `Application ${formatObjectName(application)}`;
+}
+
+function nameObject({ kind, namespace, name }: AppliedObject): string {
+  return `${kind} ${namespace}/${name}`;
+}

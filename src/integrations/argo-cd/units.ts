@@ -1,0 +1,58 @@
+/** Describes the sources of an Application as deploy units. */
+
+import { Namespace } from '../../core/names.ts';
+import { isSameRepository } from '../../core/repository-url.ts';
+import type { DeployUnit, GitBranch, UnitName } from '../../ports/deployer.ts';
+import type { ApplicationSource, ApplicationSpec } from './objects.ts';
+import { repositoryPath } from './objects.ts';
+
+/**
+ * Whether a source or generator tracks a branch. `HEAD` is the repository's default branch, and is assumed to be this
+ * one unless the caller knows better.
+ */
+export function tracksBranch(
+  { url, revision }: Pick<ApplicationSource, 'url' | 'revision'>,
+  { branch, isDefault = true, ...repository }: GitBranch,
+): boolean {
+  const isBranch = revision === 'HEAD' ? isDefault : revision.replace(/^refs\/heads\//, '') === branch;
+  return isBranch && isSameRepository(url, repository.url);
+}
+
+/** Returns one unit for each directory of the branch that the Application builds. */
+export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch): readonly DeployUnit[] {
+  return spec.sources.flatMap((source) => {
+    const { path, tool, directory, releaseName, components } = source;
+    if (path === undefined || !tracksBranch(source, branch)) return [];
+    return {
+      id,
+      path,
+      tool,
+      directory,
+      valueFiles: source.valueFiles.flatMap((file) => valueFileIn(branch, spec, { path, file }) ?? []),
+      releaseName: releaseName ?? (id.kind === 'Application' ? id.name : undefined),
+      components: components.map((each) => repositoryPath(`${path}/${each}`)),
+      targetNamespace: Namespace.safeParse(source.kustomizeNamespace).data,
+      defaultNamespace: Namespace.safeParse(spec.destination.namespace).data,
+      createsNamespace: spec.createsNamespace,
+      // Argo CD needs a plugin for SOPS, and the bot can't tell whether one is set up or which files it decrypts.
+      decrypts: false,
+    };
+  });
+}
+
+/** Resolves a Helm value file to its path in the repository. Undefined if it is somewhere else. */
+function valueFileIn(
+  branch: GitBranch,
+  { sources }: ApplicationSpec,
+  { path, file }: { readonly path: string; readonly file: string },
+): string | undefined {
+  if (file.includes('://')) return undefined;
+  const [, ref, rest = ''] = /^\$([^/]+)\/(.*)$/s.exec(file) ?? [];
+  if (ref === undefined) return repositoryPath(file.startsWith('/') ? file : `${path}/${file}`);
+  const isHere = sources.some((each) => each.ref === ref && tracksBranch(each, branch));
+  return isHere ? repositoryPath(rest) : undefined;
+}
+
+export function containsPath(folder: string, path: string): boolean {
+  return folder === '' || path === folder || path.startsWith(`${folder}/`);
+}

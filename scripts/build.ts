@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { commands } from '../commands/index.ts';
 import { commandTree } from '../src/terminal/command-tree.ts';
 import { overviewHelp } from '../src/terminal/help-text.ts';
-import { bundle, root } from './bundle.ts';
+import { bundle, inlineVersion, root } from './bundle.ts';
 import { thirdPartyLicenses } from './third-party-licenses.ts';
 
 const { values, positionals } = parseArgs({
@@ -32,6 +32,7 @@ async function buildLauncher(): Promise<readonly string[]> {
     outdir,
     target: 'node12.20',
     supported: { 'dynamic-import': true, 'import-meta': true },
+    plugins: [inlineVersion],
     minifySyntax: false,
     minifyWhitespace: false,
     banner: { js: '#!/usr/bin/env node' },

@@ -1,6 +1,6 @@
 /** Bundles entry points with their libraries, so that they run without node_modules. */
 
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { version } from '../src/version.ts';
@@ -20,6 +20,63 @@ const stubUnusedModules: Plugin = {
       namespace: 'stub',
     }));
     bundler.onLoad({ filter: /./, namespace: 'stub' }, () => ({ contents: 'module.exports = {};' }));
+  },
+};
+
+/**
+ * Parts of libraries that tree shaking can't remove. They made up a fifth of the bundle, which is parsed at every
+ * start and stays in memory.
+ */
+const unusedParts: readonly { readonly file: RegExp; readonly contents: string }[] = [
+  // Translations of error messages. zod imports English directly.
+  { file: /zod[\\/]v4[\\/]locales[\\/]index\.js$/, contents: 'export {};' },
+  // Mocks, response caches and server-sent events.
+  {
+    file: /undici[\\/]lib[\\/](?:mock[\\/]|cache[\\/]|interceptor[\\/]|web[\\/]eventsource[\\/])/,
+    contents: 'module.exports = {};',
+  },
+];
+
+const stubUnusedParts: Plugin = {
+  name: 'stub unused parts',
+  setup(bundler) {
+    for (const { file, contents } of unusedParts) bundler.onLoad({ filter: file }, () => ({ contents }));
+  },
+};
+
+/** Lets esbuild drop the classes for all Kubernetes kinds, which the bot doesn't use. */
+const dropKubernetesModels: Plugin = {
+  name: 'drop Kubernetes models',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\.\.?\/.*\.js$/ }, ({ path, resolveDir }) => {
+      const file = join(resolveDir, path);
+      const isPure = /client-node[\\/]dist[\\/](?!polyfill)/.test(file);
+      return isPure ? { path: file, sideEffects: false } : undefined;
+    });
+    // The informer uses the serializer, which refers to every class, only to turn a string into a string.
+    bundler.onLoad({ filter: /client-node[\\/]dist[\\/]cache\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf8')).replace(
+        /ObjectSerializer\.serialize\((this\.\w+), 'string'\)/g,
+        '$1',
+      ),
+    }));
+  },
+};
+
+/**
+ * Importing a built-in module as an ES module evaluates all of its lazy exports. For `node:http`, that loads Node's
+ * own copy of undici.
+ */
+const requireBuiltins: Plugin = {
+  name: 'require built-in modules',
+  setup(bundler) {
+    bundler.onResolve(
+      { filter: /^node:(?:https?|crypto|fs|tls|util|buffer|stream|process)$/ },
+      ({ path, kind }) => (kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined),
+    );
+    bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
   },
 };
 
@@ -45,7 +102,7 @@ const excludeTests: Plugin = {
 };
 
 /** Keeps the rest of package.json out of the bundle. */
-const inlineVersion: Plugin = {
+export const inlineVersion: Plugin = {
   name: 'inline version',
   setup(bundler) {
     bundler.onLoad({ filter: /version\.ts$/ }, ({ path }) =>
@@ -67,7 +124,15 @@ const defaults = {
   minifyWhitespace: true,
   legalComments: 'none',
   logLevel: 'warning',
-  plugins: [stubUnusedModules, separateMcp, excludeTests, inlineVersion],
+  plugins: [
+    stubUnusedModules,
+    stubUnusedParts,
+    dropKubernetesModels,
+    requireBuiltins,
+    separateMcp,
+    excludeTests,
+    inlineVersion,
+  ],
   // `yaml` and other dependencies are CommonJS modules that call require.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

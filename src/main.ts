@@ -271,6 +271,9 @@ function interrupted(): ChatelaineError {
 function saveMemory(): void {
   setFlagsFromString('--optimize-for-size');
   setFlagsFromString('--max-semi-space-size=2');
+  // Optimising undici's HTTP parser, which is WebAssembly, would take 15 MB and a tenth of the startup time.
+  setFlagsFromString('--no-wasm-dynamic-tiering');
+  setFlagsFromString('--no-wasm-tier-up');
 }
 
 function printUsageError(text: string, command?: string): number {

@@ -18,6 +18,7 @@ import { channelUserKey } from './context.ts';
 import { createDeliveries } from './deduplicate.ts';
 import { refreshHomes } from './home-tab.ts';
 import { createIdentity } from './identity.ts';
+import { lightFetch } from './light-fetch.ts';
 import { listen } from './listeners.ts';
 import { createMemberCheck } from './membership-check.ts';
 import { createNotifyPerson } from './notify-person.ts';
@@ -89,7 +90,7 @@ const editBacklogWarning = 50;
  * doesn't contact Slack before `start`.
  */
 export function connectSlack(options: SlackOptions): SlackAdapter {
-  const { clock, log, slackApiUrl: apiUrl, fetch = globalThis.fetch } = options;
+  const { clock, log, slackApiUrl: apiUrl, fetch = lightFetch } = options;
   const logger = createBoltLogger(log);
   const client = { token: options.botToken, apiUrl, fetch, logger };
   // Two clients, so that calls that a person is waiting for never queue behind posts, and fail fast.

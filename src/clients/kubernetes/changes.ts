@@ -20,6 +20,11 @@ export class Changes {
     };
   }
 
+  /** The number of objects that have a listener. */
+  get watched(): number {
+    return this.#listeners.size;
+  }
+
   publish(kind: ResourceKind, name: { readonly namespace: string; readonly name: string }): void {
     for (const listener of this.#listeners.get(keyOf(kind, name)) ?? []) listener();
   }

@@ -84,9 +84,11 @@ class SyncWatch {
   }
 
   #msUntilRead(): number {
-    const { clock, fallbackPollMs } = this.#context;
+    const { changes, clock, fallbackPollMs } = this.#context;
     const failing = this.#latest?.ready.status === 'False' && this.#failure === undefined;
-    return this.#lastReadAt + (failing ? Math.min(fallbackPollMs, 500) : fallbackPollMs) - clock.monotonic();
+    // With many syncs in progress, most are only queued in External Secrets, and polling them would slow it down.
+    const failingPollMs = Math.min(fallbackPollMs, Math.max(500, 125 * changes.watched));
+    return this.#lastReadAt + (failing ? failingPollMs : fallbackPollMs) - clock.monotonic();
   }
 
   async #observeFailure(

@@ -247,7 +247,8 @@ export class Journal {
     const at = clock.monotonic();
     this.#unansweredSince ??= at;
     const lease = withPhaseLabel({ ...this.#lease, holder, renewTime: records.timestamp() }, entry);
-    const wanted = records.encode(journals, lease, entry, this.#lease);
+    // Only a journal that another pod has written can have fields of a newer release, which must be kept.
+    const wanted = records.encode(journals, lease, entry, entry.takenOver > 0 ? this.#lease : undefined);
     try {
       this.#lease = await records.leases.replace(wanted, call);
     } catch (error) {

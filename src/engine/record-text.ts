@@ -16,7 +16,10 @@ export interface RecordText {
   readonly content: unknown;
 }
 
-/** The API server accepts 256 KiB of annotations. A thousand ExternalSecrets take about 10 KB when compressed. */
+/** The API server's limit for all annotations of an object. */
+const maxStoredBytes = 256 * 1024;
+
+/** Longer JSON is compressed. A thousand ExternalSecrets take about 10 KB when compressed. */
 export const maxPlainBytes = 100_000;
 
 /** No valid record is larger than this when decompressed. */
@@ -31,6 +34,13 @@ export function formatRecordText({ format, content }: RecordText): string {
   const body =
     Buffer.byteLength(json) <= maxPlainBytes ? json : `${packedPrefix}${gzipSync(json).toString('base64')}`;
   return format === firstFormat ? body : `v${format}:${body}`;
+}
+
+/** Whether content uses at most half of the space in a Lease, which leaves the other half for it to grow. */
+export function hasRoomToGrow(content: unknown): boolean {
+  const json = JSON.stringify(content);
+  if (Buffer.byteLength(json) > maxUnpackedBytes / 2) return false;
+  return gzipSync(json).toString('base64').length <= maxStoredBytes / 2;
 }
 
 /** Never throws. */

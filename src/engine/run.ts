@@ -15,6 +15,7 @@ import type { Permissions } from '../permissions/permissions.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import { cancellationId } from './cancellation.ts';
+import { copyState } from './copy-state.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-entry.ts';
 import { readJournalState } from './journal-entry.ts';
@@ -33,7 +34,7 @@ import { openGate } from './operation.ts';
 import type { CardOptions, EditFence } from './operation-message.ts';
 import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-message.ts';
 import type { RecordStore } from './records.ts';
-import { keepUnknownFields, parseStored } from './unknown-fields.ts';
+import { hasUnknownFields, keepUnknownFields, parseStored } from './unknown-fields.ts';
 
 export interface RunOptions extends Ports {
   readonly records: RecordStore;
@@ -97,6 +98,8 @@ class OperationRun {
   readonly #ports: Ports;
   /** The saved state, plus progress that is only shown. */
   #state: State;
+  /** Whether a newer release has added fields to the stored state. */
+  readonly #hasUnknownFields: boolean;
   #isDrawScheduled = false;
   #heldLocks: JournalEntry['locks'];
   /** True if this operation reuses the message of a finished one, until that message has been reopened. */
@@ -118,6 +121,7 @@ class OperationRun {
     // Only the wall clock can measure a duration that began in another process. It is for display only.
     this.#startedAt = options.clock.monotonic() - Math.max(0, options.clock.now() - Date.parse(startedAt));
     this.#state = parseStored(operation.state, state);
+    this.#hasUnknownFields = hasUnknownFields(operation.state, state);
     const { touches } = operation;
     this.#gate =
       touches === 'no secret'
@@ -162,6 +166,7 @@ class OperationRun {
 
   /** Steps never see the fields that a newer release added to the state, but the journal keeps them. */
   #stateToSave(): State {
+    if (!this.#hasUnknownFields) return this.#state;
     return keepUnknownFields(this.#operation.state, this.#journal.entry.state, this.#state);
   }
 
@@ -299,7 +304,7 @@ class OperationRun {
   #stepContext(): StepContext<State> {
     const { clock, log, permissions } = this.#options;
     const { takenOver, actor, requestId, replyTo } = this.#journal.entry;
-    const current = (): State => structuredClone(this.#state);
+    const current = (): State => copyState(this.#state);
     return {
       id: this.#id,
       actor,

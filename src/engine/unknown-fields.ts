@@ -24,12 +24,16 @@ export function parseStored<T>(schema: z.ZodType<T>, stored: unknown): T {
   return result.data;
 }
 
+export function hasUnknownFields(schema: Schema, stored: unknown): boolean {
+  return withoutUnknown([schema], stored) !== stored;
+}
+
 /**
  * Returns `next` with the unknown fields of `stored`, or `next` itself if there are none. A field stays with
  * the object that it describes, so it is dropped when that object is removed or replaced by a different one.
  */
 export function keepUnknownFields<T>(schema: z.ZodType<T>, stored: unknown, next: T): T {
-  if (withoutUnknown([schema], stored) === stored) return next;
+  if (!hasUnknownFields(schema, stored)) return next;
   // The JSON round trip removes undefined fields, which stored data never has.
   const plain: unknown = JSON.parse(JSON.stringify(next));
   const isObject = isFields(stored) && isFields(plain);

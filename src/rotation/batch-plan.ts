@@ -8,6 +8,7 @@ import { PropertyName } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
+import { hasRoomToGrow } from '../engine/record-text.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { existingKeys } from '../secrets/existing-keys.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
@@ -53,15 +54,8 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   const roles = targetsByRole(selected);
   const scope = scopes.join(', ');
   const size = targets.size + roles.length;
-  if (size > maxPaths) {
-    throw new ChatelaineError({
-      code: 'limit-reached',
-      doing: `rotating ${scope}`,
-      wrong: `the scope has ${size} paths, and a batch can have at most ${maxPaths}`,
-      state: 'Nothing changed.',
-      next: 'Use a smaller scope, such as one namespace.',
-    });
-  }
+  if (size > maxPaths)
+    throw scopeTooLarge(scope, `the scope has ${size} paths, and a batch can have at most ${maxPaths}`);
   const limit = pLimit(maxConcurrentPlans);
   const plans = await Promise.all([
     ...[...targets].map(([path, target]) => limit(() => planPath(context, request, { path, target }))),
@@ -88,17 +82,30 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
   };
+  if (!hasRoomToGrow(state)) throw scopeTooLarge(scope, 'the plan for this scope is too large to store');
   const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
   return { state, hasUnknownLocation };
 }
+
+function scopeTooLarge(scope: string, wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'limit-reached',
+    doing: `rotating ${scope}`,
+    wrong,
+    state: 'Nothing changed.',
+    next: 'Use a smaller scope, such as one namespace.',
+  });
+}
+
+const maxOthers = 300;
 
 /** Limits the list to a size that fits in a journal, and adds the number of objects that the actor may not see. */
 function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHolder[] {
   const counted = (amount: number, why: string): readonly OtherHolder[] =>
     amount > 0 ? [{ kind: '', name: count(amount, 'more object'), state: 'unverifiable', why }] : [];
   return [
-    ...unmanaged.others.slice(0, maxPaths),
-    ...counted(unmanaged.others.length - maxPaths, 'Use a smaller scope to see the full list.'),
+    ...unmanaged.others.slice(0, maxOthers),
+    ...counted(unmanaged.others.length - maxOthers, 'Use a smaller scope to see the full list.'),
     ...counted(
       unmanaged.hidden + hiddenSecrets,
       'Your grants don’t cover the whole scope. Ask an admin to run the same command.',

@@ -8,8 +8,11 @@ import { credentialsPath } from '../ports/vault.ts';
 import { batchKinds } from './kinds.ts';
 import { StaticRoleState } from './static-role.ts';
 
-/** The maximum size of a batch. It is more than a homelab needs, and still fits in one journal. */
-export const maxPaths = 300;
+/** The maximum size of a batch. */
+export const maxPaths = 1_000;
+
+/** Earlier releases can't resume a larger batch, so only a user can start one. */
+export const maxScheduledPaths = 300;
 
 const progress = {
   /** The secret's name, such as `media/jellyfin`. */

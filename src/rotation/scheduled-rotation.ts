@@ -15,7 +15,7 @@ import { batchType } from './batch.ts';
 import { hasWritten } from './batch-progress.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import type { ItemRotation } from './batch-state.ts';
-import { BatchState, isRoleItem, maxPaths, scheduledScope } from './batch-state.ts';
+import { BatchState, isRoleItem, maxScheduledPaths, scheduledScope } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
 import { preferredReader } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
@@ -122,7 +122,7 @@ export function scheduledBatchState(
     scope: scheduledScope,
     isLeak: false,
     reason: 'scheduled rotation',
-    rotations: rotations.slice(0, maxPaths),
+    rotations: rotations.slice(0, maxScheduledPaths),
     left: [],
     since,
     settings: { ...settings },

@@ -1,7 +1,7 @@
 /** The journal state of a certificate renewal. */
 
 import { z } from 'zod';
-import { Namespace, ResourceName } from '../core/names.ts';
+import { QualifiedNamespace, ResourceName } from '../core/names.ts';
 
 const RenewalProgress = z.discriminatedUnion('state', [
   z.object({ state: z.literal('waiting') }),
@@ -13,7 +13,7 @@ const RenewalProgress = z.discriminatedUnion('state', [
 ]);
 
 export const RenewState = z.strictObject({
-  namespace: Namespace,
+  namespace: QualifiedNamespace,
   name: ResourceName,
   secret: ResourceName,
   /** The kind and name, such as `ClusterIssuer letsencrypt`. */

@@ -1,6 +1,7 @@
 /** Finds the holders of a value that the bot can detect, but can neither update nor verify. */
 
 import type { ValueLocations } from '../ports/other-holders.ts';
+import { clusterKind } from '../ports/other-holders.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { OtherHolder } from './state.ts';
 
@@ -12,13 +13,19 @@ export async function findOtherHolders(
   { cluster, workloads, call }: Pick<PlanContext, 'cluster' | 'workloads' | 'call'>,
   locations: ValueLocations,
 ): Promise<readonly OtherHolder[]> {
-  const [problem] = cluster.health().problems;
-  if (problem !== undefined) {
+  const {
+    problems: [problem],
+    unseen,
+  } = cluster.health();
+  // In a view of several clusters, the search itself reports each cluster that it can't see.
+  if (problem !== undefined && unseen === undefined) {
     const why = `Chatelaine can’t watch the cluster right now, so it may have missed something that uses this value (${problem}).`;
     return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
   }
   const found = await workloads.otherHolders(locations, call);
-  const holders = uniqueHolders(found.map((each) => ({ ...each, state: 'unverifiable' })));
+  // Clusters come first, so that the limit never hides one.
+  const sorted = found.toSorted((a, b) => Number(b.kind === clusterKind) - Number(a.kind === clusterKind));
+  const holders = uniqueHolders(sorted.map((each) => ({ ...each, state: 'unverifiable' })));
   if (holders.length <= maxHolders) return holders;
   const name = `${holders.length - maxHolders + 1} more objects`;
   const why = 'They may also have this value, and Chatelaine can’t check them.';

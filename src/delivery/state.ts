@@ -1,11 +1,11 @@
 /** The progress of a delivery, as journals store it. */
 
 import { z } from 'zod';
-import { formatObjectName, Namespace, namespaceOf, ResourceName } from '../core/names.ts';
+import { formatObjectName, QualifiedNamespace, namespaceOf, ResourceName } from '../core/names.ts';
 import { databaseKinds } from '../ports/databases.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 
-const objectName = { namespace: Namespace, name: ResourceName };
+const objectName = { namespace: QualifiedNamespace, name: ResourceName };
 
 const workload = { ...objectName, kind: z.enum(workloadKinds) };
 
@@ -73,7 +73,7 @@ export function touchedByDelivery({ target, readers, consumers }: TargetedDelive
 
 /** The progress of a database user whose password an operator sets from a synced Secret. */
 export const DatabaseUserProgress = z.strictObject({
-  namespace: Namespace,
+  namespace: QualifiedNamespace,
   name: ResourceName,
   kind: z.enum(databaseKinds),
   user: z.string(),
@@ -107,7 +107,7 @@ export const OtherHolder = z.strictObject({
   /** The Kubernetes kind, such as `Secret` or `PushSecret`. */
   kind: z.string(),
   /** Absent for a cluster-scoped object. */
-  namespace: Namespace.optional(),
+  namespace: QualifiedNamespace.optional(),
   name: z.string(),
   state: z.enum(['unverifiable', 'stale', 'unaffected']),
   /** The reason for the state, as a sentence that users read. */

@@ -1,7 +1,8 @@
 /** The port for facts that concern the whole cluster. */
 
 import type { Call } from '../core/call.ts';
-import type { ClusterName } from '../core/names.ts';
+import { namespaceFlags } from '../core/cluster-names.ts';
+import type { ClusterName, Namespace } from '../core/names.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { StoreName } from './secret-sync.ts';
 import type { WorkloadKind } from './workloads.ts';
@@ -14,9 +15,10 @@ export interface Cluster {
 
   /**
    * Whether the API server enforces, for this kind, the admission policy that limits the bot to setting its own
-   * annotations. Tested with a dry run; the result is cached briefly.
+   * annotations. Tested with a dry run; the result is cached briefly. If there are several clusters, `namespace`
+   * selects the one to test.
    */
-  policyStatus(kind: GuardedKind, call: Call): Promise<PolicyStatus>;
+  policyStatus(kind: GuardedKind, call: Call, namespace?: Namespace): Promise<PolicyStatus>;
 }
 
 export interface ClusterHealth {
@@ -58,7 +60,7 @@ export function resumeCommand(
   kind: string,
   { namespace, name }: { readonly namespace: string; readonly name: string },
 ): string {
-  return `kubectl patch ${kind} ${name} -n ${namespace} --type merge -p '{"spec":{"suspend":false}}'`;
+  return `kubectl patch ${kind} ${name} ${namespaceFlags(namespace)} --type merge -p '{"spec":{"suspend":false}}'`;
 }
 
 /** A warning to show with answers that come from a cache that is stale or can't be filled. Empty if all is well. */
@@ -76,3 +78,9 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
 export type FetchSchema = (
   kind: 'ExternalSecret' | 'Certificate',
 ) => Promise<Readonly<Record<string, unknown>> | undefined>;
+
+/** Whether every cluster has been listed, so that an object which is not in the caches doesn't exist. */
+export function isFullyVisible(cluster: Pick<Cluster, 'health'>): boolean {
+  const { ready, unseen = [] } = cluster.health();
+  return ready && unseen.length === 0;
+}

@@ -1,6 +1,6 @@
 /** The terms for finding objects that may have a value, but that the bot can neither update nor verify. */
 
-import type { Namespace, ResourceName, VaultPath } from '../core/names.ts';
+import type { ClusterName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
 import type { StaticRole } from './vault.ts';
 
 /** The places where a value is stored. */
@@ -27,4 +27,13 @@ export interface UnverifiableHolder {
   readonly name: string;
   /** How it gets the value and what to do about that, as sentences that users read. */
   readonly why: string;
+}
+
+/** The `kind` of a holder that stands for a whole cluster. */
+export const clusterKind = 'cluster';
+
+/** Stands for everything in a cluster that can't be searched. */
+export function unseenCluster(name: ClusterName, problem: string): UnverifiableHolder {
+  const why = `Chatelaine can’t see this cluster right now, so it can’t tell what uses the value there (${problem}).`;
+  return { kind: clusterKind, name, why };
 }

@@ -1,6 +1,7 @@
 /** The port for workloads that use Secrets. */
 
 import type { Call } from '../core/call.ts';
+import { namespaceFlags } from '../core/cluster-names.ts';
 import type { ObjectName } from '../core/names.ts';
 import { Namespace, ResourceName } from '../core/names.ts';
 import type { UnverifiableHolder, ValueLocations } from './other-holders.ts';
@@ -80,7 +81,7 @@ const reconcilers: Readonly<Record<ReconciledKind, Reconciler>> = {
     updates: 'on-change',
     manualUpdate: {
       command: ({ namespace, name }) =>
-        `kubectl annotate helmrelease ${name} -n ${namespace} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"`,
+        `kubectl annotate helmrelease ${name} ${namespaceFlags(namespace)} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"`,
       watchLabel: 'reconcile.fluxcd.io/watch: Enabled',
     },
   },

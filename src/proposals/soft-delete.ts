@@ -64,6 +64,8 @@ async function findUseInCluster(
   path: VaultPath,
   call: Call,
 ): Promise<string | undefined> {
+  const [unseen] = cluster.health().unseen ?? [];
+  if (unseen !== undefined) return `cluster ${unseen} is unreachable, and something there may still use it`;
   if (!cluster.health().ready) return 'the cluster is unreachable, and something there may still use it';
   const others = await findOtherHolders({ cluster, workloads, call }, { secrets: [], paths: [path] });
   const readers = secretSync.possibleReadersOf(path);

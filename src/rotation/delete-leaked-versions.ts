@@ -9,6 +9,7 @@ import { namespaceOf } from '../core/names.ts';
 import { oneLine } from '../core/sanitize.ts';
 import { plural } from '../core/text.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
+import { isFullyVisible } from '../ports/cluster.ts';
 import type { KeyPath } from '../ports/vault.ts';
 import type { Visibility } from '../verdict/inventory-cards.ts';
 import { isVisible } from '../verdict/inventory-cards.ts';
@@ -34,7 +35,7 @@ export async function deleteLeakedVersions(
   const metadata = await vault.metadata(path, call);
   const readers = secretSync.readersOf(path);
   const otherReaders = secretSync.possibleReadersOf(path, 'other-stores');
-  const isClusterVisible = cluster.health().ready;
+  const isClusterVisible = isFullyVisible(cluster);
   const consumers = readers.flatMap((reader) =>
     workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
   );

@@ -57,6 +57,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/integrations/flux/ownership.ts',
     'src/clients/vault/address.ts',
   ],
+  'src/integrations/fleet': ['src/core', 'src/ports'],
   'src/integrations/flux': integration,
   'src/integrations/other-holders': [...integration, 'src/integrations/workloads'],
   'src/integrations/snapshots': integration,

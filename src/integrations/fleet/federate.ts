@@ -1,0 +1,74 @@
+/** Presents the clusters that read one KV mount as one cluster with qualified namespaces (core/cluster-names.ts). */
+
+import type { ClusterName } from '../../core/names.ts';
+import type { Cluster } from '../../ports/cluster.ts';
+import type { Deployer } from '../../ports/deployer.ts';
+import { federateCertificates } from './federated-certificates.ts';
+import { federateDatabases } from './federated-databases.ts';
+import { federateSecretSync } from './federated-secret-sync.ts';
+import { federateWorkloads } from './federated-workloads.ts';
+import type { ClusterPorts } from './member.ts';
+import { Member, unqualify } from './member.ts';
+import { askReachable, Members } from './members.ts';
+
+/** `clusters` is in rollout order, and must not be empty. The namespaces of `focus` stay unqualified. */
+export function federate(clusters: ReadonlyMap<ClusterName, ClusterPorts>, focus?: ClusterName): ClusterPorts {
+  const members = new Members([...clusters].map(([name, ports]) => new Member(name, ports, name === focus)));
+  const primary = members.focus ?? members.all[0];
+  if (primary === undefined) throw new Error('a view needs a cluster');
+  return {
+    cluster: federateCluster(members, primary),
+    secretSync: federateSecretSync(members),
+    workloads: federateWorkloads(members),
+    databases: federateDatabases(members),
+    certificates: federateCertificates(members),
+    deployer: federateDeployer(members, primary),
+  };
+}
+
+function federateCluster(members: Members, primary: Member): Cluster {
+  return {
+    health() {
+      const healthOf = (member: Member) => member.read(({ cluster }) => cluster.health());
+      const all = members.all.map(healthOf);
+      const unseen = members.unseen();
+      return {
+        ready: members.focus === undefined ? all.some(({ ready }) => ready) : healthOf(members.focus).ready,
+        problems: unseen.flatMap((member) => member.problems().map((each) => `${member.name}: ${each}`)),
+        externalSecrets: all.reduce((sum, { externalSecrets }) => sum + externalSecrets, 0),
+        isUnreachable: all.every(({ isUnreachable }) => isUnreachable) || undefined,
+        unseen: unseen.map(({ name }) => name),
+        unloaded: unseen.filter((member) => !healthOf(member).ready).map(({ name }) => name),
+      };
+    },
+    async namespaces(call) {
+      const clusters = members.focus === undefined ? members.all : [members.focus];
+      const lists = await askReachable(clusters, async (member) =>
+        (await member.request(({ cluster }) => cluster.namespaces(call)))?.map((each) => member.qualifyName(each)),
+      );
+      const isComplete = lists.length === clusters.length && !lists.includes(undefined);
+      return isComplete ? lists.flatMap((each) => each ?? []) : undefined;
+    },
+    async policyStatus(kind, call, namespace) {
+      const member = namespace === undefined ? primary : members.of(namespace);
+      const [problem] = member.problems();
+      // The policy is tested again before each change, so a plan needn't wait for a cluster that is unreachable.
+      if (problem !== undefined) return { state: 'unknown', why: problem, isTransient: true };
+      const status = await member.request(({ cluster }) => cluster.policyStatus(kind, call));
+      return status.state === 'enforced' ? status : { ...status, why: `in cluster ${member.name}, ${status.why}` };
+    },
+  };
+}
+
+/** Only the review of objects spans clusters. Pull requests use a view with a focus, and get that cluster's deployer. */
+function federateDeployer(members: Members, primary: Member): Deployer {
+  const own = primary.read(({ deployer }) => deployer);
+  const reviewedSources: Deployer['reviewedSources'] = (objects) => {
+    const [first] = objects;
+    if (first === undefined) return [];
+    const member = members.of(first.namespace);
+    const sources = member.read(({ deployer }) => deployer.reviewedSources(objects.map(unqualify)));
+    return sources.map((each) => member.qualifyName(each));
+  };
+  return Object.assign(Object.create(own) as Deployer, { reviewedSources });
+}

@@ -1,0 +1,87 @@
+/** Presents the ExternalSecrets of several clusters through one port. */
+
+import { withoutCluster } from '../../core/cluster-names.ts';
+import type { SecretSync, SyncedSecret } from '../../ports/secret-sync.ts';
+import type { Member } from './member.ts';
+import { unqualify } from './member.ts';
+import type { Members } from './members.ts';
+import { askReachable, collect } from './members.ts';
+
+export function federateSecretSync(members: Members): SecretSync {
+  const listIn = <T extends { readonly namespace?: string }>(
+    clusters: readonly Member[],
+    list: (port: SecretSync) => readonly T[],
+  ): readonly T[] =>
+    collect(clusters, (member) => member.read(({ secretSync }) => list(secretSync)).map(member.qualify)).flat();
+
+  return {
+    externalSecrets: cachedExternalSecrets(members),
+    externalSecret: (name) =>
+      listIn(members.candidates(name.namespace), (port) => [port.externalSecret(unqualify(name)) ?? []].flat())[0],
+    secretOwners: (namespace) =>
+      listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace))),
+    readersOf: (path) => listIn(members.all, (port) => port.readersOf(path)),
+    foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
+    readersOfRole: (role) => listIn(members.all, (port) => port.readersOfRole(role)),
+    stores: () => listIn(members.all, (port) => port.stores()),
+    definingObjects: (secret) =>
+      listIn([members.of(secret.namespace)], (port) => port.definingObjects(unqualify(secret))),
+    possibleReadersOf(path, through) {
+      members.requireAll(`looking for everything that reads ${path}`);
+      return listIn(members.all, (port) => port.possibleReadersOf(path, through));
+    },
+    async predictEffects(write, vault, call) {
+      const loaded = collect(members.all, (member) => {
+        member.read(({ secretSync }) => secretSync.readersOf(write.path));
+        return member;
+      });
+      const effects = loaded.map(async (member) => {
+        const found = await member.request(({ secretSync }) => secretSync.predictEffects(write, vault, call));
+        return found.map((effect) => ({ ...effect, reader: member.qualify(effect.reader) }));
+      });
+      return (await Promise.all(effects)).flat();
+    },
+    async failures(call) {
+      const found = await askReachable(members.all, async (member) =>
+        (await member.request(({ secretSync }) => secretSync.failures(call))).map(member.qualify),
+      );
+      return found.flat();
+    },
+    async forceSync(target, mark, call) {
+      const member = members.of(target.namespace);
+      const ticket = await member.request(({ secretSync }) => secretSync.forceSync(unqualify(target), mark, call));
+      return { ...ticket, name: member.qualify(ticket.name) };
+    },
+    awaitSync: async (ticket, call) =>
+      members
+        .of(ticket.name.namespace)
+        .request(({ secretSync }) => secretSync.awaitSync({ ...ticket, name: unqualify(ticket.name) }, call)),
+    async revalidateStore(store, mark, call) {
+      // A ClusterSecretStore's name doesn't say which cluster it is in, and validating it again is harmless.
+      const isHere = (member: Member): boolean =>
+        listIn([member], (port) => port.stores()).some(({ kind, name }) => kind === store.kind && name === store.name);
+      const owners =
+        store.namespace === undefined
+          ? collect(members.all, (member) => (isHere(member) ? [member] : [])).flat()
+          : [members.of(store.namespace)];
+      await askReachable(owners, (member) =>
+        member.request(({ secretSync }) => secretSync.revalidateStore(unqualify(store), mark, call)),
+      );
+    },
+  };
+}
+
+/** Returns the same array until an ExternalSecret changes, as the port promises. */
+function cachedExternalSecrets(members: Members): () => readonly SyncedSecret[] {
+  let last: { readonly parts: readonly unknown[]; readonly all: readonly SyncedSecret[] } | undefined;
+  return () => {
+    const lists = collect(members.all, (member) => ({
+      member,
+      list: member.read(({ secretSync }) => secretSync.externalSecrets()),
+    }));
+    const parts = lists.map(({ list }) => list);
+    if (last?.parts.length !== parts.length || last.parts.some((part, index) => part !== parts[index]))
+      last = { parts, all: lists.flatMap(({ member, list }) => list.map(member.qualify)) };
+    return last.all;
+  };
+}

@@ -8,6 +8,7 @@ import { ChatelaineError, describeUnknown } from './core/errors.ts';
 import { waitUntil } from './core/poll.ts';
 import type { TerminalSigner } from './engine/record-signature.ts';
 import type { Metrics, ReplicaState } from './metrics.ts';
+import type { Cluster } from './ports/cluster.ts';
 import type { OperationSurface } from './ports/surface.ts';
 import type { ProposalServices } from './proposals/services.ts';
 import { requestCheck } from './proposals/stored-proposals.ts';
@@ -192,12 +193,26 @@ export async function startTerminal(
     ...parts,
     // The bot waits for an unreachable cluster to come back. A single command reports the outage at once.
     async ready(signal) {
-      const { cluster } = parts.kubernetes;
-      const hasSettled = (): boolean => {
-        const { ready, isUnreachable = false, unsupported } = cluster.health();
-        return ready || isUnreachable || unsupported !== undefined;
-      };
-      await waitUntil({ clock: options.clock, call: { signal } }, { intervalMs: 10 }, hasSettled);
+      const waiting = { clock: options.clock, call: { signal } };
+      await waitUntil(waiting, { intervalMs: 10 }, () => hasSettled(parts.kubernetes.cluster));
+      const others = (parts.home.fleet?.mounts ?? []).flatMap((mount) =>
+        mount.clusters.map((name) => parts.connections.clusterOf(name, mount).cluster),
+      );
+      const isLoading = (cluster: Cluster): boolean =>
+        !hasSettled(cluster) && cluster.health().problems.length === 0;
+      await waitUntil(
+        waiting,
+        { intervalMs: 10, timeoutMs: otherClustersTimeoutMs },
+        () => !others.some(isLoading),
+      );
     },
   };
+}
+
+/** How long a command waits for the other clusters to load. After that, it reports them as unseen. */
+const otherClustersTimeoutMs = 10_000;
+
+function hasSettled(cluster: Cluster): boolean {
+  const { ready, isUnreachable = false, unsupported } = cluster.health();
+  return ready || isUnreachable || unsupported !== undefined;
 }

@@ -8,7 +8,9 @@ import { renew } from './certificates/renew.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { maxSnapshotAge, mentionedUsers, shareHolderIds } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
-import { createProposalServices, openGit, openKubernetes, openVault } from './connect.ts';
+import { createProposalServices, openGit } from './connect.ts';
+import type { FleetConnections } from './connect-fleet.ts';
+import { connectFleet } from './connect-fleet.ts';
 import type { Clock } from './core/clock.ts';
 import { isKnownError } from './core/errors.ts';
 import { createDispatcher } from './dispatcher/dispatcher.ts';
@@ -18,12 +20,14 @@ import type { Operation, Operations } from './engine/operation.ts';
 import { createOperations } from './engine/operations.ts';
 import type { Signer } from './engine/record-signature.ts';
 import { RecordStore } from './engine/records.ts';
+import type { DefaultView } from './engine/views.ts';
+import { openStoredView, operationsInView } from './engine/views.ts';
 import { createGates } from './freeze/gate.ts';
 import { Freezes } from './freeze/store.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { Metrics } from './metrics.ts';
 import { createMetrics } from './metrics.ts';
-import { permissionsFrom } from './permissions/check-permission.ts';
+import { openDefaultView } from './open-fleet.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { OperationSurface, StoredRequest } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
@@ -38,6 +42,7 @@ import { takeSnapshot } from './recovery/snapshot.ts';
 import type { Schedule } from './rotation/batch.ts';
 import { batchOperation } from './rotation/batch.ts';
 import { rotationOperations } from './rotation/kinds.ts';
+import { staged } from './rotation/staged.ts';
 import { PendingValues } from './secrets/pending-values.ts';
 import { handleSetValues, setOperation } from './secrets/set.ts';
 import { setByHand } from './secrets/set-by-hand.ts';
@@ -62,8 +67,13 @@ export type Parts = CommandRunner & {
   readonly operations: Operations;
   readonly gitops?: ProposalServices;
   readonly gitHost?: GitHost;
+  /** The bot's own cluster. */
   readonly kubernetes: KubernetesAdapter;
+  /** The main Vault. */
   readonly vault: VaultAdapter;
+  /** The default view, with the fleet if several clusters or mounts are configured. */
+  readonly home: DefaultView;
+  readonly connections: FleetConnections;
   readonly records: RecordStore;
   readonly freezes: Freezes;
   /** Identifies this process as the holder of Leases. */
@@ -97,33 +107,18 @@ export async function assemble(
   const { configuration } = loaded;
   const noSigningKey = findMissingTerminalKey(loaded, signer);
   const keys = noSigningKey ?? readSigningKeys(loaded, signer);
-  const vault = openVault(options);
   const git = openGit(options);
-  const kubernetes = await openKubernetes(options, vault.replication);
-  vault.start();
-  const { cluster, secretSync, workloads, databases, snapshots, deployer, certificates, clock } = kubernetes;
-  const permissions = permissionsFrom(loaded.grants, { secretSync, deployer });
+  const connections = await connectFleet(options);
+  connections.start();
+  const { home: kubernetes, main: vault } = connections;
+  const { clock } = kubernetes;
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
   const gitops = createProposalServices(options, { git, kubernetes, records });
   const freezes = new Freezes({ records, clock });
-  const shared = {
-    vault: vault.vault,
-    cluster,
-    secretSync,
-    workloads,
-    databases,
-    snapshots,
-    deployer,
-    certificates,
-    gitHost: git?.gitHost,
-    permissions,
-    freezes,
-    clock,
-    log,
-    gitops,
-  };
+  const home = openDefaultView({ loaded, connections, gitHost: git?.gitHost });
+  const shared = { ...home, freezes, clock, log, gitops };
   const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
   const pendingValues = new PendingValues();
   const kinds = operationKinds({ pendingValues, random: randomBytes, gitops, schedule: scheduleOf(options) });
@@ -162,6 +157,18 @@ export async function assemble(
     onEnd: metrics?.countCommand,
     noSigningKey,
   });
+  /** Handles entered values in the view in which they were asked for. */
+  const inStoredView =
+    (create: (view: typeof shared & { readonly operations: Operations }) => ValueHandler): ValueHandler =>
+    async (entered, call) => {
+      const { view: name } = entered.request;
+      const view = {
+        ...shared,
+        ...openStoredView(home, name),
+        operations: operationsInView(operations, name),
+      };
+      return create(view)(entered, call);
+    };
   return {
     dispatcher: dispatcherWithVaultCli(dispatcher, vault.product),
     metrics,
@@ -174,24 +181,27 @@ export async function assemble(
     freezes,
     holder,
     requestStore,
+    home,
+    connections,
     valueHandlers: new Map([
       [
         'set',
-        handleSetValues({
-          ...shared,
-          approved: (call) => approvedValues(shared, call),
-          assertApproved: createFirstValueCheck(gitops),
-          settings: configuration.limits,
-          operations,
-          pendingValues: pendingValues,
-        }),
+        inStoredView((view) =>
+          handleSetValues({
+            ...view,
+            approved: (call) => approvedValues(view, call),
+            assertApproved: createFirstValueCheck(gitops),
+            settings: configuration.limits,
+            pendingValues,
+          }),
+        ),
       ],
-      ['new', bootstrapValueHandler({ ...shared, operations })],
+      ['new', inStoredView(bootstrapValueHandler)],
     ]),
     ready: (signal) => kubernetes.ready(signal),
     async close() {
       await operations.close();
-      await Promise.all([vault.close(), kubernetes.close(), git?.close()]);
+      await Promise.all([connections.close(), git?.close()]);
     },
   };
 }
@@ -206,6 +216,7 @@ export function operationKinds(
     batchOperation(options.schedule),
     renew,
     sync,
+    staged,
     setOperation(pendingValues),
     setByHand,
     takeSnapshot,

@@ -37,7 +37,7 @@ export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext
 export async function coveredBy(scope: FreezeScope, context: CommandContext): Promise<string | undefined> {
   const { fleet } = context;
   if (withoutCluster(scope) === everything) return describeClusters(scope, context);
-  const all: readonly View[] = fleet?.mounts.map((mount) => fleet.open(viewOfMount(mount))) ?? [context];
+  const all: readonly View[] = fleet?.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) ?? [context];
   const views = all.filter(({ cluster }) => cluster.health().ready);
   const secrets = new Set(views.flatMap((view) => secretsIn(scope, view)));
   if (secrets.size > 0) return count(secrets.size, 'secret');

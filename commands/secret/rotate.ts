@@ -85,6 +85,7 @@ export const rotate = defineCommand({
     location !== undefined || confirm !== undefined || regenerate === true,
   args,
   positional: ['target', 'properties'],
+  acceptsStages: true,
   handler: (context, values): Promise<Answer> =>
     rotateTarget(
       { ...context, assertApproved: createFirstValueCheck(context.gitops), formatCommand },

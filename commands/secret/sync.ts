@@ -6,6 +6,7 @@ import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
+import { startStaged } from '../../src/rotation/start-staged.ts';
 import { planSync } from '../../src/secrets/plan-sync.ts';
 import { sync as syncOperation } from '../../src/secrets/sync.ts';
 
@@ -29,9 +30,12 @@ export const sync = defineCommand({
     regenerate: regenerateArgument(),
   }),
   positional: ['target'],
+  acceptsStages: true,
   async handler(context, { target, restart, regenerate }) {
-    const secret = context.secrets.find(target, 'sync');
     const mode = restartModeOf(restart);
+    if (context.stages !== undefined)
+      return startStaged(context, context.stages, { action: 'sync', mode, regenerate, properties: [] });
+    const secret = context.secrets.find(target, 'sync');
     const state = await planSync(context, secret, { mode, regenerate });
     const operationCard = await start(context, syncOperation, state);
     const status = { label: 'Status', command: `secret status ${secret.name}` };

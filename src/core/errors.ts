@@ -146,6 +146,13 @@ export function adviceOf(error: ChatelaineError): Message {
   return new Message(error.next, error);
 }
 
+/** Returns a copy of an error with some of its details replaced. */
+export function amendError(error: ChatelaineError, change: Partial<ErrorDetails>): ChatelaineError {
+  const { code, doing, wrong, state, outcomeUnknown, status, candidates, argument, retryAt } = error;
+  const details = { code, doing, wrong, state, outcomeUnknown, status, candidates, argument, retryAt };
+  return new ChatelaineError({ ...details, next: adviceOf(error), ...change });
+}
+
 /** Whether a caught value is a `ChatelaineError` and, if any codes are given, has one of them. */
 export function isKnownError(error: unknown, ...codes: readonly ErrorCode[]): error is ChatelaineError {
   return error instanceof ChatelaineError && (codes.length === 0 || codes.includes(error.code));

@@ -1,5 +1,7 @@
 /** Looks up whether the admission policy lets the bot sync or restart. */
 
+import { clusterOf } from '../core/cluster-names.ts';
+import type { Namespace, ObjectName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
@@ -7,18 +9,31 @@ import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { PlanContext } from './plan-context.ts';
 
-/** Fetches the admission policy's status for ExternalSecrets and for the kinds of these workloads. */
+/** Returns the status of the admission policy for a kind, in the cluster that the namespace is in. */
+export type PolicyLookup = (kind: GuardedKind, namespace: Namespace) => PolicyStatus;
+
+/** Fetches the admission policy's status for these ExternalSecrets and workloads, once per kind and cluster. */
 export async function fetchPolicyStatuses(
   { cluster, call }: Pick<PlanContext, 'cluster' | 'call'>,
+  readers: readonly ObjectName[],
   consumers: readonly Consumer[],
-): Promise<(kind: GuardedKind) => PolicyStatus> {
-  const kinds = new Set<GuardedKind>(['ExternalSecret']);
-  for (const { workload } of consumers) if (isGuarded(workload.kind)) kinds.add(workload.kind);
-  const statuses = new Map<GuardedKind, PolicyStatus>();
-  await Promise.all(
-    [...kinds].map(async (kind) => statuses.set(kind, await cluster.policyStatus(kind, call))),
+): Promise<PolicyLookup> {
+  const keyOf = (kind: GuardedKind, namespace: Namespace): string => `${kind} ${clusterOf(namespace)}`;
+  const objects = [
+    ...readers.map(({ namespace }) => ({ kind: 'ExternalSecret' as const, namespace })),
+    ...consumers.flatMap(({ workload: { kind, namespace } }) => (isGuarded(kind) ? { kind, namespace } : [])),
+  ];
+  const samples = new Map(objects.map((each) => [keyOf(each.kind, each.namespace), each]));
+  const statuses = new Map(
+    await Promise.all(
+      [...samples].map(
+        async ([key, { kind, namespace }]) =>
+          [key, await cluster.policyStatus(kind, call, namespace)] as const,
+      ),
+    ),
   );
-  return (kind) => statuses.get(kind) ?? { state: 'unknown', why: 'it was not asked for' };
+  return (kind, namespace) =>
+    statuses.get(keyOf(kind, namespace)) ?? { state: 'unknown', why: 'it was not asked for' };
 }
 
 export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKind {

@@ -1,9 +1,11 @@
 /** Tells the user how to finish an incomplete delivery. */
 
 import type { Action, Text } from '../core/card.ts';
+import { withoutCluster } from '../core/cluster-names.ts';
+import { clusterKind } from '../ports/other-holders.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { ConsumerProgress, DeliveryState } from './state.ts';
-import { isUnfinished, isUpToDate } from './state.ts';
+import { hasFailure, isUnfinished, isUpToDate } from './state.ts';
 import { partitionByAction } from './workload-cards.ts';
 
 /** Lists what the user can do next. The card's steps already explain each problem. */
@@ -24,10 +26,15 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...(canSync(state)
       ? [
           [
-            isFrozen ? 'After the freeze is lifted, run ' : 'Once the cause is fixed, run ',
-            { command: `/secret sync ${target}` },
+            whenToSync(state, isFrozen),
+            { command: `/secret sync ${withoutCluster(target)}` },
             ' to finish, including any restarts.',
           ],
+        ]
+      : []),
+    ...(state.readers.some(({ isHeldBack }) => isHeldBack)
+      ? [
+          'The other clusters were not synced or restarted. They share the path, so they can still pick up the new value at their next refresh.',
         ]
       : []),
     ...(isFrozen && state.readers.some(isUnfinished)
@@ -39,6 +46,15 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...(restarted.some(isLeftOutdated) ? ['Restart the workload to give it the new value.'] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
+}
+
+function whenToSync(state: DeliveryState, isFrozen: boolean): string {
+  if (isFrozen) return 'After the freeze is lifted, run ';
+  const isOnlyWaiting =
+    !hasFailure(state) &&
+    state.readers.some(isUpToDate) &&
+    state.readers.some(({ isHeldBack }) => isHeldBack);
+  return isOnlyWaiting ? 'When you are ready for the other clusters, run ' : 'Once the cause is fixed, run ';
 }
 
 /** Explains how to update an object that the bot has read-only access to. Returns no lines for other kinds. */
@@ -58,15 +74,17 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
 }
 
 /** Whether another sync could help. Skipped items don't count, because they would be skipped again. */
-export function canSync({ readers, databaseUsers, consumers }: DeliveryState): boolean {
+export function canSync({ readers, databaseUsers, consumers, others = [] }: DeliveryState): boolean {
   return (
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
-    readers.some((each) => !isUpToDate(each) && each.state !== 'skipped') ||
+    readers.some((each) => !isUpToDate(each) && (each.state !== 'skipped' || each.isHeldBack === true)) ||
+    others.some(({ kind }) => kind === clusterKind) ||
     consumers.some((each) => each.by !== 'nobody' && each.state !== 'ready')
   );
 }
 
+/** The button syncs every cluster, even if the target names one. */
 export function syncAction(target: string, isFrozen = false): Action {
-  const command = `secret sync ${target}`;
+  const command = `secret sync ${withoutCluster(target)}`;
   return isFrozen ? { label: 'Sync after the thaw', command } : { label: 'Sync', command, style: 'primary' };
 }

@@ -6,11 +6,13 @@ import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { DatabaseUser } from '../ports/databases.ts';
+import { clusterKind } from '../ports/other-holders.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { DatabaseUsage } from './database-usage.ts';
+import type { DeliveryState } from './state.ts';
 
 /**
  * Throws not-rotatable, with advice, if a generated value for one of the keys would lock apps out (see `locksOut`).
@@ -86,7 +88,7 @@ interface PlannedItem extends ObjectName {
 }
 
 /** The parts of a delivery plan that show whether anything would keep the old password. */
-interface DeliveryPlan {
+interface DeliveryPlan extends Pick<DeliveryState, 'others'> {
   readonly readers: readonly (PlannedItem & { readonly state: string })[];
   readonly consumers: readonly (PlannedItem & {
     readonly kind: WorkloadKind;
@@ -131,9 +133,10 @@ export function assertNothingFailing(
  */
 export function assertAllGetNewPassword(
   { doing, target }: { readonly doing: string; readonly target: string },
-  { readers, consumers }: DeliveryPlan,
+  { readers, consumers, others }: DeliveryPlan,
   isRestartWanted: boolean,
 ): void {
+  assertNoUnseenCluster(`${doing} ${target}`, others);
   const reader = readers.find(({ state }) => state === 'skipped');
   const consumer = isRestartWanted ? consumers.find(({ outdated }) => outdated === true) : undefined;
   const outdatedItem = reader ?? consumer;
@@ -149,6 +152,18 @@ export function assertAllGetNewPassword(
     wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
     state: 'Nothing changed.',
     next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
+  });
+}
+
+function assertNoUnseenCluster(doing: string, others: DeliveryState['others'] = []): void {
+  const unseen = others.find(({ kind }) => kind === clusterKind);
+  if (unseen === undefined) return;
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing,
+    wrong: `Chatelaine can’t see cluster ${unseen.name}, where an app would be locked out if it uses this password`,
+    state: 'Nothing changed.',
+    next: `Try again when cluster ${unseen.name} is reachable.`,
   });
 }
 

@@ -16,4 +16,5 @@ export type PlanContext = Pick<
   | 'secrets'
   | 'settings'
   | 'vault'
+  | 'view'
 >;

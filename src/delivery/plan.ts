@@ -1,5 +1,6 @@
 /** Plans a delivery: decides what happens to each ExternalSecret, database user and workload. */
 
+import { clusterOf } from '../core/cluster-names.ts';
 import type { Namespace } from '../core/names.ts';
 import { shortDuration } from '../core/time.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
@@ -55,7 +56,7 @@ export async function previewDelivery(
   const { readers, databases, updateBlockerOf, doubtAbout } = recipients;
   const { consumers, others } = settlePossibleConsumers(recipients, mode);
   const [policyStatusOf, unverifiable] = await Promise.all([
-    fetchPolicyStatuses(context, consumers),
+    fetchPolicyStatuses(context, readers, consumers),
     recipients.holders ?? findOtherHolders(context, recipients.locations),
   ]);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
@@ -63,14 +64,14 @@ export async function previewDelivery(
       return describeSkippedSync(reader, `you don’t have permission in ${reader.namespace}`);
     const blocker = updateBlockerOf?.(reader);
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
-    return syncProblem(reader, policyStatusOf('ExternalSecret'));
+    return syncProblem(reader, policyStatusOf('ExternalSecret', reader.namespace));
   };
   const allOthers = uniqueHolders([...others, ...unverifiable]);
   return {
     readers: readers.map((reader) =>
       recipients.hasRefreshed?.(reader) === true
         ? { namespace: reader.namespace, name: reader.name, state: 'live' }
-        : planReader(reader, reasonToSkip(reader), doubtAbout?.(reader)),
+        : holdBackUnnamed(context, planReader(reader, reasonToSkip(reader), doubtAbout?.(reader))),
     ),
     databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
     consumers: planConsumers(consumers, {
@@ -113,6 +114,14 @@ function planReader(
   return problem === undefined
     ? { namespace, name, state: 'waiting', ...(doubt !== undefined && { why: doubt }) }
     : { namespace, name, state: 'skipped', why: problem };
+}
+
+/** If the user named a cluster, the ExternalSecrets in the others are left for a later sync. */
+function holdBackUnnamed({ view }: PlanContext, reader: ReaderProgress): ReaderProgress {
+  const only = view?.only;
+  if (only === undefined || reader.state === 'skipped' || clusterOf(reader.namespace) === only) return reader;
+  const why = `sync not requested: the command names only cluster ${only}`;
+  return { ...reader, state: 'skipped', why, isHeldBack: true };
 }
 
 function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string | undefined {

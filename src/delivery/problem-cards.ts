@@ -8,7 +8,7 @@ import { nameHolders, reasonsOf } from '../verdict/inventory-cards.ts';
 import { verdictOf } from '../verdict/verdict.ts';
 import { otherHolder } from './inventory.ts';
 import type { ConsumerProgress, DatabaseUserProgress, DeliveryState } from './state.ts';
-import { formatWorkload, isUpToDate } from './state.ts';
+import { formatWorkload, hasFailure, isUpToDate } from './state.ts';
 import { nameWorkloads, partitionByAction } from './workload-cards.ts';
 
 export interface DeliveryProblem {
@@ -26,7 +26,10 @@ export function findProblem(
   state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>,
   value: string,
 ): DeliveryProblem | undefined {
-  return findStepProblem(state, value) ?? findOtherProblem(openOthers(state), value);
+  // The clusters that were held back are only a consequence of a failure in an earlier one.
+  const attempted = { ...state, readers: state.readers.filter(({ isHeldBack }) => isHeldBack !== true) };
+  const cause = hasFailure(attempted) ? attempted : state;
+  return findStepProblem(cause, value) ?? findOtherProblem(openOthers(state), value);
 }
 
 /** The holders that the delivery doesn't update, and that prevent success. */

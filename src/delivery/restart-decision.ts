@@ -5,10 +5,9 @@ import { formatObjectName, Namespace } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
-import type { PolicyStatus } from '../ports/admission.ts';
-import type { GuardedKind } from '../ports/cluster.ts';
 import type { Workload, WorkloadName } from '../ports/workloads.ts';
 import { isFixedAtStart, isReconciled, secretUses } from '../ports/workloads.ts';
+import type { PolicyLookup } from './admission-policy.ts';
 import { isGuarded, policyProblem } from './admission-policy.ts';
 import { canLogIn } from './await-databases.ts';
 import type { DeliveryState } from './state.ts';
@@ -35,7 +34,7 @@ export interface RestartRules {
 export interface ConsumerRules extends RestartRules {
   /** Whether the actor has permission to restart workloads in this namespace. */
   readonly allowed: (namespace: Namespace) => boolean;
-  readonly policyStatusOf: (kind: GuardedKind) => PolicyStatus;
+  readonly policyStatusOf: PolicyLookup;
 }
 
 /**
@@ -108,7 +107,7 @@ function reasonNotToRestart(
   if (!allowed(workload.namespace))
     return `${skippedLabel(workload)}: you don’t have permission in ${workload.namespace}`;
   if (!isGuarded(workload.kind)) return 'reads the new value on its next run';
-  const problem = policyProblem(policyStatusOf(workload.kind));
+  const problem = policyProblem(policyStatusOf(workload.kind, workload.namespace));
   return problem === undefined ? undefined : `${skippedLabel(workload)}: ${problem}`;
 }
 

@@ -1,7 +1,7 @@
 /** The progress of a delivery, as journals store it. */
 
 import { z } from 'zod';
-import { formatObjectName, QualifiedNamespace, namespaceOf, ResourceName } from '../core/names.ts';
+import { formatObjectName, namespaceOf, QualifiedNamespace, ResourceName } from '../core/names.ts';
 import { databaseKinds } from '../ports/databases.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 
@@ -47,6 +47,8 @@ export const ReaderProgress = z.strictObject({
   tookMs: z.number().optional(),
   /** The generated values that the user agreed to replace. */
   regenerates: z.array(z.string()).optional(),
+  /** Set if it was skipped only because it wasn't its cluster's turn, so that a later sync can deliver the value. */
+  isHeldBack: z.literal(true).optional(),
 });
 
 export type ReaderProgress = z.infer<typeof ReaderProgress>;
@@ -134,4 +136,15 @@ export type DeliveryState = Readonly<z.infer<z.ZodObject<typeof deliveryFields>>
 export interface TargetedDelivery extends DeliveryState {
   /** The secret that the user named, such as `media/jellyfin`. */
   readonly target: string;
+}
+
+/** Whether a sync, a database update or a rollout failed or timed out. */
+export function hasFailure({
+  readers,
+  databaseUsers,
+  consumers,
+}: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>): boolean {
+  return [...readers, ...databaseUsers, ...consumers].some(
+    ({ state }) => state === 'failed' || state === 'late',
+  );
 }

@@ -1,22 +1,20 @@
 /** Suggests values for a form field while the user types. */
 
-import type { PropertyName } from '../core/names.ts';
+import { withoutCluster } from '../core/cluster-names.ts';
+import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
-import type { Secrets } from '../permissions/visible-secrets.ts';
-import type { Vault } from '../ports/vault.ts';
+import type { DefaultView } from '../engine/views.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
 import type { Choice, ChoicesRequest } from './dispatcher-interface.ts';
 import { fieldsOf } from './fields.ts';
+import { secretsEverywhere, viewOfTarget } from './fleet-secrets.ts';
 import { refusalForPastedKeys } from './raw-arguments.ts';
 
 /** Suggests secrets from the cache, and properties from the cache and Vault. */
-export async function findChoices(
-  request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
-): Promise<readonly Choice[]> {
+export async function findChoices(request: ChoicesRequest, home: DefaultView): Promise<readonly Choice[]> {
   if (refusalForPastedKeys({ ...request.rawArgs, typed: request.typed }) !== undefined) return [];
   const field = fieldsOf(request.command).find((each) => each.key === request.field);
-  const all = await optionsFor(field?.kind, request, secrets, vault);
+  const all = await optionsFor(field?.kind, request, home);
   const typed = request.typed.toLowerCase();
   return all
     .filter((option) => option.toLowerCase().includes(typed))
@@ -28,31 +26,29 @@ export async function findChoices(
 async function optionsFor(
   kind: string | undefined,
   request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
+  home: DefaultView,
 ): Promise<readonly string[]> {
-  if (kind === 'target') return targets(request, secrets);
-  if (kind === 'property') return properties(request, secrets, vault);
+  if (kind === 'target') return targets(request, secretsEverywhere(home, request.actor));
+  if (kind === 'property') return properties(request, home);
   return fieldsOf(request.command).find((each) => each.key === request.field)?.choices ?? [];
 }
 
 /** Lists the secrets to choose from. If the user gave an ambiguous name, it lists only the secrets with that name. */
-function targets({ rawArgs, field, typed }: ChoicesRequest, secrets: Secrets): readonly string[] {
-  const all = secrets.all();
+function targets({ rawArgs, field, typed }: ChoicesRequest, all: readonly ObjectName[]): readonly string[] {
   const bare = rawArgs[field];
   const narrowed = typed === '' && typeof bare === 'string' ? all.filter((each) => each.name === bare) : [];
-  return (narrowed.length > 0 ? narrowed : all).map(formatObjectName);
+  const names = (narrowed.length > 0 ? narrowed : all).map(formatObjectName);
+  // A name without a cluster means all clusters, so it is offered first.
+  return [...new Set([...names.map(withoutCluster), ...names])];
 }
 
-async function properties(
-  request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
-): Promise<readonly string[]> {
+async function properties(request: ChoicesRequest, home: DefaultView): Promise<readonly string[]> {
   const target = fieldsOf(request.command).find((each) => each.kind === 'target');
   const targetName = target === undefined ? undefined : request.rawArgs[target.key];
   if (typeof targetName !== 'string' || targetName === '') return [];
-  const secret = secrets.find(targetName, 'read');
+  const view = viewOfTarget(home, request.actor, targetName);
+  const { vault } = view;
+  const secret = secretsIn(view, request.actor).find(targetName, 'read');
   const named = new Set<PropertyName>();
   for (const path of secret.paths) {
     for (const name of await vault.properties(path, request.call).catch(() => [])) named.add(name);

@@ -3,12 +3,13 @@
 import { z } from 'zod';
 import type { Answer } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
-import type { RoleName } from '../core/names.ts';
-import type { RequestContext } from '../engine/operation.ts';
+import type { Actor, RoleName } from '../core/names.ts';
+import type { Fleet, RequestContext } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
+import type { Stage, ViewName } from '../ports/fleet.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import type { Recovery } from '../recovery/readiness.ts';
 import type { MetadataInventory } from '../rotation/inventory.ts';
@@ -29,10 +30,15 @@ export interface CommandContext extends RequestContext {
   readonly recovery: Recovery;
   /** Set in a terminal without a signing key. Every access to a stored record throws this error. */
   readonly noSigningKey?: ChatelaineError | undefined;
+  /** Set if the target has different values in different clusters. Only for commands with `acceptsStages`. */
+  readonly stages?: readonly Stage[] | undefined;
+  /** Returns this request's context in another view. Throws config-invalid. */
+  inView(view: ViewName): CommandContext;
 }
 
 interface CommandDefinition<Args extends z.ZodObject>
-  extends Omit<Command, 'args' | 'run' | 'positional' | 'keywordFlags'> {
+  extends Omit<Command, 'args' | 'run' | 'positional' | 'keywordFlags' | 'viewFor'> {
+  readonly viewFor?: (fleet: Fleet, args: z.infer<Args>, actor: Actor) => ViewName | undefined;
   readonly args: Args;
   readonly positional: readonly (keyof z.infer<Args> & string)[];
   readonly keywordFlags?: readonly (keyof z.infer<Args> & string)[];
@@ -78,6 +84,15 @@ export interface Command {
   readonly positional: readonly string[];
   /** Flags that work without dashes after the first argument: `every 90d`. */
   readonly keywordFlags?: readonly string[];
+  /**
+   * Chooses the command's view, if several clusters or mounts are configured. Without a result, the target secret
+   * decides (route.ts), and a command without one runs in the default view.
+   */
+  viewFor?(fleet: Fleet, args: unknown, actor: Actor): ViewName | undefined;
+  /** Set if the command handles a target that has different values in different clusters. Others ask for a cluster. */
+  readonly acceptsStages?: true;
+  /** Set if the command visits the mounts itself, with `inView`, and checks the actor's permission in each. */
+  readonly spansMounts?: true;
   run(context: CommandContext, args: unknown): Promise<Answer>;
 }
 

@@ -14,10 +14,10 @@ import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { errorFacts } from '../core/result.ts';
+import type { Operations } from '../engine/operation.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
-import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { MetadataInventory } from '../rotation/inventory.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
 import { checkArguments } from './check-arguments.ts';
 import { findChoices } from './choices.ts';
 import type { Command, CommandContext } from './command.ts';
@@ -25,17 +25,22 @@ import { isJournaled, isReadOnly } from './command.ts';
 import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
 import { errorButtons, refusedCard } from './error-cards.ts';
 import { findNamedSecret } from './find-named-secret.ts';
+import { requireSomewhere, secretsEverywhere } from './fleet-secrets.ts';
 import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
 import type { OperationSnapshot } from './operation-facts.ts';
 import { operationFacts } from './operation-facts.ts';
 import { parseCommand, resolveArguments } from './parse.ts';
+import { RequestViews } from './request-views.ts';
 import { visibleFacts } from './visible-facts.ts';
 
 /** The parts of a command's context that don't depend on the request. */
 export interface DispatchOptions
-  extends Omit<CommandContext, 'actor' | 'requestId' | 'replyTo' | 'call' | 'secrets' | 'rotations'> {
+  extends Omit<
+    CommandContext,
+    'actor' | 'requestId' | 'replyTo' | 'call' | 'secrets' | 'rotations' | 'inView'
+  > {
   readonly commands: readonly Command[];
   /** The timeout for a command, in milliseconds. */
   readonly deadline?: number;
@@ -51,16 +56,10 @@ export interface EndedCommand {
 }
 
 export function createDispatcher(options: DispatchOptions): Dispatcher {
-  const secretsFor = (actor: Actor): Secrets =>
-    secretsVisibleTo({
-      actor,
-      secretSync: options.secretSync,
-      workloads: options.workloads,
-      permissions: options.permissions,
-      mount: options.vault.mount,
-    });
-  const rotations = new MetadataInventory(options);
-  const parseOptions = { commands: options.commands, secretsFor };
+  const secretsFor = (actor: Actor): Secrets => secretsIn(options, actor);
+  const views = new RequestViews();
+  const rotations = views.inventoryOf(options);
+  const parseOptions = { commands: options.commands, secretsFor, isRouted: options.fleet !== undefined };
   // A request can be delivered twice. This cache catches duplicates within a pod, and the operation ID catches them
   // across pods. It uses `maxSize` because `max` would allocate memory for all entries up front.
   const deliveries = new LRUCache<string, true>({
@@ -79,8 +78,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       ),
     parseFields: (command, rawArgs, actor) =>
       refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
-    choices: (request) => findChoices(request, secretsFor(request.actor), options.vault),
-    secretNamedIn: (text, actor) => findNamedSecret(text, secretsFor(actor)),
+    choices: (request) => findChoices(request, options),
+    secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
     homes: new HomePages({ ...options, rotations, secretsFor }),
     async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
@@ -122,13 +121,13 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
         return { card: errorCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
       const request = { command, rawArgs, actor, replyTo, deliveryId, signal };
       if (fault !== undefined) return { card: refusedCard(request, fault, requestIdOf(deliveryId)) };
-      return runCommand({ ...options, rotations }, secretsFor(actor), request);
+      return runCommand(options, views, request);
     },
     async run(request) {
       if (deliveries.has(request.deliveryId)) return {};
       deliveries.set(request.deliveryId, true);
       const isCheckStarted = startedChecks.delete(request.deliveryId);
-      return runCommand({ ...options, rotations }, secretsFor(request.actor), { ...request, isCheckStarted });
+      return runCommand(options, views, { ...request, isCheckStarted });
     },
   };
 }
@@ -136,14 +135,10 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
 /**
  * Replaces a form with a refusal if the user lacks the permission, so that nobody fills in a form only to be refused.
  */
-function refuseFormIfForbidden(
-  { permissions }: Pick<DispatchOptions, 'permissions'>,
-  actor: Actor,
-  parsed: ParseResult,
-): ParseResult {
+function refuseFormIfForbidden(options: DispatchOptions, actor: Actor, parsed: ParseResult): ParseResult {
   if (parsed.kind !== 'ask') return parsed;
   try {
-    permissions.require(actor, parsed.command.permission, {});
+    requireSomewhere(options, actor, parsed.command.permission);
     return parsed;
   } catch (error) {
     if (!isKnownError(error, 'not-permitted')) throw error;
@@ -161,8 +156,8 @@ const StoredCommand = z.object({
 const defaultTimeoutMs = 15 * 60_000;
 
 async function runCommand(
-  options: DispatchOptions & { readonly rotations: MetadataInventory },
-  secrets: Secrets,
+  options: DispatchOptions,
+  views: RequestViews,
   request: DispatchRequest & { readonly isCheckStarted?: boolean },
 ): Promise<Answer> {
   const { command, actor, isCheckStarted } = request;
@@ -176,41 +171,41 @@ async function runCommand(
   let ended: OperationSnapshot | undefined;
   try {
     assertHumanIfRequired(request);
-    options.permissions.require(actor, command.permission, {});
+    requireSomewhere(options, actor, command.permission);
     assertCanSign(options, command);
     const args = argsOf(command, request);
-    const call = { signal: deadline.signal, requestId };
-    await assertNotFrozen({ ...options, actor, secrets, call, isCheckStarted }, command, args);
     const { replyTo } = request;
-    const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
-    if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};
-    const answer = await command.run(
-      {
-        ...shared,
-        operations: {
-          ...shared.operations,
-          async start(operation) {
-            // Another bot pod may have taken over the request while the command was still planning.
-            deadline.signal.throwIfAborted();
-            if ((await request.beforeStart?.()) === false) throw notStartedError(command);
-            return shared.operations.start({
-              ...operation,
-              onFinalState(final) {
-                ended = { kind: operation.kind, ...final };
-              },
-            });
+    const operations: Operations = {
+      ...shared.operations,
+      async start(operation) {
+        // Another bot pod may have taken over the request while the command was still planning.
+        deadline.signal.throwIfAborted();
+        if ((await request.beforeStart?.()) === false) throw notStartedError(command);
+        return shared.operations.start({
+          ...operation,
+          onFinalState(final) {
+            ended = { kind: operation.kind, ...final };
           },
-        },
-        actor,
-        requestId,
-        replyTo: request.replyTo,
-        call: { signal: deadline.signal, requestId, actor },
-        secrets,
+        });
       },
+    };
+    const call = { signal: deadline.signal, requestId, actor };
+    const context = views.contextFor(
+      { ...shared, operations, actor, requestId, replyTo, call },
+      command,
       args,
     );
+    await assertNotFrozen({ ...context, isCheckStarted }, command, args);
+    const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
+    if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};
+    const answer = await command.run(context, args);
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
-    const completed = withFacts(answer, ended, secrets);
+    const completed = withFacts(answer, ended, {
+      all: () => [
+        ...context.secrets.all(),
+        ...(options.fleet === undefined ? [] : secretsEverywhere(options, actor)),
+      ],
+    });
     return answer.card === undefined ? completed : { ...completed, card: { requestId, ...answer.card } };
   } catch (error) {
     const reported = isKnownError(error) ? error : internalError(`running /${command.name}`);
@@ -228,7 +223,11 @@ async function runCommand(
  * Builds the machine-readable part of the result (`facts`) from both the command and its operation, without the
  * entries that the caller may not see.
  */
-function withFacts(answer: Answer, ended: OperationSnapshot | undefined, secrets: Secrets): Answer {
+function withFacts(
+  answer: Answer,
+  ended: OperationSnapshot | undefined,
+  secrets: Pick<Secrets, 'all'>,
+): Answer {
   const operation = ended ?? answer.planned;
   if (answer.facts === undefined && operation === undefined) return answer;
   const facts = (): ResultFacts =>

@@ -53,7 +53,7 @@ export function refusedCard(
   requestId: string,
 ): Card {
   const target = String(rawArgs['target'] ?? '');
-  const notDone = command.notDone(/^[a-z0-9.*,/-]{1,80}$/.test(target) ? target : quote(target));
+  const notDone = command.notDone(/^[a-z0-9.*,:/-]{1,80}$/.test(target) ? target : quote(target));
   const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
   const card = errorCard(
     error,
@@ -79,12 +79,22 @@ function candidateButtons(
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }
-  if (argument === 'path') {
-    return candidates.slice(0, maxChoices).map((path) => ({
-      label: path,
-      command: typedCommand(command, { ...rawArgs, path }).slice(1),
+  if (argument === 'path' || argument === 'target') {
+    return candidates.slice(0, maxChoices).map((choice) => ({
+      label: choice,
+      command: typedCommand(command, { ...rawArgs, [argument]: choice }).slice(1),
     }));
   }
+  return keyButtons(command, rawArgs, error);
+}
+
+/** If the user named no key and the secret has only a few, returns a button for each. */
+function keyButtons(
+  command: Command,
+  rawArgs: RawArguments,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const { candidates = [] } = error;
   const noneNamed =
     isKnownError(error, 'no-such-property') && [rawArgs['properties'] ?? []].flat().length === 0;
   if (!noneNamed || candidates.length > maxChoices) return undefined;

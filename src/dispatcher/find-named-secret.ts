@@ -1,14 +1,23 @@
 /** Finds the secret that a Slack message names. */
 
+import { withoutCluster } from '../core/cluster-names.ts';
+import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
-import type { Secrets } from '../permissions/visible-secrets.ts';
 
 /**
  * Finds the secret that a text names, preferring `namespace/name` to a bare name. Returns undefined unless exactly
  * one secret matches.
  */
-export function findNamedSecret(text: string, secrets: Secrets): string | undefined {
-  const all = secrets.all();
+export function findNamedSecret(text: string, secrets: readonly ObjectName[]): string | undefined {
+  // A name that several clusters have counts once. The command decides which clusters it means.
+  const all = [
+    ...new Map(
+      secrets.map(({ namespace, name }) => {
+        const plain = { namespace: withoutCluster(namespace), name };
+        return [formatObjectName(plain), plain];
+      }),
+    ).values(),
+  ];
   const inFull = all.filter((each) => hasName(text, formatObjectName(each)));
   const named = inFull.length > 0 ? inFull : all.filter(({ name }) => hasName(text, name));
   const [only] = named;

@@ -28,6 +28,8 @@ import { findBySynonym } from './synonyms.ts';
 export interface ParseOptions {
   readonly commands: readonly Command[];
   readonly secretsFor: (actor: Actor) => Secrets;
+  /** Set if several clusters or mounts are configured. The target is then looked up when the command runs (route.ts). */
+  readonly isRouted?: boolean;
   /** For quoting a command as the user typed it. */
   readonly commandNames?: CommandNames;
 }
@@ -236,7 +238,8 @@ function lookUpTarget(
 ): ParseResult {
   const field = fieldsOf(command).find((each) => each.kind === 'target');
   const target = field === undefined ? undefined : rawArgs[field.key];
-  if (field === undefined || typeof target !== 'string') return { kind: 'ready', command, rawArgs };
+  if (field === undefined || typeof target !== 'string' || options.isRouted === true)
+    return { kind: 'ready', command, rawArgs };
   try {
     const { name, namedPath } = options.secretsFor(actor).find(target, 'read');
     // The secret's name wouldn't say which of its paths the user meant.

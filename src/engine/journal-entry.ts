@@ -3,10 +3,12 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { StoredActor } from '../core/names.ts';
+import { ViewName } from '../ports/fleet.ts';
 import type { NewLease } from '../ports/leases.ts';
 import { isFromTerminal } from './record-signature.ts';
 import type { ReadRecord, RecordKind, RecordStore } from './records.ts';
 import { closedLabel } from './records.ts';
+import { viewFormats } from './view-formats.ts';
 
 const strings = z.record(z.string(), z.string());
 
@@ -38,6 +40,8 @@ export const JournalEntry = z.strictObject({
     .optional(),
   messageRef: strings.optional(),
   continues: z.string().optional(),
+  /** Absent if the operation runs in the default view. */
+  view: ViewName.optional(),
   state: z.record(z.string(), z.unknown()),
 });
 
@@ -46,6 +50,7 @@ export type JournalEntry = z.infer<typeof JournalEntry>;
 export const journals: RecordKind<JournalEntry> = {
   role: 'journal',
   schema: JournalEntry,
+  formats: viewFormats,
   terminalMaySign: isFromTerminal,
 };
 

@@ -114,6 +114,15 @@ export interface StepContext<State> extends Context {
    * another operation holds one of the locks, and this operation then holds none.
    */
   lock(locks: readonly Lock[]): Promise<void>;
+  /**
+   * Saves a state change together with a move to another view, and returns the context for that view. The old context
+   * must not be used any more. The operation's locks are released first. Throws config-invalid if the view is no longer configured.
+   */
+  moveTo<Whole>(
+    this: StepContext<Whole>,
+    view: ViewName,
+    change: Partial<Whole>,
+  ): Promise<StepContext<Whole>>;
   /** Shows a change without saving it. Use it for progress that can be read again after a crash. */
   show(change: Partial<State>): void;
   /**
@@ -176,6 +185,8 @@ export interface StartRequest {
    * that operation's final card.
    */
   readonly continues?: string | undefined;
+  /** The view in which the steps run (default: the default view). */
+  readonly view?: ViewName | undefined;
   readonly locks: readonly Lock[];
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
@@ -288,7 +299,7 @@ export interface View extends Ports {
 
 export interface Fleet extends FleetLayout {
   /** Returns the same object for equal names. Throws config-invalid if the mount or a cluster is no longer configured. */
-  open(view: ViewName): View;
+  viewOf(view: ViewName): View;
 }
 
 /** A request, and everything needed to handle it. It is independent of Slack and HTTP. */

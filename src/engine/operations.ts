@@ -368,6 +368,7 @@ function createEntry(request: StartRequest, startedAt: string): JournalEntry {
     replyTo: request.replyTo,
     messageRef: request.messageRef,
     continues: request.continues,
+    view: request.view,
     startedAt,
     locks: [...request.locks].toSorted((a, b) => a.key.localeCompare(b.key)),
     step: 0,

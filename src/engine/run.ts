@@ -11,8 +11,7 @@ import type { Log } from '../core/log.ts';
 import { waitUntil } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { describeDuration } from '../core/time.ts';
-import type { Permissions } from '../permissions/permissions.ts';
-import { visibleNamespaces } from '../permissions/permissions.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import { cancellationId } from './cancellation.ts';
 import { copyState } from './copy-state.ts';
@@ -29,17 +28,19 @@ import type {
   OperationStatus,
   Ports,
   StepContext,
+  View,
 } from './operation.ts';
 import { openGate } from './operation.ts';
 import type { CardOptions, EditFence } from './operation-message.ts';
 import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-message.ts';
 import type { RecordStore } from './records.ts';
 import { hasUnknownFields, keepUnknownFields, parseStored } from './unknown-fields.ts';
+import type { DefaultView } from './views.ts';
+import { openStoredView, visibleInView } from './views.ts';
 
-export interface RunOptions extends Ports {
+export interface RunOptions extends DefaultView {
   readonly records: RecordStore;
   readonly createGate: CreateGate;
-  readonly permissions: Permissions;
   readonly surface: OperationSurface;
   readonly clock: Clock;
   readonly log: Log;
@@ -94,8 +95,9 @@ class OperationRun {
   readonly #call: Call;
   readonly #startedAt: number;
   /** The freeze check. It runs before each step, and the ports run it before each change. */
-  readonly #gate: Gate;
-  readonly #ports: Ports;
+  #gate: Gate = openGate;
+  /** The operation's view, with ports that pass the gate. Steps run only after `#enter` has set it. */
+  #view: View;
   /** The saved state, plus progress that is only shown. */
   #state: State;
   /** Whether a newer release has added fields to the stored state. */
@@ -122,24 +124,40 @@ class OperationRun {
     this.#startedAt = options.clock.monotonic() - Math.max(0, options.clock.now() - Date.parse(startedAt));
     this.#state = parseStored(operation.state, state);
     this.#hasUnknownFields = hasUnknownFields(operation.state, state);
-    const { touches } = operation;
+    this.#view = options;
+  }
+
+  /** Throws config-invalid if the view is no longer configured. */
+  #enter(name: ViewName | undefined): void {
+    const view = openStoredView(this.#options, name);
+    const { touches } = this.#operation;
     this.#gate =
       touches === 'no secret'
         ? openGate
-        : options.createGate(
+        : this.#options.createGate(
             () => touches(this.#state),
-            () => journal.assertHeld(),
-            options,
+            () => this.#journal.assertHeld(),
+            view,
           );
-    this.#ports = this.#gate.guard(options);
+    this.#view = { ...portsOf(this.#gate.guard(view)), permissions: view.permissions, view: view.view };
+  }
+
+  async #moveTo(view: ViewName, change: Partial<State>): Promise<StepContext<State>> {
+    await this.#lock([]);
+    this.#state = { ...this.#state, ...change };
+    this.#enter(view);
+    await this.#journal.save({ view, state: this.#stateToSave() }, this.#call);
+    this.#showProgress();
+    return this.#stepContext();
   }
 
   /** An error ends the operation. A lost lease or a shutdown only ends this pod's run of it. */
   async runSteps(): Promise<void> {
-    this.#gate.prefetch(dispatcherReadMs);
     this.#firstCard = this.#showFirst();
     let fault: JournalEntry['fault'];
     try {
+      this.#enter(this.#journal.entry.view);
+      this.#gate.prefetch(dispatcherReadMs);
       await this.#checkPermission();
       for (const [index, step] of this.#operation.steps.entries()) {
         if (index < this.#journal.entry.step) continue;
@@ -273,7 +291,7 @@ class OperationRun {
   /** Safe to repeat, because an existing reply is found by its name. */
   async #replyAtEnd(card: Card): Promise<void> {
     const { actor, requestId } = this.#journal.entry;
-    const maySee = visibleNamespaces(this.#options.permissions, actor);
+    const maySee = visibleInView(this.#options, this.#journal.entry);
     const replies = this.#operation.repliesAtEnd?.(this.#state, { card, actor, requestId, maySee }) ?? [];
     for (const [index, each] of replies.entries())
       await this.#reply(each, index === 0 ? 'has ended' : `has ended, ${index + 1}`);
@@ -302,7 +320,7 @@ class OperationRun {
   }
 
   #stepContext(): StepContext<State> {
-    const { clock, log, permissions } = this.#options;
+    const { clock, log, fleet } = this.#options;
     const { takenOver, actor, requestId, replyTo } = this.#journal.entry;
     const current = (): State => copyState(this.#state);
     return {
@@ -315,11 +333,12 @@ class OperationRun {
       call: this.#call,
       clock,
       log,
-      ...portsOf(this.#ports),
+      ...this.#view,
+      fleet,
       requestId,
       replyTo,
       messageRef: () => this.#firstCard.then(() => this.#journal.entry.messageRef),
-      permissions,
+      moveTo: ((view, change) => this.#moveTo(view, change)) as StepContext<State>['moveTo'],
       save: async (change) => {
         this.#state = { ...this.#state, ...change };
         // The next call may be a write, so read the freezes while saving.
@@ -423,7 +442,7 @@ class OperationRun {
       phase: entry.phase === 'working' && endedBy === undefined ? 'working' : 'ended',
       tookMs: entry.tookMs ?? Math.round(this.#options.clock.monotonic() - this.#startedAt),
       takenOver: entry.takenOver,
-      maySee: visibleNamespaces(this.#options.permissions, entry.actor),
+      maySee: visibleInView(this.#options, entry),
       requestId: entry.requestId,
       fault,
     };

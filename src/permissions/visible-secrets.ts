@@ -1,16 +1,18 @@
 /** Finds secrets by name, among those that the actor has permission to use. */
 
 import { closestMatch } from '../core/closest-match.ts';
+import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
-import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
+import { formatObjectName, lowerCase, Namespace, QualifiedNamespace, ResourceName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
 import type { SecretRead, SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
 import type { Workload, Workloads } from '../ports/workloads.ts';
 import type { Permission, Permissions } from './permissions.ts';
+import { namesakesOf, oneSecretOf } from './same-name.ts';
 
 export interface SecretsOptions {
   readonly actor: Actor;
@@ -64,7 +66,7 @@ export interface Secret {
   readonly dynamicRoles: readonly DynamicRole[];
   /** The location in Vault, for display: `kv/media/jellyfin`. */
   readonly where: string;
-  /** Every ExternalSecret in this cluster that reads these paths, including the target. */
+  /** Every ExternalSecret that reads these paths, including the target. */
   readonly readers: readonly SyncedSecret[];
 }
 
@@ -74,20 +76,39 @@ export interface Consumer {
   readonly reader: SyncedSecret;
 }
 
+/** Like `secretsVisibleTo`, from the ports of a view. */
+export function secretsIn(
+  view: Omit<SecretsOptions, 'actor' | 'mount'> & { readonly vault: { readonly mount: string } },
+  actor: Actor,
+): Secrets {
+  const { secretSync, workloads, permissions, vault } = view;
+  return secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
+}
+
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, workloads, permissions } = options;
   const visible = (): readonly SyncedSecret[] => findVisible(options);
   const identify: Secrets['identify'] = (target, permission, properties = []) => {
-    const found = findByName(options, target, permission, visible());
+    const found = findInClusters(options, target, permission, visible());
     permissions.require(actor, permission, { namespace: found.namespace });
-    const secret = secretOf(options, found, choosePaths(found, properties, options.mount));
+    // The name has a cluster only if the user typed one, because suggested commands must cover the same clusters.
+    const name =
+      clusterOf(target) === undefined ? withoutCluster(formatObjectName(found)) : formatObjectName(found);
+    const secret = { ...secretOf(options, found, choosePaths(found, properties, options.mount)), name };
     const all = pathsOf(found);
     if (all.length < 2 || target === secret.name) return secret;
-    return { ...secret, namedPath: all.find((path) => `${options.mount}/${lowerCase(path)}` === target) };
+    return {
+      ...secret,
+      namedPath: all.find((path) => `${options.mount}/${lowerCase(path)}` === withoutCluster(target)),
+    };
   };
   return {
     all: (namespace) =>
-      namespace === undefined ? visible() : visible().filter((each) => each.namespace === namespace),
+      namespace === undefined
+        ? visible()
+        : visible().filter(
+            (each) => each.namespace === namespace || withoutCluster(each.namespace) === namespace,
+          ),
     identify,
     find(target, permission, properties, only) {
       const secret = identify(target, permission, properties);
@@ -99,7 +120,7 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
       // permission for each path or role is checked again before it is changed.
       const roles = permission === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
       for (const role of roles) permissions.require(actor, permission, { namespace: found.namespace, role });
-      return isNarrowed ? secretOf(options, found, paths) : secret;
+      return isNarrowed ? { ...secretOf(options, found, paths), name: secret.name } : secret;
     },
     consumersOf: (readers) => readers.flatMap((reader) => consumersOf(workloads, reader)),
   };
@@ -164,6 +185,33 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
+/** Without a cluster, a name stands for its ExternalSecrets in all the clusters where the actor has the permission. */
+function findInClusters(
+  options: SecretsOptions,
+  target: string,
+  permission: Permission,
+  visible: readonly SyncedSecret[],
+): SyncedSecret {
+  const { secretSync, permissions, actor } = options;
+  const cluster = clusterOf(target);
+  if (cluster !== undefined)
+    return findByName(
+      options,
+      target,
+      permission,
+      visible.filter((each) => clusterOf(each.namespace) === cluster),
+    );
+  const found = findByName(options, target, permission, visible);
+  const isAllowed = ({ namespace }: SyncedSecret): boolean =>
+    permissions.allows(actor, permission, { namespace });
+  return oneSecretOf(namesakesOf(secretSync, found).filter(isAllowed)) ?? found;
+}
+
+/** `namespace/name`, without a cluster. */
+function plainName(secret: ObjectName): string {
+  return withoutCluster(formatObjectName(secret));
+}
+
 function findByName(
   options: SecretsOptions,
   target: string,
@@ -171,27 +219,29 @@ function findByName(
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
   const prefix = `${options.mount}/`;
-  if (!target.includes('/')) return findByShortName(target, visible);
-  if (!target.startsWith(prefix) || visible.some((each) => formatObjectName(each) === target))
+  const typed = withoutCluster(target);
+  if (!typed.includes('/')) return findByShortName(target, visible);
+  if (!typed.startsWith(prefix) || visible.some((each) => plainName(each) === typed))
     return findByFullName(options, target, permission, visible);
-  const path = target.slice(prefix.length);
+  const path = typed.slice(prefix.length);
   const readers = visible.filter((each) => pathsOf(each).some((read) => lowerCase(read) === path));
   // If several ExternalSecrets read the path, prefer the one with the same name as the path.
-  const found = readers.find((each) => formatObjectName(each) === path) ?? onlyOne(target, readers);
-  return found ?? findByName(options, path, permission, visible);
+  const found = readers.find((each) => plainName(each) === path) ?? onlyOne(target, readers);
+  return found ?? findByName(options, inCluster(clusterOf(target), path), permission, visible);
 }
 
 /** Returns the only match, or undefined if there is none. Throws ambiguous-secret if there are several. */
 function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret | undefined {
-  if (found.length < 2) return found[0];
-  const candidates = found.map(formatObjectName);
+  const candidates = [...new Set(found.map(plainName))].map((name) => inCluster(clusterOf(target), name));
+  if (candidates.length < 2) return found[0];
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `looking for ${quote(target)}`,
-    wrong: `${found.length} secrets have that name: ${candidates.join(', ')}`,
+    wrong: `${candidates.length} secrets have that name: ${candidates.join(', ')}`,
     state: 'Nothing changed.',
-    next: 'Say which, with its namespace.',
+    next: 'Specify the namespace too.',
     candidates,
+    argument: 'target',
   });
 }
 
@@ -202,14 +252,15 @@ function findByFullName(
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
   const [first = '', second = '', ...more] = target.split('/');
-  const namespace = Namespace.safeParse(first);
+  const namespace = QualifiedNamespace.safeParse(first);
   const name = ResourceName.safeParse(second);
   if (!namespace.success || !name.success || more.length > 0) throw invalidTarget(target);
   // Check the permission first, so that the error doesn't reveal what is in the namespace.
   permissions.require(actor, permission, { namespace: namespace.data });
   const objectName = { namespace: namespace.data, name: name.data };
   const makes = (each: SyncedSecret): boolean =>
-    each.namespace === objectName.namespace && each.targetSecret === objectName.name;
+    withoutCluster(each.namespace) === withoutCluster(objectName.namespace) &&
+    each.targetSecret === objectName.name;
   const found = secretSync.externalSecret(objectName) ?? visible.find(makes);
   if (found === undefined)
     throw noSuchSecret(target, similarNames(secretSync, permissions, actor, objectName));
@@ -222,7 +273,7 @@ function invalidTarget(target: string): ChatelaineError {
     doing: `looking for ${quote(target)}`,
     wrong: `${quote(target)} is not a valid name`,
     state: 'Nothing changed.',
-    next: 'Name a secret as `media/jellyfin`, or as `jellyfin` if there is only one.',
+    next: 'Specify a secret as `media/jellyfin`, or as `jellyfin` if the name is unique.',
   });
 }
 
@@ -235,7 +286,7 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
     state: 'Nothing changed.',
     next:
       similarNames.length === 0
-        ? say`${suggest('/secret list')} shows what there is.`
+        ? say`To see all secrets, run ${suggest('/secret list')}.`
         : `Did you mean ${shown}?`,
     ...(similarNames.length === 0 ? {} : { candidates: similarNames }),
   });
@@ -259,16 +310,17 @@ function closestMatches(typed: string, names: readonly string[]): readonly strin
 }
 
 function findByShortName(target: string, visible: readonly SyncedSecret[]): SyncedSecret {
-  if (!ResourceName.safeParse(target).success) throw invalidTarget(target);
-  const named = visible.filter((each) => each.name === target);
+  const name = withoutCluster(target);
+  if (!ResourceName.safeParse(name).success) throw invalidTarget(target);
+  const named = visible.filter((each) => each.name === name);
   const found = onlyOne(
     target,
-    named.length > 0 ? named : visible.filter((each) => each.targetSecret === target),
+    named.length > 0 ? named : visible.filter((each) => each.targetSecret === name),
   );
   if (found === undefined) {
-    const like = visible.filter((each) => each.name.includes(target)).map(formatObjectName);
+    const like = visible.filter((each) => each.name.includes(name)).map(formatObjectName);
     const likely = closestMatch(
-      target,
+      name,
       visible.map((each) => each.name),
     );
     const spelled = visible.filter((each) => each.name === likely).map(formatObjectName);
@@ -290,7 +342,7 @@ function choosePaths(
       doing: `looking for ${formatObjectName(secret)}`,
       wrong: `its ExternalSecret names no path in ${mount}`,
       state: 'Nothing changed.',
-      next: 'It reads by search, or from another store. Name a secret that reads a path.',
+      next: 'It uses `find`, or reads from another store. Specify a secret that reads a fixed path.',
     });
   }
   if (properties.length === 0 || paths.length === 1) return paths;
@@ -333,7 +385,10 @@ function secretOf(
       ...staticRoles.map(credentialsPath),
       ...dynamicRoles.map(newUserPath),
     ].join(', '),
-    readers: [...readers.values()].toSorted(byName),
+    // The port lists the clusters in rollout order, which is kept.
+    readers: [...Map.groupBy(readers.values(), ({ namespace }) => clusterOf(namespace)).values()].flatMap(
+      (group) => group.toSorted(byName),
+    ),
   };
 }
 
@@ -367,7 +422,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     doing: `looking for ${secret.name}`,
     wrong: `it reads ${secret.paths.length} paths: ${described.join('; ')}`,
     state: 'Nothing changed.',
-    next: 'Name a property: that decides the path.',
+    next: 'Specify a key, so that Chatelaine can tell which path you mean.',
     candidates: [secret.name],
   });
 }

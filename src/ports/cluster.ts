@@ -65,11 +65,15 @@ export function resumeCommand(
 
 /** A warning to show with answers that come from a cache that is stale or can't be filled. Empty if all is well. */
 export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly string[] {
-  const { problems, unsupported } = cluster.health();
+  const { problems, unsupported, unseen = [] } = cluster.health();
   if (unsupported !== undefined)
     return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
   const [first, ...more] = problems;
   if (first === undefined) return [];
+  if (unseen.length > 0)
+    return [
+      `Chatelaine can’t see cluster ${unseen.join(' or ')} right now, so this may be incomplete or outdated (${first}).`,
+    ];
   const others = more.length === 0 ? '' : `, and ${more.length} more`;
   return [`The cluster can't be watched right now, so this is how it was last seen (${first}${others}).`];
 }

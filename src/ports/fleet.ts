@@ -57,3 +57,10 @@ export function defaultView({ main, home }: FleetLayout): ViewName {
 export function mountOf({ mounts }: FleetLayout, view: ViewName): FleetMount | undefined {
   return mounts.find(({ vault, mount }) => vault === view.vault && mount === view.mount);
 }
+
+/** One of several secrets that have the same name in different clusters, each with its own value. */
+export interface Stage {
+  readonly view: ViewName;
+  /** The secret's name with its cluster, such as `staging:media/jellyfin`. */
+  readonly target: string;
+}

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { commandExample } from '../core/message.ts';
 import { describeLockOut } from '../delivery/login-cards.ts';
 import { findProblem } from '../delivery/problem-cards.ts';
-import { deliveryFields } from '../delivery/state.ts';
+import { deliveryFields, hasFailure } from '../delivery/state.ts';
 import { visibilityFor, visibleState } from '../delivery/visible-state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import type { BatchState, ItemRotation } from './batch-state.ts';
@@ -24,11 +24,7 @@ export function hasWritten({ current }: Pick<BatchState, 'current'>): boolean {
 
 /** Whether a sync, a database update or a rollout of the running rotation failed or timed out. */
 export function hasFailedDelivery({ current }: Pick<BatchState, 'current'>): boolean {
-  if (!hasWritten({ current })) return false;
-  const { readers, databaseUsers, consumers } = Delivery.parse(current);
-  return [...readers, ...databaseUsers, ...consumers].some(
-    ({ state }) => state === 'failed' || state === 'late',
-  );
+  return hasWritten({ current }) && hasFailure(Delivery.parse(current));
 }
 
 /** Removes the objects that the requester may not see from the running rotation, so that no message names them. */

@@ -41,6 +41,11 @@ export function kindFor(request: RotationRequest, kinds = rotationKinds): Rotati
   return kind;
 }
 
+/** Returns the kind of rotation whose operation has this name. */
+export function kindNamed(name: string): RotationKind | undefined {
+  return rotationKinds.find(({ operation }) => operation.kind === name);
+}
+
 /**
  * Finds the kind of a batch's running rotation by testing its state against each kind's schema. The journal doesn't
  * store the kind, so no state may match two schemas.

@@ -13,6 +13,7 @@ import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../permissions/visible-certificates.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
+import type { Stage } from '../ports/fleet.ts';
 import { findSecretToChange } from '../secrets/choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-cards.ts';
@@ -21,6 +22,8 @@ import type { RecipeOptions } from './kind-definition.ts';
 import { previewOrStartBatch } from './start-batch.ts';
 import type { RotationContext } from './start-rotation.ts';
 import { startRotation } from './start-rotation.ts';
+import type { StagedContext } from './start-staged.ts';
+import { startStaged } from './start-staged.ts';
 
 export interface RotateArguments extends RecipeOptions {
   readonly target: string;
@@ -36,7 +39,9 @@ export interface RotateArguments extends RecipeOptions {
   readonly confirm?: boolean;
 }
 
-interface RotateContext extends RotationContext {
+interface RotateContext extends RotationContext, StagedContext {
+  /** Set if the target has its own value in each cluster. */
+  readonly stages?: readonly Stage[] | undefined;
   /** Builds the command that a button runs to rotate with these arguments. */
   formatCommand(args: RotateArguments): string;
 }
@@ -45,7 +50,45 @@ export async function rotateTarget(context: RotateContext, args: RotateArguments
   if (/[*,]/.test(args.target)) return rotateAsBatch(context, args);
   const { confirm: _confirm, before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
-  return rotateOne(context, forOne);
+  return context.stages === undefined
+    ? rotateOne(context, forOne)
+    : rotateStages(context, context.stages, forOne);
+}
+
+function rotateStages(
+  context: RotateContext,
+  stages: readonly Stage[],
+  args: Omit<RotateArguments, 'confirm' | 'before'>,
+): Promise<Answer> {
+  const {
+    target: _target,
+    properties,
+    restart,
+    reason,
+    location,
+    overlap,
+    regenerate,
+    path,
+    ...format
+  } = args;
+  const options = { properties: [...properties], reason, location, overlap, regenerate, path };
+  const request = {
+    action: 'rotate',
+    mode: restartModeOf(restart),
+    recipeOptions: withoutUndefined(format),
+    ...options,
+  } as const;
+  return startStaged(context, stages, request, async (error, { view, target }) => {
+    if (error.code !== 'location-unknown') return undefined;
+    const inStage = {
+      ...context,
+      ...context.inView(view),
+      // The answer's button rotates every stage.
+      formatCommand: (values: RotateArguments) => context.formatCommand({ ...values, target: args.target }),
+    };
+    const secret = await findSecretToChange(inStage, { target, permission: 'rotate', properties, path });
+    return { card: askLocation(inStage, secret, error, args), facts: () => errorFacts(error) };
+  });
 }
 
 /** Ignoring `--before` would rotate a value that the user meant to keep. */

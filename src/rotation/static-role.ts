@@ -115,7 +115,7 @@ export const staticRoleRotation = defineRotation({
     touches: touchedByRole,
     timeToVerifyMs,
     isPending: ({ rotation }) => rotation.state === 'waiting',
-    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
+    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }], revokesOldValue: true }),
   },
 });
 

@@ -3,6 +3,7 @@
 import type { Call } from '../core/call.ts';
 import type { LinkState } from '../core/link-state.ts';
 import type { Actor, PropertyName } from '../core/names.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
 
@@ -29,6 +30,8 @@ export interface ValueRequest {
   readonly requestId: string;
   /** For the handler. Plain data, never a value. */
   readonly state: Readonly<Record<string, unknown>>;
+  /** The view in which the values are written (default: the default view). */
+  readonly view?: ViewName | undefined;
 }
 
 /** The description of the request that the page shows. */

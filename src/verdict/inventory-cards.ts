@@ -1,6 +1,7 @@
 /** Describes an inventory on a card: what was checked, and what remains open. */
 
 import { sentence } from '../core/card.ts';
+import { clusterOf } from '../core/cluster-names.ts';
 import { count, nameOrCount, plural } from '../core/text.ts';
 import type { Holder, Inventory } from './inventory.ts';
 import { verdictOf } from './verdict.ts';
@@ -57,7 +58,8 @@ export function scopeLine(inventory: Inventory): string {
     return length === 0 ? [] : [count(length, noun)];
   });
   const found = checked.length === 0 ? '' : `: ${checked.join(', ')}`;
-  return `Only this cluster was checked${found}.`;
+  const namesCluster = inventory.some(({ namespace = '' }) => clusterOf(namespace) !== undefined);
+  return `Only ${namesCluster ? 'the configured clusters were' : 'this cluster was'} checked${found}.`;
 }
 
 /** Explains a success in which no running workload was verified. Returns no lines otherwise. */

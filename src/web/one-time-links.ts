@@ -14,6 +14,8 @@ import type { LinkState } from '../core/link-state.ts';
 import { PropertyName, StoredActor } from '../core/names.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import { viewFormats } from '../engine/view-formats.ts';
+import { ViewName } from '../ports/fleet.ts';
 import type { ValueRequest, ValueRequests } from '../secrets/value-request.ts';
 
 export interface RequestStoreOptions {
@@ -62,6 +64,7 @@ const StoredRequest = z.strictObject({
   state: z.record(z.string(), z.unknown()),
   expires: z.iso.datetime(),
   spent: z.boolean(),
+  view: ViewName.optional(),
 });
 
 type StoredRequest = z.infer<typeof StoredRequest>;
@@ -70,6 +73,7 @@ export const valueRequests: RecordKind<StoredRequest> = {
   role: 'value-request',
   schema: StoredRequest,
   id: ({ hash }) => requestId(hash),
+  formats: viewFormats,
   terminalMaySign: isFromTerminal,
 };
 

@@ -30,7 +30,7 @@ test.each([
   ['/keys list --help', '/keys list --overdue'],
   ['/keys rotate --nonsense', '/keys rotate was not run'],
   ['/keys statsu', 'There is no command “/keys statsu”'],
-  ['/keys status nothing/there', '`/keys list` shows what there is.'],
+  ['/keys status nothing/there', 'To see all secrets, run `/keys list`.'],
   ['/bao doctor', '/bao doctor --all'],
 ])('the answer to %s uses the configured names', async (line, expected) => {
   const { text } = await ask(world, line);

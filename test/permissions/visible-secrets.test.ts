@@ -106,14 +106,14 @@ describe('find', () => {
   test.each([
     ['jelly', 'Did you mean media/jellyfin?'],
     ['home/jellyfin', 'Did you mean media/jellyfin?'],
-    ['nothing', '`/secret list` shows what there is.'],
+    ['nothing', 'To see all secrets, run `/secret list`.'],
   ])('%s does not exist: %s', (target, next) => {
     expect(faultOf(target)).toMatchObject({ code: 'no-such-secret', next });
   });
 
   test('suggests only secrets that the person may see', () => {
-    expect(faultOf('media/dex', mediaPerson).next).toBe('`/secret list` shows what there is.');
-    expect(faultOf('galler', mediaPerson).next).toBe('`/secret list` shows what there is.');
+    expect(faultOf('media/dex', mediaPerson).next).toBe('To see all secrets, run `/secret list`.');
+    expect(faultOf('galler', mediaPerson).next).toBe('To see all secrets, run `/secret list`.');
   });
 
   test.each([

@@ -42,16 +42,16 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
     fill: [['chatelaine', 'deploy/chatelaine']],
     fails: noNode,
   },
-  'kubectl patch ${} ${} -n ${} --type merge -p \'{"spec":{"suspend":false}}\'': {
+  'kubectl patch ${} ${} ${} --type merge -p \'{"spec":{"suspend":false}}\'': {
     fill: [
-      ['cronjob', 'vault-snapshots', 'vault-snapshots'],
-      ['kustomization', 'apps', 'flux-system'],
-      ['gitrepository', 'apps', 'flux-system'],
+      ['cronjob', 'vault-snapshots', '-n vault-snapshots'],
+      ['kustomization', 'apps', '-n flux-system'],
+      ['gitrepository', 'apps', '-n flux-system'],
     ],
   },
   'kubectl get kustomizations,gitrepositories -A': {},
-  'kubectl annotate helmrelease ${} -n ${} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"': {
-    fill: [['app', 'default']],
+  'kubectl annotate helmrelease ${} ${} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"': {
+    fill: [['app', '-n default']],
   },
   'kubectl describe clusterissuers,issuers -A': {},
   'kubectl describe externalsecret -n ${} ${}': { fill: [['default', 'app']] },

@@ -12,7 +12,10 @@ import { Member, unqualify } from './member.ts';
 import { askReachable, Members } from './members.ts';
 
 /** `clusters` is in rollout order, and must not be empty. The namespaces of `focus` stay unqualified. */
-export function federate(clusters: ReadonlyMap<ClusterName, ClusterPorts>, focus?: ClusterName): ClusterPorts {
+export function federate(
+  clusters: ReadonlyMap<ClusterName, ClusterPorts>,
+  focus?: ClusterName,
+): ClusterPorts {
   const members = new Members([...clusters].map(([name, ports]) => new Member(name, ports, name === focus)));
   const primary = members.focus ?? members.all[0];
   if (primary === undefined) throw new Error('a view needs a cluster');
@@ -44,7 +47,9 @@ function federateCluster(members: Members, primary: Member): Cluster {
     async namespaces(call) {
       const clusters = members.focus === undefined ? members.all : [members.focus];
       const lists = await askReachable(clusters, async (member) =>
-        (await member.request(({ cluster }) => cluster.namespaces(call)))?.map((each) => member.qualifyName(each)),
+        (await member.request(({ cluster }) => cluster.namespaces(call)))?.map((each) =>
+          member.qualifyName(each),
+        ),
       );
       const isComplete = lists.length === clusters.length && !lists.includes(undefined);
       return isComplete ? lists.flatMap((each) => each ?? []) : undefined;
@@ -55,7 +60,9 @@ function federateCluster(members: Members, primary: Member): Cluster {
       // The policy is tested again before each change, so a plan needn't wait for a cluster that is unreachable.
       if (problem !== undefined) return { state: 'unknown', why: problem, isTransient: true };
       const status = await member.request(({ cluster }) => cluster.policyStatus(kind, call));
-      return status.state === 'enforced' ? status : { ...status, why: `in cluster ${member.name}, ${status.why}` };
+      return status.state === 'enforced'
+        ? status
+        : { ...status, why: `in cluster ${member.name}, ${status.why}` };
     },
   };
 }

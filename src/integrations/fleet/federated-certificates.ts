@@ -34,7 +34,9 @@ export function federateCertificates(members: Members): Certificates {
       return found.flat();
     },
     lastRequest: async (name, call) =>
-      members.of(name.namespace).request(({ certificates }) => certificates.lastRequest(unqualify(name), call)),
+      members
+        .of(name.namespace)
+        .request(({ certificates }) => certificates.lastRequest(unqualify(name), call)),
     renew: async (ticket, call) =>
       members
         .of(ticket.name.namespace)
@@ -42,7 +44,9 @@ export function federateCertificates(members: Members): Certificates {
     awaitRenewed: async (ticket, call) =>
       members
         .of(ticket.name.namespace)
-        .request(({ certificates }) => certificates.awaitRenewed({ ...ticket, name: unqualify(ticket.name) }, call)),
+        .request(({ certificates }) =>
+          certificates.awaitRenewed({ ...ticket, name: unqualify(ticket.name) }, call),
+        ),
   };
 }
 

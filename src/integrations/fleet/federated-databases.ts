@@ -11,7 +11,10 @@ export function federateDatabases(members: Members): Databases {
    * Asks each cluster about its own ExternalSecrets. A cluster that is known to be unreachable is left out. A password
    * that only its database uses then counts as one that nothing sets, and such a password is not rotated.
    */
-  function askOwners<T>(change: ValueChange, ask: (member: Member, own: ValueChange) => Promise<T>): Promise<T[]> {
+  function askOwners<T>(
+    change: ValueChange,
+    ask: (member: Member, own: ValueChange) => Promise<T>,
+  ): Promise<T[]> {
     const byOwner = Map.groupBy(change.readers, ({ namespace }) => members.of(namespace));
     const reachable = [...byOwner].filter(([member]) => member.isFocus || member.problems().length === 0);
     return Promise.all(
@@ -22,7 +25,9 @@ export function federateDatabases(members: Members): Databases {
   return {
     async databasesIn(namespace, call) {
       const member = members.of(namespace);
-      const found = await member.request(({ databases }) => databases.databasesIn(withoutCluster(namespace), call));
+      const found = await member.request(({ databases }) =>
+        databases.databasesIn(withoutCluster(namespace), call),
+      );
       return found.map(member.qualify);
     },
     async databaseUsers(change, call) {
@@ -48,6 +53,8 @@ export function federateDatabases(members: Members): Databases {
     seenSecret: async (user, call) =>
       members.of(user.namespace).request(({ databases }) => databases.seenSecret(unqualify(user), call)),
     awaitPassword: async (user, before, call) =>
-      members.of(user.namespace).request(({ databases }) => databases.awaitPassword(unqualify(user), before, call)),
+      members
+        .of(user.namespace)
+        .request(({ databases }) => databases.awaitPassword(unqualify(user), before, call)),
   };
 }

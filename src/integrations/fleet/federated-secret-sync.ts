@@ -12,12 +12,16 @@ export function federateSecretSync(members: Members): SecretSync {
     clusters: readonly Member[],
     list: (port: SecretSync) => readonly T[],
   ): readonly T[] =>
-    collect(clusters, (member) => member.read(({ secretSync }) => list(secretSync)).map(member.qualify)).flat();
+    collect(clusters, (member) =>
+      member.read(({ secretSync }) => list(secretSync)).map(member.qualify),
+    ).flat();
 
   return {
     externalSecrets: cachedExternalSecrets(members),
     externalSecret: (name) =>
-      listIn(members.candidates(name.namespace), (port) => [port.externalSecret(unqualify(name)) ?? []].flat())[0],
+      listIn(members.candidates(name.namespace), (port) =>
+        [port.externalSecret(unqualify(name)) ?? []].flat(),
+      )[0],
     secretOwners: (namespace) =>
       listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace))),
     readersOf: (path) => listIn(members.all, (port) => port.readersOf(path)),
@@ -49,7 +53,9 @@ export function federateSecretSync(members: Members): SecretSync {
     },
     async forceSync(target, mark, call) {
       const member = members.of(target.namespace);
-      const ticket = await member.request(({ secretSync }) => secretSync.forceSync(unqualify(target), mark, call));
+      const ticket = await member.request(({ secretSync }) =>
+        secretSync.forceSync(unqualify(target), mark, call),
+      );
       return { ...ticket, name: member.qualify(ticket.name) };
     },
     awaitSync: async (ticket, call) =>
@@ -59,7 +65,9 @@ export function federateSecretSync(members: Members): SecretSync {
     async revalidateStore(store, mark, call) {
       // A ClusterSecretStore's name doesn't say which cluster it is in, and validating it again is harmless.
       const isHere = (member: Member): boolean =>
-        listIn([member], (port) => port.stores()).some(({ kind, name }) => kind === store.kind && name === store.name);
+        listIn([member], (port) => port.stores()).some(
+          ({ kind, name }) => kind === store.kind && name === store.name,
+        );
       const owners =
         store.namespace === undefined
           ? collect(members.all, (member) => (isHere(member) ? [member] : [])).flat()

@@ -24,11 +24,15 @@ export function federateWorkloads(members: Members): Workloads {
   return {
     workloadsUsing: (namespace, secret) =>
       collect(members.candidates(namespace), (member) =>
-        member.read(({ workloads }) => workloads.workloadsUsing(withoutCluster(namespace), secret)).map(member.qualify),
+        member
+          .read(({ workloads }) => workloads.workloadsUsing(withoutCluster(namespace), secret))
+          .map(member.qualify),
       ).flat(),
     async otherHolders(locations, call) {
       const found = members.all.map((member) => {
-        const secrets = locations.secrets.filter(({ namespace }) => members.candidates(namespace).includes(member));
+        const secrets = locations.secrets.filter(({ namespace }) =>
+          members.candidates(namespace).includes(member),
+        );
         return holdersIn(member, { ...locations, secrets: secrets.map(unqualify) }, call);
       });
       return (await Promise.all(found)).flat();
@@ -38,7 +42,9 @@ export function federateWorkloads(members: Members): Workloads {
     awaitRollout: async (ticket, call) =>
       members
         .of(ticket.workload.namespace)
-        .request(({ workloads }) => workloads.awaitRollout({ ...ticket, workload: unqualify(ticket.workload) }, call)),
+        .request(({ workloads }) =>
+          workloads.awaitRollout({ ...ticket, workload: unqualify(ticket.workload) }, call),
+        ),
   };
 }
 

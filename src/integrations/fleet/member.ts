@@ -1,7 +1,7 @@
 /** One cluster of a view: its ports, and the translation between its own namespaces and the view's. */
 
 import { inCluster, withoutCluster } from '../../core/cluster-names.ts';
-import { adviceOf, ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { amendError, isKnownError } from '../../core/errors.ts';
 import type { ClusterName } from '../../core/names.ts';
 import type { Certificates } from '../../ports/certificates.ts';
 import type { Cluster } from '../../ports/cluster.ts';
@@ -79,12 +79,13 @@ export class Member {
   /** Errors that don't come from the cluster, such as the reason for an abort, stay as they are. */
   #named(error: unknown): unknown {
     if (!isKnownError(error) || !/^(?:kubernetes-|policy-|cache-)/.test(error.code)) return error;
-    const wrong = `in cluster ${this.name}, ${error.wrong}`;
-    return new ChatelaineError({ ...error, wrong, next: adviceOf(error) });
+    return amendError(error, { wrong: `in cluster ${this.name}, ${error.wrong}` });
   }
 }
 
 /** Returns an object of the view with the namespace that its own cluster knows. */
 export function unqualify<T extends Namespaced>(object: T): T {
-  return object.namespace?.includes(':') ? { ...object, namespace: withoutCluster(object.namespace) } : object;
+  return object.namespace?.includes(':')
+    ? { ...object, namespace: withoutCluster(object.namespace) }
+    : object;
 }

@@ -34,7 +34,8 @@ export class Members {
           ? `${namespace} doesn’t say which cluster it is in`
           : `cluster ${cluster} is not configured for this Vault`,
       state: 'Nothing changed in that cluster.',
-      next: cluster === undefined ? 'Put the cluster in front of it.' : 'Check `clusters` in the configuration.',
+      next:
+        cluster === undefined ? 'Put the cluster in front of it.' : 'Check `clusters` in the configuration.',
     });
   }
 

@@ -1,0 +1,70 @@
+/** Gives a command the ports, permissions and caches of the view in which it runs. */
+
+import type { Actor } from '../core/names.ts';
+import type { View } from '../engine/operation.ts';
+import { operationsInView } from '../engine/views.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
+import type { Stage, ViewName } from '../ports/fleet.ts';
+import { defaultView } from '../ports/fleet.ts';
+import type { Vault } from '../ports/vault.ts';
+import { MetadataInventory } from '../rotation/inventory.ts';
+import type { Command, CommandContext } from './command.ts';
+import { fieldsOf } from './fields.ts';
+import type { Route } from './route.ts';
+import { assertOneStage, routeTarget } from './route.ts';
+
+type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
+
+export class RequestViews {
+  /** Each mount has one inventory, because an inventory caches metadata by path. */
+  readonly #inventories = new WeakMap<Vault, MetadataInventory>();
+
+  inventoryOf(options: Pick<CommandContext, 'vault' | 'clock' | 'records'>): MetadataInventory {
+    const inventory = this.#inventories.get(options.vault) ?? new MetadataInventory(options);
+    this.#inventories.set(options.vault, inventory);
+    return inventory;
+  }
+
+  /** `base` has the default view. Throws bad-argument or ambiguous-secret if the target doesn't select a view. */
+  contextFor(base: BaseContext, command: Command, args: unknown): CommandContext {
+    const route = routeOf(base, command, args);
+    if (route !== undefined && command.acceptsStages !== true) assertOneStage(route);
+    const context = this.#enter(base, route?.view, route?.stages);
+    // The dispatcher has only checked that the actor has the permission in some cluster.
+    if (route !== undefined && command.spansMounts !== true)
+      context.permissions.require(base.actor, command.permission, {});
+    return context;
+  }
+
+  #enter(base: BaseContext, name: ViewName | undefined, stages?: readonly Stage[]): CommandContext {
+    const view: View = (name && base.fleet?.viewOf(name)) ?? base;
+    const { valueRequests } = base;
+    return {
+      ...base,
+      ...view,
+      stages,
+      secrets: secretsIn(view, base.actor),
+      rotations: this.inventoryOf({ ...base, vault: view.vault }),
+      operations: operationsInView(base.operations, name),
+      valueRequests:
+        name === undefined || valueRequests === undefined
+          ? valueRequests
+          : { ...valueRequests, ask: (request, call) => valueRequests.ask({ ...request, view: name }, call) },
+      inView: (other) => this.#enter(base, other),
+    };
+  }
+}
+
+function routeOf(
+  { fleet, actor }: Pick<CommandContext, 'fleet'> & { readonly actor: Actor },
+  command: Command,
+  args: unknown,
+): Route | undefined {
+  if (fleet === undefined) return undefined;
+  const chosen = command.viewFor?.(fleet, args, actor);
+  if (chosen !== undefined) return { view: chosen };
+  const field = fieldsOf(command).find(({ kind }) => kind === 'target');
+  const target = field && (args as Readonly<Record<string, unknown>>)[field.key];
+  if (typeof target !== 'string') return { view: defaultView(fleet) };
+  return routeTarget(fleet, { actor, target, permission: command.permission });
+}

@@ -1,0 +1,170 @@
+/** Chooses the view in which a command runs, if several clusters, Vaults or mounts are configured. */
+
+import { closestMatch } from '../core/closest-match.ts';
+import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor, ClusterName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { quote } from '../core/sanitize.ts';
+import type { Fleet } from '../engine/operation.ts';
+import type { Permission } from '../permissions/permissions.ts';
+import { differentPerCluster } from '../permissions/same-name.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
+import type { FleetMount, Stage, ViewName } from '../ports/fleet.ts';
+import { viewOfMount } from '../ports/fleet.ts';
+
+export interface Route {
+  readonly view: ViewName;
+  /** Set if the name has different values in different clusters. In rollout order; `view` is the first one's. */
+  readonly stages?: readonly Stage[];
+}
+
+export interface TargetRequest {
+  readonly actor: Actor;
+  readonly target: string;
+  readonly permission: Permission;
+}
+
+/** The result of looking for the target in one mount. */
+interface Lookup {
+  readonly view: ViewName;
+  readonly mount: FleetMount;
+  /** The matching secrets, each named with its cluster. */
+  readonly names: readonly string[];
+  readonly secret?: Secret;
+  readonly error?: ChatelaineError;
+}
+
+/**
+ * Finds the mount that has the target. If none has, returns the view in which the command will give the most helpful
+ * error, or find a certificate. Makes no request. Throws bad-argument, ambiguous-secret.
+ */
+export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
+  const only = clusterNamedBy(fleet, request.target);
+  const lookups = fleet.mounts
+    .filter(({ clusters }) => only === undefined || clusters.includes(only))
+    .map((mount) => lookUp(fleet, mount, { ...viewOfMount(mount), ...(only && { only }) }, request));
+  const found = lookups.filter(({ names }) => names.length > 0);
+  const unclear = lookups.filter(
+    ({ names, error }) => names.length === 0 && error?.code === 'ambiguous-secret',
+  );
+  const [first] = found;
+  if (first === undefined) return { view: mostHelpful(lookups).view };
+  const stages = found
+    .flatMap(({ view, names }) => names.map((target) => ({ view, target })))
+    .toSorted((a, b) => positionOf(fleet, a) - positionOf(fleet, b));
+  assertOneName(request.target, [...stages.map(({ target }) => target), ...unclear.flatMap(candidatesOf)]);
+  assertOneMount(found);
+  if (only === undefined && request.permission !== 'read') assertNoneMissed(fleet, lookups, stages);
+  return { view: stages[0]?.view ?? first.view, ...(stages.length > 1 && { stages }) };
+}
+
+/** Returns the cluster in front of a typed name, if there is one. Throws bad-argument if it isn't configured. */
+export function clusterNamedBy(
+  { clusters }: Pick<Fleet, 'clusters'>,
+  target: string,
+): ClusterName | undefined {
+  const cluster = clusterOf(target);
+  if (cluster === undefined || clusters.includes(cluster)) return cluster;
+  const likely = closestMatch(cluster, clusters);
+  const known =
+    clusters.length === 0
+      ? 'The configuration lists no clusters.'
+      : `The clusters are ${clusters.join(', ')}.`;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    doing: `looking for ${quote(target)}`,
+    wrong: `there is no cluster ${quote(cluster)}`,
+    state: 'Nothing changed.',
+    next: likely === undefined ? known : `Did you mean ${likely}?`,
+  });
+}
+
+function lookUp(fleet: Fleet, mount: FleetMount, view: ViewName, request: TargetRequest): Lookup {
+  try {
+    const secret = secretsIn(fleet.viewOf(view), request.actor).identify(request.target, request.permission);
+    return { view, mount, secret, names: [formatObjectName(secret.target)] };
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    const isPerCluster = error.code === 'ambiguous-secret' && haveOneName(error.candidates ?? []);
+    return { view, mount, error, names: isPerCluster ? candidatesOf({ error }) : [] };
+  }
+}
+
+function candidatesOf({ error }: Pick<Lookup, 'error'>): readonly string[] {
+  return error?.candidates ?? [];
+}
+
+function haveOneName(names: readonly string[]): boolean {
+  return new Set(names.map(withoutCluster)).size === 1;
+}
+
+function positionOf({ clusters }: Fleet, { target }: Stage): number {
+  return clusters.indexOf(clusterOf(target) as ClusterName);
+}
+
+/** A cluster that can't be seen may have the secret, so its error says more than "no such secret" does. */
+const errorsByHelpfulness = ['ambiguous-secret', 'cache-not-ready', 'no-such-secret', 'not-permitted'];
+
+function mostHelpful(lookups: readonly Lookup[]): Lookup {
+  const rank = ({ error }: Lookup): number => {
+    const index = errorsByHelpfulness.indexOf(error?.code ?? '');
+    return (index < 0 ? errorsByHelpfulness.length : index) - (error?.candidates === undefined ? 0 : 0.5);
+  };
+  return lookups.reduce((best, each) => (rank(each) < rank(best) ? each : best));
+}
+
+function assertOneName(target: string, names: readonly string[]): void {
+  if (haveOneName(names)) return;
+  throw choose(target, `${names.length} secrets have that name: ${names.join(', ')}`, names);
+}
+
+/** One ExternalSecret can read several mounts. A command changes only one, which the user selects by its path. */
+function assertOneMount(found: readonly Lookup[]): void {
+  const [[name, mounts] = []] = [...Map.groupBy(found, ({ names }) => names[0])].filter(
+    ([, all]) => all.length > 1,
+  );
+  if (name === undefined || mounts === undefined) return;
+  const paths = mounts.flatMap(({ mount, secret }) =>
+    (secret?.paths ?? []).map((path) => inCluster(clusterOf(name), `${mount.mount}/${path}`)),
+  );
+  throw choose(name, `it reads several mounts: ${paths.join(', ')}`, paths);
+}
+
+/**
+ * A cluster that was never loaded may have a secret of this name with its own value. Changing only the others would
+ * look as if all had been changed.
+ */
+function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: readonly Stage[]): void {
+  const unloaded = (some: readonly Lookup[]): readonly ClusterName[] =>
+    some.flatMap(({ view }) => fleet.viewOf(view).cluster.health().unloaded ?? []);
+  // The delivery itself reports the unseen clusters of its own mount.
+  const reported = unloaded(lookups.filter(({ names }) => names.length > 0));
+  const missed = unloaded(lookups).find((cluster) => !reported.includes(cluster));
+  if (missed === undefined) return;
+  const names = stages.map(({ target }) => target);
+  const name = withoutCluster(names[0] ?? '');
+  throw choose(
+    name,
+    `Chatelaine can’t see cluster ${missed}, so it can’t tell whether ${name} is there too`,
+    names,
+  );
+}
+
+function choose(target: string, wrong: string, candidates: readonly string[]): ChatelaineError {
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `looking for ${quote(target)}`,
+    wrong,
+    state: 'Nothing changed.',
+    next: `Specify ${candidates.slice(0, 5).join(' or ')}.`,
+    candidates,
+    argument: 'target',
+  });
+}
+
+/** Throws ambiguous-secret if the target has several stages, for commands that work on one value at a time. */
+export function assertOneStage({ stages }: Route): void {
+  if (stages !== undefined) throw differentPerCluster(stages.map(({ target }) => target));
+}

@@ -1,0 +1,61 @@
+/** Ties stored work to the view in which it was requested (ports/fleet.ts). */
+
+import { inCluster } from '../core/cluster-names.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import type { Actor, ClusterName } from '../core/names.ts';
+import { visibleNamespaces } from '../permissions/permissions.ts';
+import type { ViewName } from '../ports/fleet.ts';
+import { defaultView, viewOfMount } from '../ports/fleet.ts';
+import type { Fleet, Operations, View } from './operation.ts';
+
+/** The default view, from which the others can be opened. */
+export type DefaultView = View & { readonly fleet?: Fleet | undefined };
+
+/**
+ * Opens the view that a record names. A record without one belongs to the default view. Throws config-invalid if the
+ * view is no longer configured.
+ */
+export function openStoredView(home: DefaultView, name: ViewName | undefined): View {
+  if (name === undefined) return home;
+  if (home.fleet === undefined) throw viewNotConfigured(name, name.focus ?? name.only);
+  return home.fleet.viewOf(name);
+}
+
+export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterName): ChatelaineError {
+  const where = `mount ${mount} of Vault ${vault}`;
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: `working on ${where}`,
+    wrong:
+      cluster === undefined
+        ? `the clusters or Vaults in the configuration have changed since this work began in ${where}`
+        : `cluster ${cluster} is no longer configured for ${where}`,
+    state: 'The work was not continued. Completed steps were not undone.',
+    next: 'Check the secret’s status, and sync it if it is incomplete.',
+  });
+}
+
+/** Makes every operation that is started through the result run in this view, unless it names its own. */
+export function operationsInView<T extends Pick<Operations, 'start'>>(
+  operations: T,
+  view: ViewName | undefined,
+): T {
+  if (view === undefined) return operations;
+  const start: Operations['start'] = (request) =>
+    operations.start({ ...request, view: request.view ?? view });
+  return { ...operations, start };
+}
+
+/** Whether the actor may see the objects in a namespace, as a record in this view names it. Never throws. */
+export function visibleInView(
+  { fleet, permissions }: DefaultView,
+  { actor, view }: { readonly actor: Actor; readonly view?: ViewName | undefined },
+): (namespace: string) => boolean {
+  if (fleet === undefined) return visibleNamespaces(permissions, actor);
+  // An operation's card can have objects from several mounts.
+  const tests = fleet.mounts.map((mount) =>
+    visibleNamespaces(fleet.viewOf(viewOfMount(mount)).permissions, actor),
+  );
+  const { focus } = view ?? defaultView(fleet);
+  return (namespace) => tests.some((maySee) => maySee(inCluster(focus, namespace)));
+}

@@ -1,0 +1,84 @@
+/** Builds the views in which features work: one KV mount with the clusters that read it (ports/fleet.ts). */
+
+import { layoutOf } from './config/fleet-layout.ts';
+import type { LoadedConfiguration } from './config/load.ts';
+import type { FleetConnections } from './connect-fleet.ts';
+import type { Fleet, View } from './engine/operation.ts';
+import { viewNotConfigured } from './engine/views.ts';
+import { federate } from './integrations/fleet/federate.ts';
+import type { ClusterPorts } from './integrations/fleet/member.ts';
+import { permissionsFrom } from './permissions/check-permission.ts';
+import type { FleetLayout, FleetMount, ViewName } from './ports/fleet.ts';
+import { defaultView, mountOf } from './ports/fleet.ts';
+import type { GitHost } from './ports/git-host.ts';
+
+interface FleetParts {
+  readonly loaded: LoadedConfiguration;
+  readonly connections: FleetConnections;
+  readonly gitHost: GitHost | undefined;
+}
+
+/** Returns the default view. It has a `fleet` unless only one cluster and one mount are configured. */
+export function openDefaultView(parts: FleetParts): View & { readonly fleet?: Fleet } {
+  const { loaded, connections, gitHost } = parts;
+  const layout = layoutOf(loaded.configuration);
+  if (layout !== undefined) {
+    const fleet = openFleet(parts, layout);
+    return { ...fleet.viewOf(defaultView(layout)), fleet };
+  }
+  const ports = clusterPortsOf(connections.home);
+  const { snapshots } = connections.home;
+  const permissions = permissionsFrom(loaded.grants, ports);
+  return { ...ports, vault: connections.main.vault, snapshots, gitHost, permissions };
+}
+
+function openFleet(parts: FleetParts, layout: FleetLayout): Fleet {
+  const views = new Map<string, View>();
+  const fleet: Fleet = {
+    ...layout,
+    viewOf(name) {
+      const key = JSON.stringify([name.vault, name.mount, name.focus, name.only]);
+      const view = views.get(key) ?? create(name);
+      views.set(key, view);
+      return view;
+    },
+  };
+  function create(name: ViewName): View {
+    const { only, ...whole } = name;
+    const mount = mountOf(layout, name);
+    const removed = [name.focus, only].find((each) => each !== undefined && !mount?.clusters.includes(each));
+    if (mount === undefined || removed !== undefined) throw viewNotConfigured(name, removed);
+    // `only` doesn't change the ports, so these views share their caches.
+    return only === undefined
+      ? createView(parts, layout, mount, name)
+      : { ...fleet.viewOf(whole), view: name };
+  }
+  return fleet;
+}
+
+function createView(
+  { loaded, connections, gitHost }: FleetParts,
+  layout: FleetLayout,
+  mount: FleetMount,
+  view: ViewName,
+): View {
+  const clusters = new Map(mount.clusters.map((name) => [name, connections.clusterOf(name, mount)]));
+  const ports =
+    clusters.size === 0
+      ? clusterPortsOf(connections.clusterOf(undefined, mount))
+      : federate(clusters, view.focus);
+  return {
+    ...ports,
+    vault: connections.vaultOf(mount).vault,
+    // The snapshot CronJob backs up the main Vault.
+    snapshots: mount.vault === layout.main.vault ? connections.home.snapshots : undefined,
+    gitHost,
+    permissions: permissionsFrom(loaded.grants, ports, { layout, view }),
+    view,
+  };
+}
+
+function clusterPortsOf(adapter: ClusterPorts): ClusterPorts {
+  const { cluster, secretSync, workloads, databases, deployer, certificates } = adapter;
+  return { cluster, secretSync, workloads, databases, deployer, certificates };
+}

@@ -1,0 +1,43 @@
+/** Decides what a name without a cluster means if several clusters have an ExternalSecret with that name. */
+
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
+
+/** The ExternalSecrets with this one's namespace and name in every cluster of the view, in rollout order. */
+export function namesakesOf(secretSync: SecretSync, secret: SyncedSecret): readonly SyncedSecret[] {
+  if (clusterOf(secret.namespace) === undefined) return [secret];
+  return secretSync
+    .secretOwners(withoutCluster(secret.namespace))
+    .flatMap((owner) => (owner.name === secret.name ? (secretSync.externalSecret(owner) ?? []) : []));
+}
+
+/**
+ * Returns the first of these ExternalSecrets if they all read the same values, because they are then one secret.
+ * Otherwise throws ambiguous-secret, with one candidate for each set of values.
+ */
+export function oneSecretOf(namesakes: readonly SyncedSecret[]): SyncedSecret | undefined {
+  const groups = [...Map.groupBy(namesakes, sourcesOf).values()];
+  if (groups.length < 2) return namesakes[0];
+  throw differentPerCluster(groups.flatMap((group) => group.slice(0, 1).map(formatObjectName)));
+}
+
+/** A dynamic role gives each ExternalSecret its own credentials. */
+function sourcesOf({ namespace, reads, staticRoles = [], dynamicRoles }: SyncedSecret): string {
+  const paths = [...new Set(reads.map(({ path }) => path))].toSorted();
+  return JSON.stringify([paths, staticRoles, dynamicRoles && namespace]);
+}
+
+export function differentPerCluster(candidates: readonly string[]): ChatelaineError {
+  const name = withoutCluster(candidates[0] ?? '');
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `looking for ${name}`,
+    wrong: `${name} has different values in different clusters: ${candidates.join(', ')}`,
+    state: 'Nothing changed.',
+    next: 'Choose a cluster.',
+    candidates,
+    argument: 'target',
+  });
+}

@@ -1,0 +1,179 @@
+/** The card and the JSON result of a rotation or sync that goes through several clusters, each with its own value. */
+
+import type { Action, Card, Step, Text } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
+import { clusterOf } from '../core/cluster-names.ts';
+import type { ResultFacts } from '../core/result.ts';
+import { describeDuration } from '../core/time.ts';
+import { reasonLines } from '../delivery/delivery-card.ts';
+import { deliveryInventory } from '../delivery/inventory.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import type { Inventory } from '../verdict/inventory.ts';
+import { scopeLine } from '../verdict/inventory-cards.ts';
+import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
+import { Delivery } from './batch-progress.ts';
+import type { StagedState } from './staged-state.ts';
+import { operationOf } from './staged-state.ts';
+
+type StoredStage = StagedState['stages'][number];
+
+const verbs = {
+  rotate: { doing: 'Rotating', done: 'Rotated', label: 'Rotate' },
+  sync: { doing: 'Syncing', done: 'Synced', label: 'Sync' },
+} as const;
+
+export function stagedCard(state: StagedState, status: OperationStatus): Card {
+  const { target, request, stages } = state;
+  const { doing, done } = verbs[request.action];
+  const cards = stages.map((stage, index) => cardOfStage(stage, statusOfStage(state, index, status)));
+  const steps = stages.flatMap((stage, index) => stepsOfStage(stage, cards[index], status));
+  if (status.phase === 'working')
+    return { state: 'working', title: `${doing} ${target} in ${nameClusters(stages)}`, steps };
+  const inventory = inventoryOf(state);
+  const details = [...reasonLines(request), scopeLine(inventory), `Took ${describeDuration(status.tookMs)}.`];
+  const results = stages.flatMap((stage, index) => (cards[index] ? { stage, card: cards[index] } : []));
+  if (results.length < stages.length || results.some(isProblem))
+    return { ...concludeIncomplete(state, results, status), steps, details };
+  const title = `${done} ${target} in ${nameClusters(stages)}`;
+  return { state: cardStateOf(verdictOf(inventory)), title, lines: results.map(resultLine), steps, details };
+}
+
+/** A stage that has started, with the card that it would have on its own. */
+interface StageResult {
+  readonly stage: StoredStage;
+  readonly card: Card;
+}
+
+function isProblem({ card }: StageResult): boolean {
+  return card.state === 'warning' || card.state === 'failure';
+}
+
+function resultLine({ stage, card }: StageResult): Text {
+  return withCluster(stage, card.title);
+}
+
+/** The last problem leads, because that is the one that stopped the work. */
+function concludeIncomplete(
+  state: StagedState,
+  results: readonly StageResult[],
+  status: OperationStatus,
+): Card {
+  const problem = results.findLast(isProblem);
+  const others = results.filter((each) => each !== problem);
+  const waiting = state.stages.slice(results.length);
+  const started = nameClusters(results.map(({ stage }) => stage));
+  const partial: Card = {
+    state: 'warning',
+    title: `${verbs[state.request.action].done} ${state.target} in ${started} only`,
+  };
+  const { state: outcome, title, lines = [], actions = [] } = problem?.card ?? partial;
+  return {
+    state: others.length === 0 ? outcome : 'warning',
+    title,
+    lines: [...lines, ...others.map(resultLine), ...waitingLines(state, waiting, status)],
+    actions: [...actions, ...waiting.slice(0, 1).map((stage) => continueAction(state, stage))],
+  };
+}
+
+/** Only the stage in progress is still working, or was stopped by the error. */
+function statusOfStage({ current }: StagedState, index: number, status: OperationStatus): OperationStatus {
+  return index === current ? status : { ...status, phase: 'ended', fault: undefined };
+}
+
+function cardOfStage({ work }: StoredStage, status: OperationStatus): Card | undefined {
+  return work && operationOf(work).card(operationOf(work).state.parse(work.state), status);
+}
+
+function stepsOfStage(
+  stage: StoredStage,
+  card: Card | undefined,
+  { phase }: OperationStatus,
+): readonly Step[] {
+  if (card !== undefined) {
+    const cluster = `${clusterOf(stage.target)}:`;
+    // The steps for ExternalSecrets and workloads already name the cluster. Those for Vault don't.
+    return (card.steps ?? []).map((step) =>
+      JSON.stringify(step.text).includes(cluster) ? step : { ...step, text: withCluster(stage, step.text) },
+    );
+  }
+  const isWaiting = phase === 'working';
+  return [
+    {
+      text: `${stage.target}: ${isWaiting ? 'waiting for its turn' : 'not started'}`,
+      state: isWaiting ? 'waiting' : 'skipped',
+    },
+  ];
+}
+
+function withCluster({ target }: StoredStage, text: Text): Text {
+  return [`${clusterOf(target)}: `, ...[text].flat()];
+}
+
+function nameClusters(stages: readonly StoredStage[]): string {
+  return new Intl.ListFormat('en-GB').format(stages.map(({ target }) => clusterOf(target) ?? target));
+}
+
+function waitingLines(
+  state: StagedState,
+  waiting: readonly StoredStage[],
+  { fault }: OperationStatus,
+): readonly Text[] {
+  const [next] = waiting;
+  if (next === undefined) return [];
+  const isRefused = fault !== undefined && state.stages[state.current] === next;
+  const why = isRefused ? ` ${sentence(fault.wrong)} ${fault.next}` : '';
+  return [
+    `Nothing changed in ${nameClusters(waiting)}.${why}`,
+    ...waiting.map(
+      (stage): Text => [
+        'To continue there, run ',
+        { command: `/${continueAction(state, stage).command}` },
+        '.',
+      ],
+    ),
+  ];
+}
+
+/** Repeats the user's arguments for one stage. Confirmations, such as `--regenerate`, are asked for again. */
+function continueAction({ request }: StagedState, { target }: StoredStage): Action {
+  const { action, properties, recipeOptions, path, overlap, mode } = request;
+  const flags = Object.entries({ ...recipeOptions, path }).flatMap(([name, value]) =>
+    value === undefined ? [] : `--${name} ${value}`,
+  );
+  const restart = { needed: [], all: ['--restart'], none: ['--no-restart'] }[mode];
+  const words = [
+    'secret',
+    action,
+    target,
+    ...properties,
+    ...flags,
+    ...restart,
+    ...(overlap ? ['--overlap'] : []),
+  ];
+  return { label: `${verbs[action].label} in ${clusterOf(target)}`, command: words.join(' ') };
+}
+
+function inventoryOf({ stages }: StagedState): Inventory {
+  return stages.flatMap(
+    ({ target, work }): Inventory =>
+      work === undefined
+        ? [{ type: 'other', name: target, state: 'pending' }]
+        : deliveryInventory(Delivery.parse(work.state)),
+  );
+}
+
+/** Joins the lists of all stages. A stage that hasn't started appears as a pending ExternalSecret. */
+export function stagedFacts({ target, stages }: StagedState): ResultFacts {
+  const all = stages.map(({ target: name, work }): ResultFacts => {
+    if (work === undefined) return { externalSecrets: [{ name, state: 'pending' }] };
+    return operationOf(work).facts?.(operationOf(work).state.parse(work.state)) ?? {};
+  });
+  const lists = all
+    .flatMap((facts) => Object.entries<unknown>(facts))
+    .filter(([, value]) => Array.isArray(value));
+  const joined = [...Map.groupBy(lists, ([key]) => key)].map(([key, group]) => [
+    key,
+    group.flatMap(([, list]) => list),
+  ]);
+  return { ...(Object.fromEntries(joined) as ResultFacts), secret: target };
+}

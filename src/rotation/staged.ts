@@ -1,0 +1,87 @@
+/**
+ * The operation that rotates or syncs a secret with its own value in each cluster. It finishes one cluster before it
+ * starts the next, and stops at the first failure. A path that clusters share is staged by delivery/stages.ts instead.
+ */
+
+import { blocksLaterStages } from '../delivery/stages.ts';
+import type { StepContext } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
+import { Delivery } from './batch-progress.ts';
+import { stagedCard, stagedFacts } from './staged-cards.ts';
+import { planStage, stageLocks } from './staged-plan.ts';
+import type { StageWork } from './staged-state.ts';
+import { operationOf, StagedState } from './staged-state.ts';
+
+export const staged = defineOperation({
+  kind: 'staged',
+  state: StagedState,
+  card: stagedCard,
+  facts: stagedFacts,
+  // A stage that isn't planned yet is checked by its planning.
+  check(context) {
+    const work = currentWork(context.state);
+    if (work !== undefined) operationOf(work).check(stageContext(context, work));
+  },
+  touches(state) {
+    const work = currentWork(state);
+    const touches = work && operationOf(work).touches;
+    return work === undefined || typeof touches !== 'function' ? [] : touches(work.state);
+  },
+  isPending(state) {
+    const work = currentWork(state);
+    return state.current === 0 && work !== undefined && operationOf(work).isPending?.(work.state) === true;
+  },
+  steps: [{ name: 'stages', run: runStages }],
+});
+
+function currentWork({ stages, current }: StagedState): StageWork | undefined {
+  return stages[current]?.work;
+}
+
+async function runStages(context: StepContext<StagedState>): Promise<void> {
+  await runCurrentStage(context);
+  const { stages, current } = context.state;
+  const next = stages[current + 1];
+  if (next === undefined || blocksLaterStages(Delivery.parse(stages[current]?.work?.state))) return;
+  return runStages(await context.moveTo(next.view, { current: current + 1, step: 0 }));
+}
+
+async function runCurrentStage(context: StepContext<StagedState>): Promise<void> {
+  const { stages, current, request, settings } = context.state;
+  const target = stages[current]?.target ?? '';
+  const planning = { ...context, settings, secrets: secretsIn(context, context.actor) };
+  const work = currentWork(context.state) ?? (await planStage(planning, target, request));
+  if (currentWork(context.state) === undefined) await context.save(withWork(context.state, work));
+  await context.lock(stageLocks(context.vault, target, work));
+  const inner = stageContext(context, work);
+  for (const [index, step] of operationOf(work).steps.entries()) {
+    if (index < context.state.step) continue;
+    await step.run(inner);
+    context.show({ step: index + 1 });
+  }
+}
+
+function withWork({ stages, current }: StagedState, work: StageWork): Partial<StagedState> {
+  return { stages: stages.map((stage, index) => (index === current ? { ...stage, work } : stage)) };
+}
+
+/** Each stage gets its own ID, because sync annotations and version records require one. */
+function stageContext(
+  context: StepContext<StagedState>,
+  work: StageWork,
+): StepContext<Record<string, unknown>> {
+  const read = (): Record<string, unknown> =>
+    operationOf(work).state.parse(currentWork(context.state)?.state);
+  const changed = (change: object) =>
+    withWork(context.state, { kind: work.kind, state: { ...read(), ...change } });
+  return {
+    ...context,
+    id: `${context.id}-${context.state.current + 1}`,
+    get state() {
+      return read();
+    },
+    save: (change) => context.save(changed(change)),
+    show: (change) => context.show(changed(change)),
+  };
+}

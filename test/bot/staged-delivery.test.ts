@@ -1,0 +1,108 @@
+import { afterEach, describe, expect, test } from 'vitest';
+import type { FleetWorld, FleetWorldOptions } from '../support/fleet-world.ts';
+import { appState, sealVault, startFleetWorld } from '../support/fleet-world.ts';
+import { ask, buttonsOf, pressAndSee } from './ask.ts';
+
+let world: FleetWorld;
+
+afterEach(() => world.close());
+
+async function open(options: FleetWorldOptions = {}) {
+  world = await startFleetWorld({ limits: { rolloutSeconds: 2 }, ...options });
+  const states = () => [appState(world.staging), appState(world.production)];
+  return { states, before: states() };
+}
+
+/** The servers that received a change to a Deployment or an ExternalSecret, in order and without repeats. */
+function changedServers() {
+  const changes = world.transcript.filter(
+    ({ method, url }) => method === 'PATCH' && url.includes('/namespaces/') && !url.includes('dryRun'),
+  );
+  return changes.map(({ server }) => server).filter((server, at, all) => server !== all[at - 1]);
+}
+
+describe('a path that both clusters read', () => {
+  test('is written once, and finished in staging before production starts', async () => {
+    const { states, before } = await open();
+    const answer = await ask(world, '/secret rotate jellyfin api-key');
+    expect(answer.state).toBe('success');
+    expect(states()).toEqual(
+      before.map(({ version }) => ({ version: version + 1, synced: true, restarts: 1 })),
+    );
+    expect(changedServers()).toEqual(['kubernetes-staging', 'kubernetes']);
+  });
+
+  test('stops at a stuck rollout in staging, and a sync finishes both', async () => {
+    const { states } = await open();
+    world.staging.kubernetes.faults.stuckRollouts.add('media/jellyfin');
+    const stuck = await ask(world, '/secret rotate media/jellyfin api-key');
+    expect(stuck.state).toBe('warning');
+    expect(changedServers()).toEqual(['kubernetes-staging']);
+    expect(stuck.text).toMatch(/^.*Deployment staging:media\/jellyfin is not ready/);
+    expect(stuck.text).toContain('at their next refresh');
+
+    expect((await ask(world, '/secret sync media/jellyfin')).state).toBe('warning');
+    expect(changedServers()).toEqual(['kubernetes-staging']);
+
+    world.staging.kubernetes.faults.stuckRollouts.clear();
+    const synced = await pressAndSee(world, stuck.entry, 'Sync');
+    expect(synced.state).toBe('success');
+    expect(states()).toMatchObject([{ synced: true }, { synced: true, restarts: 1 }]);
+  });
+
+  test('is delivered only to the cluster that the target names', async () => {
+    const { states } = await open();
+    const named = await ask(world, '/secret rotate staging:media/jellyfin api-key');
+    expect(named.state).toBe('warning');
+    expect(changedServers()).toEqual(['kubernetes-staging']);
+
+    expect((await pressAndSee(world, named.entry, 'Sync')).state).toBe('success');
+    expect(states()).toMatchObject([
+      { synced: true, restarts: 1 },
+      { synced: true, restarts: 1 },
+    ]);
+  });
+});
+
+describe('a secret with its own value in each cluster', () => {
+  test.each(['vault-per-cluster', 'mount-per-cluster'] as const)(
+    'is rotated in turn with %s',
+    async (shape) => {
+      const { states, before } = await open({ shape });
+      const answer = await ask(world, '/secret rotate media/jellyfin api-key');
+      expect(answer.state).toBe('success');
+      expect(states()).toEqual(
+        before.map(({ version }) => ({ version: version + 1, synced: true, restarts: 1 })),
+      );
+      expect(changedServers()).toEqual(['kubernetes-staging', 'kubernetes']);
+    },
+  );
+
+  test('keeps its value in production if staging fails', async () => {
+    const { states, before } = await open({ shape: 'vault-per-cluster' });
+    world.staging.kubernetes.faults.stuckRollouts.add('media/jellyfin');
+    const stuck = await ask(world, '/secret rotate media/jellyfin api-key');
+    expect(stuck.state).toBe('warning');
+    expect(states()[1]).toEqual(before[1]);
+
+    expect((await pressAndSee(world, stuck.entry, 'Rotate in production')).state).toBe('success');
+    expect(states()[1]).toMatchObject({ version: before[1].version + 1, synced: true });
+  });
+
+  test('is not rotated anywhere if a later Vault is sealed', async () => {
+    const { before } = await open({ shape: 'vault-per-cluster' });
+    sealVault(world.production.vault);
+    const answer = await ask(world, '/secret rotate media/jellyfin api-key', { about: 'not rotated' });
+    expect(answer.text).toContain('production:media/jellyfin');
+    expect(appState(world.staging)).toEqual(before[0]);
+  });
+
+  test('gets a button for each cluster from a command that takes one value', async () => {
+    await open({ shape: 'vault-per-cluster' });
+    const answer = await ask(world, '/secret set media/jellyfin api-key');
+    expect(buttonsOf(answer.entry).map(({ text }) => text.text)).toEqual([
+      'staging:media/jellyfin',
+      'production:media/jellyfin',
+    ]);
+  });
+});

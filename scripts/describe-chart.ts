@@ -49,6 +49,9 @@ const Metrics = z.strictObject({
 export const ChartValues = z.strictObject({
   config: Configuration,
   existingSecret: text,
+  // Optional, because `helm upgrade --reuse-values` doesn't add the defaults of a newer chart.
+  clusterSecrets: texts.optional(),
+  remoteCluster: z.strictObject({ enabled: z.boolean(), tokenSecret: z.boolean() }).optional(),
   image: z.strictObject({
     repository: text.min(1),
     tag: text,

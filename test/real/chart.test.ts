@@ -22,6 +22,27 @@ const header = `# The chart with the values of flux/app/helmrelease.yaml, for th
 # docs/testing.md has how it is made.
 `;
 
+const severalClusters = {
+  config: {
+    vaults: [
+      { name: 'staging', address: 'https://vault.staging.example.org:8243', auth: { kubernetes: {} } },
+    ],
+    clusters: [
+      {
+        name: 'staging',
+        server: 'https://staging.example.org:16443',
+        tokenFile: '/token',
+        vaults: ['staging'],
+      },
+      { name: 'edge', kubeconfig: '/var/run/secrets/clusters/edge/kubeconfig' },
+      { name: 'production', local: true },
+    ],
+  },
+  clusterSecrets: { edge: 'edge-kubeconfig' },
+  // remote-cluster.test.ts enables it.
+  remoteCluster: { enabled: false, tokenSecret: false },
+};
+
 /** Every value that the chart has is changed by one of these. */
 const cases: Readonly<Record<string, object>> = {
   'the defaults': {},
@@ -107,6 +128,7 @@ const cases: Readonly<Record<string, object>> = {
       volume: { existingClaim: 'nas' },
     },
   },
+  'several clusters and Vaults': severalClusters,
   'snapshots onto a volume of their own': {
     snapshots: {
       enabled: true,
@@ -191,6 +213,7 @@ test.each<[what: string, values: object, said: RegExp]>([
     /leave it out/,
   ],
   ['more pods than Socket Mode can serve', { replicas: 6 }, /at most 5 with Socket Mode/],
+  ['a Secret for an unknown cluster', { clusterSecrets: { staging: 'token' } }, /not a remote cluster/],
   ['a page without its address', { page: { ingress: { enabled: true } } }, /web\.page/],
   ['alerts on metrics that are not served', { metrics: { rules: { enabled: true } } }, /web\.metrics/],
   [
@@ -220,6 +243,24 @@ test.each([
     expect(objects.find((each) => each?.kind === 'Deployment')?.spec.strategy).toEqual({ rollingUpdate });
   },
 );
+
+test('the bot gets the credentials of each remote cluster, and can reach every cluster and Vault', async () => {
+  const text = await renderChart({ name: 'chatelaine', namespace: 'chatelaine', values: severalClusters });
+  const objects = parseAllDocuments(text).map((document) => document.toJS());
+  const { volumes, containers } = objects.find(({ kind }) => kind === 'Deployment').spec.template.spec;
+  const mounted = volumes
+    .filter(({ name }) => name.startsWith('cluster-'))
+    .map(({ name, secret }) => [
+      containers[0].volumeMounts.find((each) => each.name === name).mountPath,
+      secret,
+    ]);
+  expect(Object.fromEntries(mounted)).toEqual({
+    '/var/run/secrets/clusters/edge': { secretName: 'edge-kubeconfig', optional: true },
+    '/var/run/secrets/clusters/staging': { secretName: 'chatelaine-cluster-staging', optional: true },
+  });
+  const { egress } = objects.find(({ kind }) => kind === 'NetworkPolicy').spec;
+  expect(egress).toContainEqual({ ports: [8243, 16443].map((port) => ({ port, protocol: 'TCP' })) });
+});
 
 test('Prometheus finds the port of the metrics, and may reach it', async () => {
   const [, values = {}] = Object.values(cases);

@@ -153,6 +153,7 @@ async function startControllerManager(processes: Processes, kubeconfig: string):
     'garbage-collector-controller',
     'namespace-controller',
     'serviceaccount-controller',
+    'serviceaccount-token-controller',
   ];
   processes.start({
     name: 'kube-controller-manager',
@@ -160,6 +161,8 @@ async function startControllerManager(processes: Processes, kubeconfig: string):
     args: [
       `--kubeconfig=${kubeconfig}`,
       `--controllers=${controllers.join(',')}`,
+      `--service-account-private-key-file=${join(processes.folder, 'sa.key')}`,
+      `--root-ca-file=${join(processes.folder, 'apiserver.crt')}`,
       '--leader-elect=false',
       '--kube-api-qps=200',
       // Nothing connects to the controller manager.

@@ -9,6 +9,28 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* Not empty if this release only gives access to a bot that runs in another cluster. */}}
+{{- define "chatelaine.isRemote" -}}
+{{- if (.Values.remoteCluster | default dict).enabled }}true{{ end -}}
+{{- end }}
+
+{{/* Maps each remote cluster in the configuration to the Secret that contains its credentials. */}}
+{{- define "chatelaine.clusterSecrets" -}}
+{{- $names := .Values.clusterSecrets | default dict -}}
+{{- $secrets := dict -}}
+{{- range .Values.config.clusters -}}
+{{- if not .local -}}
+{{- $_ := set $secrets .name (get $names .name | default (printf "%s-cluster-%s" (include "chatelaine.fullname" $) .name)) -}}
+{{- end -}}
+{{- end -}}
+{{- range $name, $_ := $names -}}
+{{- if not (hasKey $secrets $name) -}}
+{{- fail (printf "clusterSecrets names %s, which is not a remote cluster in config.clusters" $name) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $secrets -}}
+{{- end }}
+
 {{/* The bot's configuration: .Values.config plus the release namespace. */}}
 {{- define "chatelaine.config" -}}
 {{- $config := deepCopy .Values.config -}}
@@ -26,7 +48,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{/* The namespace and name of the snapshot CronJob. Empty if the configuration has no `recovery` section. */}}
 {{- define "chatelaine.snapshots" -}}
 {{- $config := include "chatelaine.config" . | fromYaml -}}
-{{- if hasKey $config "recovery" -}}
+{{- if and (hasKey $config "recovery") (not (include "chatelaine.isRemote" .)) -}}
 namespace: {{ dig "recovery" "snapshots" "namespace" "vault-snapshots" $config }}
 name: {{ dig "recovery" "snapshots" "cronJob" "vault-snapshots" $config }}
 {{- end -}}

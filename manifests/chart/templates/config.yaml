@@ -1,3 +1,4 @@
+{{- if not (include "chatelaine.isRemote" .) -}}
 # The bot's configuration. It contains no secrets, because tokens are read from files.
 apiVersion: v1
 kind: ConfigMap
@@ -9,3 +10,4 @@ metadata:
 data:
   chatelaine.yaml: |
     {{- include "chatelaine.config" . | nindent 4 }}
+{{- end }}

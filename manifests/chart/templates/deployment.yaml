@@ -1,3 +1,4 @@
+{{- if not (include "chatelaine.isRemote" .) -}}
 {{- $socketPods := ternary (int .Values.replicas) 0 (eq (dig "slack" "mode" "socket" .Values.config) "socket") -}}
 {{- if gt $socketPods 5 -}}
 {{- fail "replicas must be at most 5 with Socket Mode: each pod opens two connections, and Slack allows ten. Lower replicas, or set config.slack.mode to http." -}}
@@ -104,6 +105,9 @@ spec:
             - { name: signing, mountPath: /var/run/secrets/signing, readOnly: true }
             - { name: git, mountPath: /var/run/secrets/git, readOnly: true }
             - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
+            {{- range $name, $_ := include "chatelaine.clusterSecrets" . | fromYaml }}
+            - { name: cluster-{{ $name }}, mountPath: /var/run/secrets/clusters/{{ $name }}, readOnly: true }
+            {{- end }}
             {{- with .Values.volumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -159,6 +163,14 @@ spec:
                   path: token
                   audience: {{ .Values.vaultAudience }}
                   expirationSeconds: 600
+        {{- range $name, $secretName := include "chatelaine.clusterSecrets" . | fromYaml }}
+        # Optional, so that a missing Secret makes only this cluster unavailable.
+        - name: cluster-{{ $name }}
+          secret:
+            secretName: {{ $secretName | quote }}
+            optional: true
+        {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+{{- end }}

@@ -1,4 +1,4 @@
-{{- if gt (int .Values.replicas) 1 -}}
+{{- if and (gt (int .Values.replicas) 1) (not (include "chatelaine.isRemote" .)) -}}
 # Keeps one pod running while a node is drained. That pod resumes any interrupted operations.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,3 +1,4 @@
+{{- if not (include "chatelaine.isRemote" .) -}}
 {{- $endpoints := include "chatelaine.endpoints" . | fromYaml -}}
 {{- range $name, $key := dict "page" "web.page" "webhook" "git.webhook" "slack" "slack.mode: http" -}}
 {{- $values := index $.Values $name -}}
@@ -76,5 +77,6 @@ spec:
         - path: { type: {{ ternary "PathPrefix" "Exact" (eq $endpoint.pathType "Prefix") }}, value: {{ $endpoint.path }} }
       backendRefs: [{ name: {{ $fullname }}, port: 80 }]
 {{- end }}{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}

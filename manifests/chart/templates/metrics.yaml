@@ -1,3 +1,4 @@
+{{- if not (include "chatelaine.isRemote" .) -}}
 {{- $port := include "chatelaine.metricsPort" . -}}
 {{- $name := include "chatelaine.fullname" . -}}
 {{- range $key, $values := pick .Values.metrics "serviceMonitor" "rules" "dashboard" -}}
@@ -80,5 +81,6 @@ data:
   # The sidecar writes all dashboards to one directory, so the file name must be unique.
   {{ $name }}.json: |
     {{- $.Files.Get "files/dashboard.json" | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,9 +1,14 @@
-{{- if .Values.networkPolicy.enabled -}}
+{{- if and .Values.networkPolicy.enabled (not (include "chatelaine.isRemote" .)) -}}
 {{- $config := include "chatelaine.config" . | fromYaml -}}
 {{- $ports := list -}}
 {{- range include "chatelaine.endpoints" . | fromYaml }}{{ $ports = append $ports .port }}{{ end -}}
 {{- $urls := list $config.vault.address -}}
 {{- range $config.vault.replicas }}{{ $urls = append $urls .address }}{{ end -}}
+{{- range $config.vaults -}}
+{{- $urls = append $urls .address -}}
+{{- range .replicas }}{{ $urls = append $urls .address }}{{ end -}}
+{{- end -}}
+{{- range $config.clusters }}{{ with .server }}{{ $urls = append $urls . }}{{ end }}{{ end -}}
 {{- with $config.git }}{{ $urls = append $urls (.address | default "https://github.com") }}{{ end -}}
 # Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
 # Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.

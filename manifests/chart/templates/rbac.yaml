@@ -103,6 +103,7 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "chatelaine.fullname" . }}
     namespace: {{ .Release.Namespace }}
+{{- if not (include "chatelaine.isRemote" .) }}
 ---
 # The bot stores its journals and locks in Leases.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -132,3 +133,4 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "chatelaine.fullname" . }}
     namespace: {{ .Release.Namespace }}
+{{- end }}

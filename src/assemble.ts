@@ -144,6 +144,7 @@ export async function assemble(
     // Agents get no links to the one-time page. Threat: an agent opens the link and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
     inspectors: createDoctorChecks(options, {
+      fleet: connections,
       vault,
       kubernetes,
       git,

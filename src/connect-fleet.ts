@@ -24,6 +24,8 @@ export interface FleetConnections {
   /** The bot's own cluster, for the main mount. Use its Leases and its clock, never those of another cluster. */
   readonly home: KubernetesAdapter;
   readonly main: VaultAdapter;
+  /** Throws config-invalid if this Vault is the same as an earlier one. */
+  assertUniqueVault(name: string, signal: AbortSignal): Promise<void>;
   /** Logs in to every Vault in the background. The cluster caches are already being filled. */
   start(): void;
   close(): Promise<void>;
@@ -42,6 +44,7 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
     clusterOf,
     home: clusterOf(layout.home, layout.main),
     main: vaultOf(layout.main),
+    assertUniqueVault: (name, signal) => duplicates.assertUnique(name, signal),
     start() {
       for (const login of logins) login.start();
       duplicates.start();
@@ -104,7 +107,7 @@ function connectClusters(
 }
 
 /** Returns a cluster's mounts, each with the URLs by which its secret stores are recognised. */
-function mountsUsedBy(
+export function mountsUsedBy(
   configuration: Configuration,
   layout: FleetLayout,
   cluster: ClusterName | undefined,

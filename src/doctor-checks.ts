@@ -4,10 +4,15 @@ import type { GitAdapter } from './clients/git/connect.ts';
 import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { createConfigurationDoctorCheck } from './config/doctor.ts';
+import { layoutOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { SecretSource } from './config/schema-fields.ts';
+import type { VaultSection } from './config/schema-vault.ts';
 import type { StartOptions } from './connect.ts';
+import type { FleetConnections } from './connect-fleet.ts';
 import type { Call } from './core/call.ts';
+import type { AwaitingValues } from './doctor-fleet.ts';
+import { fleetChecks, namespacesOfFleet, vaultLookups } from './doctor-fleet.ts';
 import { createStoredRecordInspector } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { RecordStore } from './engine/records.ts';
@@ -28,6 +33,8 @@ export interface Adapters {
   /** Each adapter is absent if it isn't configured or couldn't be created. */
   readonly vault?: VaultAdapter | undefined;
   readonly kubernetes?: KubernetesAdapter | undefined;
+  /** Every cluster and Vault. `vault` and `kubernetes` are then the main Vault and the bot's own cluster. */
+  readonly fleet?: FleetConnections | undefined;
   readonly git?: GitAdapter | undefined;
   /** Absent if the keys can't be read. */
   readonly records?: RecordStore | undefined;
@@ -37,14 +44,17 @@ export interface Adapters {
 
 export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapters): readonly DoctorCheck[] {
   const { configuration } = loaded;
-  const { vault, kubernetes, git, records, connectionCount } = parts;
-  const { auth } = configuration.vault;
+  const { kubernetes, git, records, connectionCount } = parts;
+  const fleet = layoutOf(configuration) && parts.fleet;
   const awaitingValues = (call: Call): Promise<ReadonlySet<string>> =>
     secretsAwaitingValues(records && { proposals: proposalRecords(records) }, call);
   return [
     createConfigurationDoctorCheck({
       configuration,
-      namespaces: async (call) => kubernetes?.inventory.namespaces(call),
+      namespaces: async (call) =>
+        fleet === undefined
+          ? kubernetes?.inventory.namespaces(call)
+          : namespacesOfFleet(configuration, fleet, call),
       readers: () => (kubernetes?.cluster.health().ready === true ? kubernetes : undefined),
     }),
     ...(configuration.slack === undefined
@@ -57,29 +67,27 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
             connectionCount,
           }),
         ]),
-    ...(vault === undefined
-      ? []
-      : [
-          vault.inspector(
-            async (call) =>
-              kubernetes?.inventory.vaultReads(await awaitingValues(call), call) ?? {
-                paths: [],
-                staticRoles: [],
-              },
-          ),
-        ]),
-    ...(kubernetes?.inspectors({
-      replicas: async (call) => vault?.vault.replicas(call) ?? [],
-      staticRole: async (role, call) => vault?.vault.staticRole(role, call),
-      dynamicRole: async (role, call) => vault?.vault.dynamicRole(role, call),
-      awaitingValues,
-      ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
-    }) ?? []),
+    ...(fleet === undefined
+      ? singleClusterChecks(configuration.vault, parts, awaitingValues)
+      : fleetChecks(configuration, fleet, awaitingValues)),
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
       : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),
     ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
+  ];
+}
+
+function singleClusterChecks(
+  section: VaultSection,
+  { vault, kubernetes }: Adapters,
+  awaitingValues: AwaitingValues,
+): readonly DoctorCheck[] {
+  const reads = async (call: Call) =>
+    kubernetes?.inventory.vaultReads(await awaitingValues(call), call) ?? { paths: [], staticRoles: [] };
+  return [
+    ...(vault === undefined ? [] : [vault.inspector(reads)]),
+    ...(kubernetes?.inspectors({ ...vaultLookups(section, vault), awaitingValues }) ?? []),
   ];
 }
 

@@ -3,16 +3,19 @@
 import { randomUUID } from 'node:crypto';
 import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
 import { configurationErrorFindings } from './config/doctor.ts';
+import { layoutOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { checkConfigurationFile } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import { openGit, openKubernetes, openVault } from './connect.ts';
+import { connectFleet } from './connect-fleet.ts';
 import { isKnownError } from './core/errors.ts';
 import type { VaultProduct } from './core/vault-cli.ts';
 import { answerFor } from './core/vault-cli.ts';
 import { checkArguments } from './dispatcher/check-arguments.ts';
 import { helpFor } from './dispatcher/help.ts';
 import { parseWords } from './dispatcher/parse-words.ts';
+import type { Adapters } from './doctor-checks.ts';
 import { createDoctorChecks } from './doctor-checks.ts';
 import { RecordStore } from './engine/records.ts';
 import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
@@ -109,8 +112,7 @@ export async function openDoctorSession(
     return { inspectors: [fileInspector, unreadableConfiguration], close: async () => undefined };
   const complete = { ...options, loaded };
   const broken: DoctorCheck[] = [];
-  const vault = await connectOrReport(async () => openVault(complete), 'Vault', broken);
-  const kubernetes = await connectOrReport(() => openKubernetes(complete), 'Kubernetes', broken);
+  const { vault, kubernetes, fleet } = await connectClustersAndVaults(complete, broken);
   const git = await connectOrReport(async () => openGit(complete), 'Git', broken);
   const keys = await connectOrReport(async () => readSigningKeys(loaded, 'bot'), 'Configuration', broken);
   const records =
@@ -121,12 +123,28 @@ export async function openDoctorSession(
     inspectors: [
       fileInspector,
       ...broken,
-      ...createDoctorChecks(complete, { vault, kubernetes, git, records }),
+      ...createDoctorChecks(complete, { vault, kubernetes, fleet, git, records }),
     ],
     product: vault?.product,
     async close() {
-      await Promise.all([vault?.close(), kubernetes?.close(), git?.close()]);
+      await Promise.all(
+        (fleet === undefined ? [vault, kubernetes, git] : [fleet, git]).map(async (each) => each?.close()),
+      );
     },
+  };
+}
+
+async function connectClustersAndVaults(
+  options: StartOptions,
+  broken: DoctorCheck[],
+): Promise<Pick<Adapters, 'vault' | 'kubernetes' | 'fleet'>> {
+  if (layoutOf(options.loaded.configuration) !== undefined) {
+    const fleet = await connectOrReport(() => connectFleet(options), 'Configuration', broken);
+    return { fleet, vault: fleet?.main, kubernetes: fleet?.home };
+  }
+  return {
+    vault: await connectOrReport(async () => openVault(options), 'Vault', broken),
+    kubernetes: await connectOrReport(() => openKubernetes(options), 'Kubernetes', broken),
   };
 }
 

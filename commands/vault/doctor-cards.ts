@@ -39,9 +39,16 @@ function uncheckedLine(amount: number): readonly Text[] {
   return [[unseen, { command: '/vault doctor --all' }]];
 }
 
-function linesOf({ area, state, what, evidence, fix }: Finding): readonly Text[] {
-  const first = `${marks[state]} ${area}: ${state === 'unknown' ? 'not checked: ' : ''}${what} (${evidence})`;
+function linesOf(finding: Finding): readonly Text[] {
+  const { state, what, evidence, fix } = finding;
+  const first = `${marks[state]} ${subjectOf(finding)}: ${state === 'unknown' ? 'not checked: ' : ''}${what} (${evidence})`;
   return fix === undefined ? [first] : [first, withArrow(fix)];
+}
+
+/** For example `Kubernetes`, `Kubernetes in staging` or `Vault staging`. */
+function subjectOf({ area, cluster, vault }: Finding): string {
+  if (cluster !== undefined) return `${area} in ${cluster}`;
+  return vault === undefined ? area : `${area} ${vault}`;
 }
 
 function withArrow(fix: Text): Text {

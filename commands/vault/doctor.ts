@@ -29,6 +29,14 @@ export const doctor = defineCommand({
 export function doctorAnswer(found: readonly Finding[], all: boolean): Answer {
   return {
     card: doctorCard(found, all),
-    facts: () => ({ findings: found.map(({ area, state, what }) => ({ area, state, message: what })) }),
+    facts: () => ({
+      findings: found.map(({ area, cluster, vault, state, what }) => ({
+        area,
+        cluster,
+        vault,
+        state,
+        message: what,
+      })),
+    }),
   };
 }

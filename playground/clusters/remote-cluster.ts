@@ -62,6 +62,9 @@ export async function startRemoteCluster(
     trees: treesOf(gitHost),
     timing: options.timing,
   });
+  // As in the chart's remote mode, the bot can't use Leases or snapshot Jobs here.
+  kubernetes.remove('RoleBinding', 'chatelaine', 'chatelaine');
+  kubernetes.remove('RoleBinding', 'vault-snapshots', 'chatelaine-snapshots');
   const link = await startNetworkLink(kubernetes.port);
   const tokenFile = join(dirname(config), `${name}-token`);
   writeFileSync(tokenFile, kubernetes.botToken, { mode: 0o600 });

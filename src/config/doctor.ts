@@ -9,7 +9,9 @@ import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
+import type { FleetMount } from '../ports/fleet.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
+import { layoutOf } from './fleet-layout.ts';
 import type { Configuration } from './schema.ts';
 
 export interface ConfigurationCheckOptions {
@@ -41,7 +43,8 @@ export function createConfigurationDoctorCheck({
         ...checkNamespaces(configuration, await namespaces(call)),
         ...tryCheckCoverage(configuration, readers()),
         ...checkTransport(configuration),
-        ...checkReplicas(configuration),
+        ...keyedVaults(configuration).flatMap(checkReplicas),
+        ...checkGrantedClusters(configuration),
         ...checkApprovers(configuration),
       ];
       const isHealthy = found.every(({ state }) => state === 'ok' || state === 'unknown');
@@ -127,6 +130,35 @@ function checkGroups(grants: Configuration['grants'], groups: Configuration['gro
   ];
 }
 
+/** A grant without `clusters` doesn't cover a cluster, Vault or mount that is added later. */
+function checkGrantedClusters(configuration: Configuration): readonly Finding[] {
+  const layout = layoutOf(configuration);
+  if (layout === undefined) return [];
+  const patterns = configuration.grants.flatMap(({ clusters = [] }) => clusters);
+  const isGranted = (name: string): boolean => patterns.some((pattern) => matchesPattern(pattern, name));
+  const isMountGranted = ({ clusters }: FleetMount): boolean =>
+    clusters.length === 0 ? patterns.length > 0 : clusters.some(isGranted);
+  const missing = [
+    ...layout.clusters
+      .filter((name) => name !== layout.home && !isGranted(name))
+      .map((name) => `cluster ${name}`),
+    ...layout.mounts
+      .filter((each) => each !== layout.main && !isMountGranted(each))
+      .map(({ vault, mount }) => `mount ${mount} of Vault ${vault}`),
+  ];
+  if (missing.length === 0) return [];
+  return [
+    findings.warning(
+      'no grant covers some clusters or mounts, so no one can manage their secrets',
+      listSome(missing, 5),
+      [
+        'A grant without `clusters` covers only the local cluster and `vault.mount`. To cover everything, add ',
+        { code: "clusters: ['*']" },
+      ],
+    ),
+  ];
+}
+
 function checkNamespaces(
   { grants }: Configuration,
   namespaces: readonly string[] | undefined,
@@ -167,8 +199,16 @@ function tryCheckCoverage(
 }
 
 /** Finds grants for specific namespaces that cover more or fewer Vault paths than an admin would expect. */
-function checkCoverage({ grants }: Configuration, readers: SecretReaders | undefined): readonly Finding[] {
+function checkCoverage(
+  { grants, clusters }: Configuration,
+  readers: SecretReaders | undefined,
+): readonly Finding[] {
+  const home = clusters.find(({ local }) => local)?.name ?? '';
+  // `readers` describes only the bot's own cluster.
+  const coversHome = (grant: Configuration['grants'][number]): boolean =>
+    grant.clusters?.some((pattern) => matchesPattern(pattern, home)) ?? true;
   return grants.flatMap((grant, index) => {
+    if (!coversHome(grant)) return [];
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
     if (
@@ -231,10 +271,23 @@ function pathsToPaste(paths: readonly VaultPath[]): string {
  * Checks the connections to Vault and Slack. Threat: values and tokens are sent unencrypted over a network that
  * others can listen to, or to an unintended host.
  */
-export function checkTransport({ vault, slack }: Configuration): readonly Finding[] {
+export function checkTransport(configuration: Configuration): readonly Finding[] {
+  return [
+    ...keyedVaults(configuration).flatMap(checkVaultTransport),
+    ...checkSlackAddress(configuration.slack?.apiUrl),
+  ];
+}
+
+type KeyedVault = readonly [key: string, vault: Configuration['vault']];
+
+function keyedVaults({ vault, vaults }: Configuration): readonly KeyedVault[] {
+  return [['vault', vault], ...vaults.map((each, index) => [`vaults[${index}]`, each] as const)];
+}
+
+function checkVaultTransport([section, vault]: KeyedVault): readonly Finding[] {
   const named: readonly (readonly [key: string, address: string])[] = [
-    ['vault.address', vault.address],
-    ...vault.replicas.map(({ address }, index) => [`vault.replicas[${index}]`, address] as const),
+    [`${section}.address`, vault.address],
+    ...vault.replicas.map(({ address }, index) => [`${section}.replicas[${index}]`, address] as const),
   ];
   const unencrypted = named
     .filter(([, address]) => isUnencrypted(address))
@@ -246,19 +299,18 @@ export function checkTransport({ vault, slack }: Configuration): readonly Findin
           findings.warning(
             'the connection to Vault outside the cluster is unencrypted, so new values can be intercepted',
             unencrypted.join(', '),
-            'Use https:// and vault.caFile.',
+            `Use https:// and ${section}.caFile.`,
           ),
         ]),
     ...('tokenFile' in vault.auth
       ? [
           findings.warning(
             'the bot logs in to Vault with a token file, which is meant for development',
-            'vault.auth.tokenFile',
-            'Use vault.auth.kubernetes with the role that manifests/vault/setup.sh creates.',
+            `${section}.auth.tokenFile`,
+            `Use ${section}.auth.kubernetes with the role that manifests/vault/setup.sh creates.`,
           ),
         ]
       : []),
-    ...checkSlackAddress(slack?.apiUrl),
   ];
 }
 
@@ -291,14 +343,14 @@ function checkSlackAddress(apiUrl: string | undefined): readonly Finding[] {
   ];
 }
 
-function checkReplicas({ vault }: Configuration): readonly Finding[] {
+function checkReplicas([section, vault]: KeyedVault): readonly Finding[] {
   if (vault.replicas.length > 0) return [];
   return [
     findings.warning(
       'no Vault nodes are configured, so a sealed node may go unnoticed',
-      'vault.replicas is empty, and a Service URL reaches only one node at a time',
+      `${section}.replicas is empty, and a Service URL reaches only one node at a time`,
       [
-        'List each node with its own URL in vault.replicas. For a single node: ',
+        `List each node with its own URL in ${section}.replicas. For a single node: `,
         { code: `replicas: [{ name: vault, address: ${vault.address} }]` },
       ],
     ),

@@ -223,6 +223,8 @@ export const CommandResult = z.strictObject({
   vault: vault.optional(),
   findings: listOf('Every check of the doctor', {
     area: text('Part of the installation, such as `Vault`'),
+    cluster: text('Cluster that was checked, if several are configured').optional(),
+    vault: text('Vault that was checked, if several are configured').optional(),
     state: z.enum(['ok', 'warning', 'error', 'unknown']).describe('Result of the check'),
     message: text('Description for people. Its wording may change'),
   }).optional(),

@@ -120,6 +120,8 @@ export interface KubernetesAdapter {
   schemaOf(kind: Parameters<FetchSchema>[0], call: Call): ReturnType<FetchSchema>;
   /** The cluster's contents, for the doctor checks of other systems. */
   readonly inventory: ClusterInventory;
+  /** Resolves if the API server responds and accepts the bot's token, and the cluster isn't disabled. */
+  ping(call: Call): Promise<void>;
   inspectors(options: DoctorOptions): readonly DoctorCheck[];
   /** Closes watches and connections. Safe to repeat. */
   close(): Promise<void>;
@@ -246,13 +248,17 @@ function createAdapter(
     ready: (signal) => cache.ready(signal),
     schemaOf: (kind, call) => readSchema(send, kind, call),
     inventory,
+    async ping(call) {
+      await api.version(call);
+    },
     inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
       createClusterCheck({
         ...guardOptions,
-        stores: () => secrets.stores(),
+        stores: () => cache.indexes.flatMap((index) => index.stores()),
         namespace,
         namespaces: (call) => inventory.namespaces(call),
         snapshots: snapshotContext,
+        remote: options.remote?.name,
       }),
       createExternalSecretsCheck({
         ...inspection,
@@ -277,7 +283,11 @@ function createAdapter(
           return workloads.workloadsUsing(inNamespace, secret);
         },
       }),
-      createFluxCheck({ send, repository: options.repository, namespace }),
+      createFluxCheck({
+        send,
+        repository: options.repository,
+        namespace: options.remote ? undefined : namespace,
+      }),
       createCertificatesCheck(certificates, clock),
     ],
     async close() {
@@ -287,7 +297,7 @@ function createAdapter(
   };
 }
 
-interface DoctorOptions extends Pick<ExternalSecretsCheckOptions, 'role' | 'replicas'> {
+interface DoctorOptions extends Pick<ExternalSecretsCheckOptions, 'role' | 'replicas' | 'fleet'> {
   /** ExternalSecrets that were merged and are waiting for their first value, which is not a failure. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   readonly staticRole?: DatabasesCheckOptions['staticRole'];

@@ -7,13 +7,13 @@ import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor } from '../ports/doctor.ts';
 import type { StoreName } from '../ports/secret-sync.ts';
 import { inspectExcessPermissions } from './account/excess-permissions.ts';
-import { checkAccount } from './account/identity.ts';
+import { checkAccount, namespaceOfAccount } from './account/identity.ts';
 import { inspectLeases } from './account/leases.ts';
 import { inspectMissingPermissions } from './account/missing-permissions.ts';
-import { reinstallCommand } from './account/reinstall.ts';
+import { reinstallCommand, reinstallRemote } from './account/reinstall.ts';
 import { inspectPolicy } from './admission/doctor.ts';
 import type { GuardOptions } from './admission/policy-guard.ts';
-import { botPermissions } from './permissions.ts';
+import { botPermissions, remotePermissions } from './permissions.ts';
 import { inspectSnapshots } from './snapshots/doctor.ts';
 import type { SnapshotContext } from './snapshots/jobs.ts';
 
@@ -28,6 +28,8 @@ export interface ClusterCheckOptions extends GuardOptions {
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
   /** Absent if the configuration names no CronJob for snapshots. */
   readonly snapshots?: SnapshotContext;
+  /** The cluster's name, unless it is the bot's own. A remote cluster stores no Leases. */
+  readonly remote?: string | undefined;
 }
 
 /** Checks the bot's own account: its identity, its permissions, and the policies that restrict it. */
@@ -57,7 +59,7 @@ export function createClusterCheck(options: ClusterCheckOptions): DoctorCheck {
 const Review = z.object({ status: z.object({ userInfo: z.object({ username: z.string() }) }) });
 
 async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise<readonly Finding[]> {
-  const { api, namespace, snapshots } = options;
+  const { api, namespace, snapshots, remote } = options;
   const botNamespaces = {
     own: namespace,
     ...(snapshots === undefined ? {} : { snapshots: snapshots.cronJob.namespace }),
@@ -65,12 +67,21 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
   const answer = await api.review('SelfSubjectReview', {}, 'looking up the bot’s Kubernetes user', call);
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
   const namespaces = (await options.namespaces(call)) ?? [];
+  const { permissions, fix, accountNamespace } = expectationsOf(options, username);
   const parts = await Promise.all([
-    inspectMissingPermissions(api, botPermissions, botNamespaces, call),
-    inspectExcessPermissions(api, botPermissions, { botNamespaces, namespaces }, call),
-    inspectPolicy(options, options.stores(), reinstallCommand(namespace), call),
-    snapshots === undefined ? [] : inspectSnapshots(snapshots, reinstallCommand(namespace), call),
-    inspectLeases(options, namespace, call),
+    inspectMissingPermissions(api, permissions, { botNamespaces, fix }, call),
+    inspectExcessPermissions(api, permissions, { botNamespaces, namespaces }, call),
+    inspectPolicy(options, options.stores(), fix, call),
+    snapshots === undefined ? [] : inspectSnapshots(snapshots, fix, call),
+    remote === undefined ? inspectLeases(options, namespace, call) : [],
   ]);
-  return [checkAccount(username, namespace), ...parts.flat()];
+  return [checkAccount(username, accountNamespace), ...parts.flat()];
+}
+
+function expectationsOf({ namespace, remote }: ClusterCheckOptions, username: string) {
+  if (remote === undefined)
+    return { permissions: botPermissions, fix: reinstallCommand(namespace), accountNamespace: namespace };
+  // In a remote cluster, the chart can be installed in any namespace.
+  const accountNamespace = namespaceOfAccount(username) ?? namespace;
+  return { permissions: remotePermissions, fix: reinstallRemote(remote), accountNamespace };
 }

@@ -27,3 +27,9 @@ export const botPermissions: DeclaredPermissions = {
   needed: declared.flatMap(({ needed }) => needed),
   dangerous: declared.flatMap(({ dangerous }) => dangerous),
 };
+
+/** In a remote cluster, the bot needs neither Leases nor snapshot Jobs. */
+export const remotePermissions: DeclaredPermissions = {
+  ...botPermissions,
+  needed: botPermissions.needed.filter(({ only }) => only === undefined),
+};

@@ -28,6 +28,10 @@ export type Area = (typeof areas)[number];
 
 export interface Finding {
   readonly area: Area;
+  /** The cluster that the finding is about, if several are configured. */
+  readonly cluster?: string | undefined;
+  /** The Vault that the finding is about, if several are configured. */
+  readonly vault?: string | undefined;
   /**
    * ok: checked and correct. warning: works, but may not be intended. error: doesn't work, or gives the bot more
    * permissions than it should have. unknown: can't be checked from here; `fix` says who can check it, and how.

@@ -19,3 +19,8 @@ export function checkAccount(username: string, namespace: string): Finding {
     'Run the bot with a token for that ServiceAccount.',
   );
 }
+
+/** Undefined if the user isn't a ServiceAccount. */
+export function namespaceOfAccount(username: string): string | undefined {
+  return /^system:serviceaccount:([a-z0-9-]{1,63}):/.exec(username)?.[1];
+}

@@ -5,10 +5,10 @@ import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
 import type { Call } from '../../core/call.ts';
+import type { Text } from '../../core/card.ts';
 import type { Finding, MakeProblem } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { BotNamespaces, DeclaredPermissions, NeededPermission } from '../../ports/rbac.ts';
-import { reinstallCommand } from './reinstall.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -16,7 +16,7 @@ const findings = findingsFor('Kubernetes');
 export async function inspectMissingPermissions(
   api: KubernetesApi,
   declared: DeclaredPermissions,
-  botNamespaces: BotNamespaces,
+  { botNamespaces, fix }: { readonly botNamespaces: BotNamespaces; readonly fix: Text },
   call: Call,
 ): Promise<readonly Finding[]> {
   const limit = pLimit(maxConcurrentRequests);
@@ -51,7 +51,7 @@ export async function inspectMissingPermissions(
           `${verb} ${permission.resource}${permission.only === undefined ? '' : ` in ${botNamespaces[permission.only]}`}`,
       );
   const report = (what: string, names: readonly string[], makeFinding: MakeProblem): readonly Finding[] =>
-    names.length === 0 ? [] : [makeFinding(what, listSome(names, 6), reinstallCommand(botNamespaces.own))];
+    names.length === 0 ? [] : [makeFinding(what, listSome(names, 6), fix)];
   return [
     ...report(
       'the ServiceAccount is missing required permissions',

@@ -13,3 +13,11 @@ export function reinstallCommand(namespace: string): Text {
     },
   ];
 }
+
+/** How to restore the RBAC and the admission policy of a remote cluster. */
+export function reinstallRemote(cluster: string): Text {
+  return [
+    'Reinstall the chart in that cluster, at the bot’s version. To generate the manifests, run ',
+    { code: `chatelaine init cluster ${cluster}` },
+  ];
+}

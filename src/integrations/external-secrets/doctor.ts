@@ -12,6 +12,7 @@ import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { Replica } from '../../ports/vault.ts';
 import { externalSecretsGroup, findUnsupportedSync } from './api-support.ts';
 import { inspectOperatorVersion } from './operator-version.ts';
+import type { FleetExpectations } from './store-checks.ts';
 import { checkStores, readStores } from './store-checks.ts';
 import type { VaultIdentity } from './stores.ts';
 
@@ -22,6 +23,7 @@ export interface ExternalSecretsCheckOptions {
   readonly vault: VaultIdentity;
   /** The role with which the bot itself logs in to Vault. */
   readonly role?: string;
+  readonly fleet?: FleetExpectations | undefined;
   readonly replicas: (call: Call) => Promise<readonly Replica[]>;
   readonly failures: (call: Call) => Promise<readonly SyncFailure[]>;
   /** ExternalSecrets from merged pull requests whose values aren't in Vault yet. */

@@ -38,6 +38,17 @@ export async function readStores(api: KubernetesApi, call: Call): Promise<readon
 export interface StoreExpectations {
   readonly vault: VaultIdentity;
   readonly role?: string;
+  /** Absent if only one cluster and one mount are configured. */
+  readonly fleet?: FleetExpectations | undefined;
+}
+
+export interface FleetExpectations {
+  /** All the mounts that this cluster uses. */
+  readonly used: readonly VaultIdentity[];
+  /** The configured Vaults that this cluster doesn't list. */
+  readonly unlisted: readonly { readonly name: string; readonly identity: VaultIdentity }[];
+  /** Whether this is a remote cluster that shares the Vault with another cluster. */
+  readonly isSharedRemotely: boolean;
 }
 
 const storeManifest = 'manifests/external-secrets/cluster-secret-store.yaml';
@@ -45,17 +56,24 @@ const storeManifest = 'manifests/external-secrets/cluster-secret-store.yaml';
 /** Checks which Vault the stores use, and whether they are Ready. */
 export function checkStores(
   stores: readonly InspectedStore[],
-  { vault, role }: StoreExpectations,
+  { vault, role, fleet }: StoreExpectations,
   replicas: readonly Replica[],
 ): readonly Finding[] {
   const ours = stores.filter((store) => pointsAtMount(store, vault));
-  const others = stores.filter(
-    (store) => store.vault !== undefined && layoutInOwnVault(store, vault) === undefined,
+  const { used = [vault], unlisted = [], isSharedRemotely = false } = fleet ?? {};
+  const elsewhere = stores.filter(
+    (store) => store.vault !== undefined && used.every((each) => layoutInOwnVault(store, each) === undefined),
   );
-  const expected = `the bot writes to ${vault.addresses.join(' or ')}, mount ${vault.mount}`;
-  if (ours.length === 0) {
+  const others = elsewhere.filter((store) =>
+    unlisted.every(({ identity }) => layoutInOwnVault(store, identity) === undefined),
+  );
+  const notListed = checkUnlistedVaults(elsewhere, unlisted);
+  const places = used.map(({ addresses, mount }) => `${addresses.join(' or ')}, mount ${mount}`);
+  const expected = `the bot writes to ${listSome(places)}`;
+  if (!used.some((each) => stores.some((store) => pointsAtMount(store, each)))) {
     const fix = `Add the stores’ Vault URL to vault.knownAs, or apply ${storeManifest} with your Vault URL.`;
     return [
+      ...notListed,
       findings.error(
         'no store reads the mount that the bot writes to',
         `${listSome(stores.map(describeStore)) || 'there is no store'}; ${expected}`,
@@ -65,6 +83,8 @@ export function checkStores(
   }
   return [
     ...ours.flatMap((store) => checkStore(store, role)),
+    ...notListed,
+    ...(isSharedRemotely ? checkServiceUrls(ours) : []),
     ...checkStandbyReads(ours.map(vaultClientOf), replicas),
     ...(others.length === 0
       ? []
@@ -75,6 +95,35 @@ export function checkStores(
             'If it is the same Vault under another URL, add that URL to vault.knownAs.',
           ),
         ]),
+  ];
+}
+
+/** The bot doesn't see the readers of such a store, so it would report a rotation as verified without them. */
+function checkUnlistedVaults(
+  stores: readonly InspectedStore[],
+  unlisted: FleetExpectations['unlisted'],
+): readonly Finding[] {
+  return unlisted.flatMap(({ name, identity }) => {
+    const found = stores.filter((store) => layoutInOwnVault(store, identity) !== undefined);
+    if (found.length === 0) return [];
+    return findings.error(
+      `some stores use the URL of Vault ${name}, which this cluster doesn’t list, so the bot doesn’t deliver to their secrets`,
+      listSome(found.map(describeStore)),
+      `Add ${name} to this cluster’s \`vaults\`. If the URL leads to one of this cluster’s own Vaults, add it to that Vault’s \`knownAs\` instead.`,
+    );
+  });
+}
+
+/** The same Service URL usually leads to a different Vault in each cluster. */
+function checkServiceUrls(stores: readonly InspectedStore[]): readonly Finding[] {
+  const internal = stores.filter(({ vault }) => /\.svc(?:[.:/]|$)/.test(vault?.server ?? ''));
+  if (internal.length === 0) return [];
+  return [
+    findings.unknown(
+      'whether an in-cluster URL leads to the Vault that the other clusters use',
+      listSome(internal.map(describeStore)),
+      'If this cluster runs its own Vault, add that Vault to the top-level `vaults`, and name it in this cluster’s `vaults`.',
+    ),
   ];
 }
 

@@ -35,3 +35,17 @@ export function vaultReadsOf(
     staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
   };
 }
+
+/** Combines what several clusters read from one mount. */
+export function mergeVaultReads(all: readonly VaultReads[]): VaultReads {
+  const needValues = new Set(
+    all.flatMap(({ paths, metadataOnly }) => paths.filter((path) => !metadataOnly.includes(path))),
+  );
+  const roles = all.flatMap(({ staticRoles }) => staticRoles);
+  return {
+    paths: [...new Set(all.flatMap(({ paths }) => paths))].toSorted(),
+    awaited: all.flatMap(({ awaited }) => awaited),
+    metadataOnly: all.flatMap(({ metadataOnly }) => metadataOnly).filter((path) => !needValues.has(path)),
+    staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
+  };
+}

@@ -18,8 +18,8 @@ import type { FluxObjects, FluxReader } from './status.ts';
 import { readFluxStatus } from './status.ts';
 
 export interface FluxCheckOptions extends FluxReader {
-  /** The bot's own namespace. */
-  readonly namespace: string;
+  /** The bot's own namespace. Undefined in a remote cluster, where the bot isn't deployed. */
+  readonly namespace: string | undefined;
 }
 
 const findings = findingsFor('Flux');
@@ -101,7 +101,8 @@ const ownKinds = [
 ];
 
 /** Checks the Kustomization that applies the bot, and its source. */
-function checkOwnKustomization(objects: FluxObjects, namespace: string): readonly Finding[] {
+function checkOwnKustomization(objects: FluxObjects, namespace: string | undefined): readonly Finding[] {
+  if (namespace === undefined) return [];
   const own = ownKinds
     .map((kind) => findApplyingKustomization(objects, { namespace, name: 'chatelaine', ...kind }))
     .find((each) => each !== undefined);

@@ -1,0 +1,207 @@
+/** Runs the doctor checks for every configured cluster and Vault. */
+
+import type { VaultAdapter } from './clients/vault/connect.ts';
+import { allVaults, fullLayoutOf } from './config/fleet-layout.ts';
+import type { Configuration } from './config/schema.ts';
+import type { VaultSection } from './config/schema-vault.ts';
+import { identityOf } from './connect.ts';
+import type { FleetConnections } from './connect-fleet.ts';
+import { mountsUsedBy } from './connect-fleet.ts';
+import type { Call } from './core/call.ts';
+import { within } from './core/call.ts';
+import { clusterOf, withoutCluster } from './core/cluster-names.ts';
+import { isKnownError } from './core/errors.ts';
+import type { ClusterName } from './core/names.ts';
+import { findingInCluster } from './doctor-labels.ts';
+import type { KubernetesAdapter } from './integrations/connect.ts';
+import type { VaultReads } from './integrations/external-secrets/vault-reads.ts';
+import { mergeVaultReads } from './integrations/external-secrets/vault-reads.ts';
+import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
+import { findingsFor } from './ports/doctor.ts';
+import type { FleetLayout, FleetMount } from './ports/fleet.ts';
+import { runChecks } from './ports/run-checks.ts';
+
+/** Returns the ExternalSecrets that were merged and are waiting for their first value. */
+export type AwaitingValues = (call: Call) => Promise<ReadonlySet<string>>;
+
+interface Context {
+  readonly configuration: Configuration;
+  readonly layout: FleetLayout;
+  readonly fleet: FleetConnections;
+  readonly awaitingValues: AwaitingValues;
+}
+
+/** These add up to less than the timeout of the enclosing check, whose own finding wouldn't name the cluster. */
+const pingTimeoutMs = 5_000;
+const checksTimeoutMs = 22_000;
+
+/** The areas whose findings depend on the mount. */
+const mountAreas: readonly Area[] = ['External Secrets', 'Databases'];
+
+/** Returns one check for each Vault and one for each cluster. */
+export function fleetChecks(
+  configuration: Configuration,
+  fleet: FleetConnections,
+  awaitingValues: AwaitingValues,
+): readonly DoctorCheck[] {
+  const layout = fullLayoutOf(configuration);
+  const context = { configuration, layout, fleet, awaitingValues };
+  return [
+    ...allVaults(configuration).map((section) => vaultCheck(context, section)),
+    ...namesOf(layout).map((name) => clusterCheck(context, name)),
+  ];
+}
+
+/** The names of these clusters. A single cluster has no name. */
+function namesOf({ clusters }: Pick<FleetLayout, 'clusters'>): readonly (ClusterName | undefined)[] {
+  return clusters.length === 0 ? [undefined] : clusters;
+}
+
+/** What a cluster's checks need to know from Vault. */
+export function vaultLookups(
+  { auth }: VaultSection,
+  adapter: VaultAdapter | undefined,
+): Parameters<KubernetesAdapter['inspectors']>[0] {
+  return {
+    replicas: async (call) => adapter?.vault.replicas(call) ?? [],
+    staticRole: async (role, call) => adapter?.vault.staticRole(role, call),
+    dynamicRole: async (role, call) => adapter?.vault.dynamicRole(role, call),
+    ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
+  };
+}
+
+function vaultCheck(context: Context, section: VaultSection): DoctorCheck {
+  const { configuration, layout, fleet } = context;
+  const inspect = async (call: Call): Promise<readonly Finding[]> => {
+    try {
+      await fleet.assertUniqueVault(section.name, call.signal);
+    } catch (error) {
+      if (!isKnownError(error, 'config-invalid')) throw error;
+      return [findingsFor('Vault').fromError('error', error)];
+    }
+    const checks = layout.mounts
+      .filter(({ vault }) => vault === section.name)
+      .map((mount) => fleet.vaultOf(mount).inspector((limited) => readsOf(context, mount, limited)));
+    return withoutRepeats(await runChecks(checks, call, checksTimeoutMs));
+  };
+  const vault = configuration.vaults.length > 0 ? section.name : undefined;
+  return {
+    area: 'Vault',
+    inspect: async (call) => (await inspect(call)).map((each) => ({ ...each, vault })),
+  };
+}
+
+/** Combines what all the clusters read from a mount. */
+async function readsOf(context: Context, mount: FleetMount, call: Call): Promise<VaultReads> {
+  const all = await Promise.all(
+    namesOf(mount).map(async (name) =>
+      context.fleet.clusterOf(name, mount).inventory.vaultReads(await awaitingIn(context, name, call), call),
+    ),
+  );
+  return mergeVaultReads(all);
+}
+
+/** Names without a cluster are in the bot's own cluster. */
+async function awaitingIn(
+  { awaitingValues, layout }: Context,
+  cluster: ClusterName | undefined,
+  call: Call,
+): Promise<ReadonlySet<string>> {
+  const names = [...(await awaitingValues(call))];
+  return new Set(names.filter((name) => (clusterOf(name) ?? layout.home) === cluster).map(withoutCluster));
+}
+
+function clusterCheck(context: Context, name: ClusterName | undefined): DoctorCheck {
+  const inspect = async (call: Call): Promise<readonly Finding[]> => {
+    const problem = await findAccessProblem(context, name, call);
+    if (problem !== undefined) return [problem];
+    return withoutRepeats(await runChecks(checksIn(context, name), call, checksTimeoutMs));
+  };
+  return {
+    area: 'Kubernetes',
+    inspect: async (call) => (await inspect(call)).map((finding) => findingInCluster(finding, name)),
+  };
+}
+
+function adapterOf(
+  { configuration, layout, fleet }: Omit<Context, 'awaitingValues'>,
+  name: ClusterName | undefined,
+): KubernetesAdapter {
+  return fleet.clusterOf(name, mountsUsedBy(configuration, layout, name)[0]?.mount ?? layout.main);
+}
+
+/** Reports a cluster that can't be used with one finding, instead of one for each check that would fail. */
+async function findAccessProblem(
+  context: Context,
+  name: ClusterName | undefined,
+  call: Call,
+): Promise<Finding | undefined> {
+  const adapter = adapterOf(context, name);
+  try {
+    await within(call, pingTimeoutMs, 'connecting to the API server', async (limited) => {
+      await adapter.ping(limited);
+      // A duplicate or oversized cluster is recognised while the caches fill. If they are slow, the checks run anyway.
+      const caches = [adapter, context.fleet.home].map(({ inventory }) => inventory.waitForCaches(limited));
+      await Promise.allSettled(caches);
+    });
+    await adapter.ping(call);
+    return undefined;
+  } catch (error) {
+    call.signal.throwIfAborted();
+    if (!isKnownError(error)) throw error;
+    const wrong = error.code === 'deadline-passed' ? 'the API server isn’t responding' : error.wrong;
+    const isRemote = name !== context.layout.home;
+    const fix =
+      isRemote && error.code !== 'cache-not-ready'
+        ? `Check the entry for ${name} in \`clusters\`, its token, and the network path to the cluster. See “Troubleshooting” in docs/clusters.md.`
+        : error.next;
+    return findingsFor('Kubernetes').error(wrong, 'nothing else was checked in this cluster', fix);
+  }
+}
+
+function checksIn(context: Context, name: ClusterName | undefined): readonly DoctorCheck[] {
+  const { configuration, layout, fleet } = context;
+  const used = mountsUsedBy(configuration, layout, name);
+  const vaults = allVaults(configuration);
+  const unlisted = vaults
+    .filter((section) => !used.some(({ mount }) => mount.vault === section.name))
+    .map((section) => ({ name: section.name, identity: identityOf(section, section.mount) }));
+  return used.flatMap(({ mount }, at) => {
+    const section = vaults.find((each) => each.name === mount.vault) ?? configuration.vault;
+    const checks = fleet.clusterOf(name, mount).inspectors({
+      ...vaultLookups(section, fleet.vaultOf(mount)),
+      awaitingValues: (call) => awaitingIn(context, name, call),
+      fleet: {
+        used: used.map(({ identity }) => identity),
+        unlisted,
+        isSharedRemotely: name !== layout.home && mount.clusters.length > 1,
+      },
+    });
+    return checks.filter(({ area }) => at === 0 || mountAreas.includes(area));
+  });
+}
+
+/** The checks of several mounts repeat the findings that don't depend on the mount. */
+function withoutRepeats(findings: readonly Finding[]): readonly Finding[] {
+  const keyOf = ({ area, state, what, evidence }: Finding): string =>
+    // The evidence of a passed check may differ between two runs, such as a clock's offset.
+    JSON.stringify([area, state, what, state === 'ok' ? '' : evidence]);
+  return [...new Map(findings.map((finding) => [keyOf(finding), finding])).values()];
+}
+
+/** The namespaces of all clusters. Undefined if those of any cluster can't be read. */
+export async function namespacesOfFleet(
+  configuration: Configuration,
+  fleet: FleetConnections,
+  call: Call,
+): Promise<readonly string[] | undefined> {
+  const layout = fullLayoutOf(configuration);
+  const lists = await Promise.all(
+    namesOf(layout).map((name) =>
+      within(call, 2 * pingTimeoutMs, 'listing namespaces', (limited) =>
+        adapterOf({ configuration, layout, fleet }, name).inventory.namespaces(limited),
+      ).catch(() => undefined),
+    ),
+  );
+  return lists.includes(undefined) ? undefined : lists.flatMap((each) => each ?? []);
+}

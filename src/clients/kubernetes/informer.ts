@@ -201,7 +201,9 @@ export class SupervisedInformer<T> {
       status,
       reason: describeUnknown(error),
     };
-    this.#context.log[this.#failures === 1 ? 'warn' : 'debug'](fields, 'watch ended; restarting it');
+    // A 404 means that the CRD isn't installed, which is normal for an optional integration such as Flux.
+    const firstLevel = status === 404 ? 'info' : 'warn';
+    this.#context.log[this.#failures === 1 ? firstLevel : 'debug'](fields, 'watch ended; restarting it');
     void this.#startAfter(delayMs);
   }
 

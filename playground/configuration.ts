@@ -38,6 +38,16 @@ export const grants = [
   },
 ];
 
+/** Without Flux, a grant that is limited to namespaces can change only the Vault paths that it lists. */
+export const grantsWithPaths = grants.map((grant) =>
+  grant.to.includes('media-team')
+    ? {
+        ...grant,
+        paths: ['media/**', 'home/**', 'sonarr', 'radarr', 'prowlarr', 'database/static-creds/wallabag-*'],
+      }
+    : grant,
+);
+
 /** The keys with which the bot and the CLI sign their records. */
 export const signingKeys = {
   SIGNING_KEYS: 'a-key-of-the-playgrounds-bot-that-nobody-guesses',

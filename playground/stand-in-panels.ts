@@ -32,7 +32,7 @@ export function panelsOf(world: World, remotes: readonly RemoteCluster[] = []): 
     {
       id: 'workloads',
       title: `Workloads${where}`,
-      rows: () => workloadRows(workloadKinds.flatMap((kind) => kubernetes.objects(kind))),
+      rows: () => workloadRows(['Rollout', ...workloadKinds].flatMap((kind) => kubernetes.objects(kind))),
     },
     slackPanel(world.slack),
   ];

@@ -55,6 +55,9 @@ export function workloadRows(objects: readonly KubeObject[]): readonly PanelRow[
 
 function rolloutBadge(object: KubeObject): { readonly text: string; readonly tone: Tone } {
   const { wanted, updated, available, old } = countPods(object);
+  // An Argo Rollout restarts its pods without changing the template, so they all count as updated.
+  if (object.spec?.['restartAt'] !== object.status?.['restartedAt'])
+    return { text: 'restarting', tone: 'busy' };
   return updated >= wanted && available >= wanted && old <= 0
     ? { text: `${wanted} ready`, tone: 'good' }
     : { text: `rolling out: ${Math.min(updated, wanted)} of ${wanted} updated`, tone: 'busy' };

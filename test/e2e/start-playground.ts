@@ -8,8 +8,8 @@ export interface Playground {
 }
 
 /** `node playground/main.ts`, as a person starts it. Rejects with what it said, if it ends before it is ready. */
-export async function startPlayground(): Promise<Playground> {
-  const child = spawn(process.execPath, ['playground/main.ts', '--port', '0'], {
+export async function startPlayground(...flags: readonly string[]): Promise<Playground> {
+  const child = spawn(process.execPath, ['playground/main.ts', '--port', '0', ...flags], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   return {

@@ -6,6 +6,7 @@
 import { stringify } from 'yaml';
 import { certificateObjects } from '../../git-host/seed.ts';
 import type { JsonObject, Manifest } from '../api/kube-object.ts';
+import { objectAt } from '../api/kube-object.ts';
 import { seedHomelab } from '../seed.ts';
 import { argoCdNamespace, localServer } from './application.ts';
 
@@ -49,12 +50,20 @@ const jellyseerr: Manifest = {
 export function objectsWithoutFlux(): readonly Manifest[] {
   const without = (map: Files = {}): Files =>
     Object.fromEntries(Object.entries(map).filter(([key]) => !/fluxcd\.io|helm\.sh|managed-by/.test(key)));
-  return [...seedHomelab().objects, jellyseerr, ...certificateObjects].map((object) => {
+  return [...seedHomelab().objects.map(withRollout), jellyseerr, ...certificateObjects].map((object) => {
     const { labels, annotations, ...identity } = object.metadata;
     const maps = Object.entries({ labels: without(labels), annotations: without(annotations) });
     const kept = maps.filter(([, map]) => Object.keys(map).length > 0);
     return { ...object, metadata: { ...identity, ...Object.fromEntries(kept) } };
   });
+}
+
+/** Runs jellyfin as an Argo Rollout. */
+function withRollout(object: Manifest): Manifest {
+  if (object.kind !== 'Deployment' || object.metadata.name !== 'jellyfin') return object;
+  const strategy = { canary: { steps: [{ setWeight: 50 }, { pause: {} }] } };
+  const spec = { ...objectAt(object, 'spec'), replicas: 2, strategy };
+  return { ...object, apiVersion: 'argoproj.io/v1alpha1', kind: 'Rollout', spec };
 }
 
 /** Groups the objects that belong in Git by `namespace/app`. */

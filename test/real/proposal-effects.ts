@@ -164,8 +164,8 @@ export const landing: readonly Effect[] = [
   { name: 'what follows is begun', ...begun('apply') },
   { name: 'that it is to be applied is journalled', ...told('apply', 'applied', 'working') },
   {
-    name: 'Flux is asked to fetch',
-    ...asked('kubernetes', 'PATCH', /\/gitrepositories\//),
+    name: 'the deployer is asked to fetch',
+    ...asked('kubernetes', 'PATCH', /\/(?:gitrepositories|applications)\//),
     optional: true,
   },
   {

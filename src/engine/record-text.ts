@@ -20,7 +20,7 @@ export interface RecordText {
 const maxStoredBytes = 256 * 1024;
 
 /** Longer JSON is compressed. A thousand ExternalSecrets take about 10 KB when compressed. */
-export const maxPlainBytes = 100_000;
+export const maxPlainBytes = 32_000;
 
 /** No valid record is larger than this when decompressed. */
 const maxUnpackedBytes = 8 * 1024 * 1024;

@@ -18,7 +18,7 @@ import type { Lease, Leases, NewLease } from '../ports/leases.ts';
 import type { Signer, SigningKeys, TerminalSigner } from './record-signature.ts';
 import { isEqualInConstantTime, isNewlyCreated, signature, signedText, signers } from './record-signature.ts';
 import type { RecordText } from './record-text.ts';
-import { firstFormat, formatRecordText, maxPlainBytes, parseRecordText } from './record-text.ts';
+import { firstFormat, formatRecordText, parseRecordText } from './record-text.ts';
 import type { RejectedRecord } from './rejected-record.ts';
 import { rejectedError } from './rejected-record.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
@@ -61,6 +61,8 @@ const signatureAnnotation = 'chatelaine.dev/signature';
 
 /** Holds the text of an unsigned record after an admin has replaced it. The bot never reads it. */
 const replacedAnnotation = 'chatelaine.dev/replaced-record';
+
+const maxReplacedLength = 100_000;
 
 const notSigned = 'is not signed with a key of this installation';
 
@@ -382,7 +384,7 @@ export class Records<T> {
     const { lease } = rejected;
     const text = lease.annotations[recordAnnotation];
     const kept: Lease['annotations'] =
-      text === undefined ? {} : { [replacedAnnotation]: text.slice(0, maxPlainBytes) };
+      text === undefined ? {} : { [replacedAnnotation]: text.slice(0, maxReplacedLength) };
     return this.#replace({ ...lease, annotations: { ...lease.annotations, ...kept } }, record, call);
   }
 

@@ -86,6 +86,11 @@ const cachePauseMs = 250;
 /** The dispatcher reads the freezes just before an operation starts. A read this recent isn't repeated. */
 const dispatcherReadMs = 100;
 
+/** A card with more steps than this takes milliseconds to build, so it is updated less often. */
+const longCardSteps = 50;
+
+const longCardPauseMs = 1_000;
+
 class OperationRun {
   readonly #options: RunOptions;
   readonly #operation: Operation;
@@ -103,6 +108,7 @@ class OperationRun {
   /** Whether a newer release has added fields to the stored state. */
   readonly #hasUnknownFields: boolean;
   #isDrawScheduled = false;
+  #isCardLong = false;
   #heldLocks: JournalEntry['locks'];
   /** True if this operation reuses the message of a finished one, until that message has been reopened. */
   #reopens: boolean;
@@ -388,10 +394,12 @@ class OperationRun {
   #showProgress(): void {
     if (this.#isDrawScheduled) return;
     this.#isDrawScheduled = true;
-    setImmediate(() => {
+    const draw = (): void => {
       this.#isDrawScheduled = false;
       this.#draw().catch(() => undefined);
-    });
+    };
+    if (this.#isCardLong) this.#options.clock.sleep(longCardPauseMs, this.#call.signal).then(draw, draw);
+    else setImmediate(draw);
   }
 
   async #draw(): Promise<void> {
@@ -400,7 +408,9 @@ class OperationRun {
     const reopen = this.#reopens;
     this.#reopens = false;
     const change = { ...this.#onlyWhileHeld(), final: false, reopen };
-    await this.#options.surface.update(messageRef, this.#card(), change, this.#call);
+    const card = this.#card();
+    this.#isCardLong = (card.steps?.length ?? 0) > longCardSteps;
+    await this.#options.surface.update(messageRef, card, change, this.#call);
   }
 
   /** Edits wait in a queue. This drops them once another pod may have taken over the message. */

@@ -1,6 +1,5 @@
 /** Sends HTTP requests with bounded retries, for the Vault, Kubernetes and Git clients. */
 
-import { Readable } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import { Agent } from 'undici';
 import type { Backoff } from '../core/backoff.ts';
@@ -8,6 +7,7 @@ import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeConnectionError } from '../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { ResponseCollector } from './response-collector.ts';
 
 /** How a request is sent and retried. */
 export interface ExchangeOptions {
@@ -131,16 +131,14 @@ export async function withTimeout<T>(
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const timeout = new AbortController();
-  const done = new AbortController();
-  clock.sleep(milliseconds, done.signal).then(
+  clock.sleep(milliseconds, timeout.signal).then(
     () => timeout.abort(finishedReason),
     () => undefined,
   );
   try {
     return await work(AbortSignal.any([signal, timeout.signal]));
   } finally {
-    done.abort(finishedReason);
-    // If one of several parallel requests fails, the others would otherwise hold connections for minutes.
+    // This stops the timer. It also ends parallel requests if one of them has failed, which frees their connections.
     timeout.abort(finishedReason);
   }
 }
@@ -217,52 +215,19 @@ export async function sendOnce(
   dispatcher: Dispatcher,
   { url, method, headers, body, signal }: Request,
 ): Promise<HttpResponse> {
-  const progress = { isSent: false };
-  const bytes = body === undefined ? undefined : Buffer.from(body);
   const { origin, pathname, search } = new URL(url);
+  const collector = new ResponseCollector(signal);
   try {
-    const response = await dispatcher.request({
-      origin,
-      path: pathname + search,
-      method,
-      headers: { ...headers, ...(bytes && { 'content-length': String(bytes.length) }) },
-      body: bytes && Readable.from(yieldOnce(bytes, progress)),
-      signal,
-      // By default, undici closes the connection after a DELETE with a body, which would cost a handshake for every
-      // released lock.
-      reset: false,
-    });
-    const content = parseJson(await readText(response.body));
-    return { status: response.statusCode, ...content, header: (name) => firstOf(response.headers[name]) };
+    // By default, undici closes the connection after a DELETE with a body, which would cost a handshake for every
+    // released lock.
+    dispatcher.dispatch({ origin, path: pathname + search, method, headers, body, reset: false }, collector);
+    const { status, headers: received, text } = await collector.response;
+    return { status, ...parseJson(text), header: (name) => firstOf(received[name]) };
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);
-    throw new NoResponse(bytes === undefined ? !isUnsent : progress.isSent, why);
+    throw new NoResponse(body === undefined ? !isUnsent : collector.isSent, why);
   }
-}
-
-/**
- * Records when the request is sent. undici reads the body only once the connection is open and it is about to write
- * the request. If a failure happens before then, nothing can have reached the server.
- */
-async function* yieldOnce(body: Uint8Array, progress: { isSent: boolean }): AsyncGenerator<Uint8Array> {
-  progress.isSent = true;
-  yield body;
-}
-
-/** A hundred GitHub pull requests take about 2 MB, and so do 500 ExternalSecrets. */
-const maxBytes = 16 * 1024 * 1024;
-
-/** Returns undefined, and closes the connection, as soon as the limit is exceeded. */
-async function readText(stream: AsyncIterable<Uint8Array>): Promise<string | undefined> {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of stream) {
-    size += chunk.byteLength;
-    if (size > maxBytes) return undefined;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString('utf8');
 }
 
 /** Never throws, because a parser's message would quote what it read. */

@@ -1,7 +1,7 @@
 /** Keeps the pooled, authenticated connection to the API server. */
 
-import { createHash } from 'node:crypto';
 import type { AgentOptions } from 'node:https';
+import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '@kubernetes/client-node';
 import { HttpMethod, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { buildConnector, Dispatcher } from 'undici';
@@ -68,7 +68,7 @@ class Pools {
   readonly #config: KubeConfig;
   readonly #createDispatcher: CreateDispatcher;
   #closed = false;
-  #pool: { readonly key: string; readonly dispatcher: Dispatcher } | undefined;
+  #pool: { readonly options: unknown; readonly dispatcher: Dispatcher } | undefined;
 
   constructor(config: KubeConfig) {
     this.#config = config;
@@ -82,14 +82,17 @@ class Pools {
    */
   dispatcher(cluster: Cluster | null, options: AgentOptions): Dispatcher {
     const dispatcherOptions = this.#config.createDispatcherOptions(cluster, options);
-    const key = createHash('sha256').update(JSON.stringify(dispatcherOptions)).digest('hex');
-    if (this.#pool !== undefined && (this.#closed || this.#pool.key === key)) return this.#pool.dispatcher;
+    if (
+      this.#pool !== undefined &&
+      (this.#closed || isDeepStrictEqual(this.#pool.options, dispatcherOptions))
+    )
+      return this.#pool.dispatcher;
     void this.#pool?.dispatcher.close().catch(() => undefined);
     const dispatcher =
       dispatcherOptions.type === 'agent'
         ? new Agent({ connect: dispatcherOptions.connect as buildConnector.BuildOptions, ...keepAlive })
         : (this.#createDispatcher(cluster, options) ?? new Agent(keepAlive));
-    this.#pool = { key, dispatcher };
+    this.#pool = { options: dispatcherOptions, dispatcher };
     return dispatcher;
   }
 

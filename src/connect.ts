@@ -156,7 +156,7 @@ export function createProposalServices(
   const { mount } = configuration.vault;
   const gitops = gitopsOf(configuration);
   return {
-    manifests: createManifests({ ...gitops, mount }, (kind) =>
+    manifests: createManifests({ ...gitops, mount, stores: () => kubernetes.secretSync.stores() }, (kind) =>
       kubernetes.schemaOf(kind, { signal: AbortSignal.timeout(schemaTimeoutMs), requestId: 'schema' }),
     ),
     encrypter: createEncrypter({ random: randomBytes, clock }),

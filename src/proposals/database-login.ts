@@ -11,6 +11,8 @@ import type { Database } from '../ports/databases.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { assertNameIsFree, assertSecretIsFree } from './collisions.ts';
 import { propertyTemplate } from './manifests/build-external-secret.ts';
+import { HelmRefusal } from './manifests/errors.ts';
+import { escapeSnippet } from './manifests/helm-chart.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { withPlanned } from './repository.ts';
 import type { ProposalContext } from './services.ts';
@@ -140,13 +142,15 @@ function loginNotes(
 
 /** If the bot can't edit a file safely, the error includes the snippet to add by hand. */
 function manualEditError(
-  { code, doing, wrong, state }: ChatelaineError,
+  error: ChatelaineError,
   { database, user, path, property, isDeclared }: Login,
   { target, made }: Reader,
   known: SyncedSecret | undefined,
 ): ChatelaineError {
+  const { code, doing, wrong, state } = error;
   const key = known?.reads.find((read) => read.path === path && read.property === property)?.secretKey;
-  const password = propertyTemplate(key ?? property);
+  const expression = propertyTemplate(key ?? property);
+  const password = error instanceof HelmRefusal ? escapeSnippet(expression) : expression;
   const template = `template: { mergePolicy: Merge, metadata: { labels: { ${database.label}: "true" } }, data: { username: ${user}, password: '${password}' } }`;
   const secret = known?.targetSecret ?? made?.object.secret ?? target.name;
   const role = `{ name: ${user}, login: true, passwordSecret: { name: ${secret} } }`;

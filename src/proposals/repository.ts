@@ -93,6 +93,15 @@ export function snapshotAt(
       const coverage = deployments.coverageOf({ ...base, path });
       return coverage.state === 'covered' ? coverage.unit : undefined;
     },
+    async whyUncovered(path) {
+      const { deployments, base } = await read();
+      const coverage = deployments.coverageOf({ ...base, path });
+      return coverage.state === 'covered' ? undefined : coverage.why;
+    },
+    async units() {
+      const { deployments, base } = await read();
+      return deployments.unitsFollowing(base);
+    },
     async buildersOf(path) {
       const { deployments, base } = await read();
       return deployments.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id));

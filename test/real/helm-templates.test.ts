@@ -1,10 +1,17 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { escapeForHelm } from '../../src/proposals/manifests/helm-chart.ts';
-import { chartCases, chartFile, chartYaml, planBoth } from '../proposals/manifests/chart-cases.ts';
+import { escapeForHelm, escapeSnippet } from '../../src/proposals/manifests/helm-chart.ts';
+import {
+  bracedText,
+  chartCases,
+  chartFile,
+  chartYaml,
+  planBoth,
+} from '../proposals/manifests/chart-cases.ts';
 import { runHelm } from '../servers/chart.ts';
 
 async function render(template: string): Promise<unknown> {
@@ -29,5 +36,21 @@ test.each(['{{ index . `a-b` }}', '{{- .a -}} and {{ .b }}', '{{{ .a }}}', '}} {
   'helm template restores %s',
   async (value) => {
     expect(await render(escapeForHelm(`kind: Example\nvalue: '${value}'\n`))).toMatchObject({ value });
+  },
+);
+
+test('helm template restores 500 generated texts', async () => {
+  const values = fc.sample(bracedText, { seed: 28, numRuns: 500 });
+  const lines = values.map((value) => `  - ${JSON.stringify(value)}\n`).join('');
+  expect(await render(escapeForHelm(`kind: Example\nvalues:\n${lines}`))).toEqual({
+    kind: 'Example',
+    values,
+  });
+});
+
+test.each(['{{ .KEY }}', '{{ index . "api-key" }}'])(
+  'helm template restores the suggested snippet %s',
+  async (value) => {
+    expect(await render(`kind: Example\nvalue: '${escapeSnippet(value)}'\n`)).toMatchObject({ value });
   },
 );

@@ -1,9 +1,11 @@
-/** Works out which files a Flux Kustomization builds. */
+/** Works out which files a deploy unit builds. */
 
-import { join, normalize } from 'node:path/posix';
+import { dirname, join, normalize, relative } from 'node:path/posix';
+import { isSelectedFile } from '../../core/directory-filter.ts';
 import type { Namespace } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
+import { toolOf } from './build-tool.ts';
 import type { TextFile } from './kustomization.ts';
 import { kustomizationNames, localEntries } from './kustomization.ts';
 import type { RepositoryView } from './manifests.ts';
@@ -13,6 +15,25 @@ import { isRecord, plainDocuments } from './yaml.ts';
 export function cleanPath(path: string): string {
   const clean = trimSlashes(normalize(path));
   return clean === '.' ? '' : clean;
+}
+
+/** Whether a path is this directory, or is under it. */
+export function isInside(folder: string, path: string): boolean {
+  return folder === '' || `${path}/`.startsWith(`${folder}/`);
+}
+
+/** Searches a directory and its parents, up to `root`. */
+export async function nearestKustomization(
+  repository: RepositoryView,
+  folder: string,
+  root: string,
+): Promise<TextFile | undefined> {
+  for (let at = folder; ; at = dirname(at)) {
+    const found = await kustomizationIn(repository, at);
+    if (found !== undefined) return found;
+    const isBelow = root === '' ? at !== '.' : at.startsWith(`${root}/`);
+    if (!isBelow) return undefined;
+  }
 }
 
 export async function kustomizationIn(
@@ -31,12 +52,14 @@ export function isManifestName(name: string): boolean {
   return /\.ya?ml$/.test(name) && !kustomizationNames.includes(name) && !name.startsWith('.');
 }
 
-/** A path that Flux builds, with the namespace that Flux or a parent kustomization sets for it. */
+/** A path that a unit builds, with the namespace that the unit or a parent kustomization sets for it. */
 export interface BuiltPath {
   readonly path: string;
   readonly namespace: Namespace | undefined;
   /** The directory of the component that the path belongs to, if any. */
   readonly component?: string | undefined;
+  /** The directories through which the unit reaches the path, outermost first. */
+  readonly via?: readonly string[];
 }
 
 export interface Built {
@@ -46,21 +69,28 @@ export interface Built {
 
 export const nothingBuilt: Built = { files: [], folders: [] };
 
-/** The maximum number of paths to collect for one Kustomization. */
+/** The maximum number of paths to collect for one unit. */
 const maxPathsBuilt = 2_000;
 
 /** Directories are read in batches of this size, so one batch may go past `maxPathsBuilt`. */
 const maxConcurrentFolders = 8;
 
 /**
- * Collects the paths that a Flux Kustomization builds, including its components. For each directory, these are the
- * entries of its kustomization file, or everything in it if there is none. If several levels set a namespace, the
- * outermost wins.
+ * Collects the paths that a unit builds, including its components. If several levels set a namespace, the outermost
+ * wins.
  */
-export async function pathsBuilt(
-  repository: RepositoryView,
-  { path, components = [], targetNamespace: namespace }: DeployUnit,
-): Promise<Built> {
+export async function pathsBuilt(repository: RepositoryView, unit: DeployUnit): Promise<Built> {
+  const { components = [], targetNamespace: namespace } = unit;
+  const tool = await toolOf(repository, unit);
+  const path = tool === 'helm' ? join(unit.path, 'templates') : unit.path;
+  const contentsOf = {
+    flux: kustomizeContents,
+    kustomize: kustomizeContents,
+    helm: folderContents,
+    // The files of a plugin are a guess, which is good enough to find an object by name.
+    plugin: kustomizeContents,
+    directory: (view: RepositoryView, folder: BuiltPath) => selectedContents(view, folder, unit),
+  }[tool];
   const files: BuiltPath[] = [];
   const roots: readonly BuiltPath[] = [
     { path: cleanPath(path), namespace },
@@ -71,11 +101,11 @@ export async function pathsBuilt(
   while (searched < folders.size && files.length <= maxPathsBuilt) {
     const batch = [...folders.values()].slice(searched, searched + maxConcurrentFolders);
     searched += batch.length;
-    const contents = await Promise.all(batch.map((folder) => contentsBuilt(repository, folder)));
+    const contents = await Promise.all(batch.map((folder) => contentsOf(repository, folder)));
     for (const each of contents) {
       if (files.length > maxPathsBuilt) break;
       files.push(...each.files);
-      for (const folder of each.folders) folders.set(keyOf(folder), folder);
+      for (const folder of each.folders) folders.set(keyOf(folder), folders.get(keyOf(folder)) ?? folder);
     }
   }
   return {
@@ -89,33 +119,52 @@ function keyOf({ path, namespace = '' as Namespace }: BuiltPath): string {
   return `${namespace}:${path}`;
 }
 
-async function contentsBuilt(
-  repository: RepositoryView,
-  { path: folder, namespace: fromAbove, component }: BuiltPath,
-): Promise<Built> {
+/** Returns the entries of a directory's kustomization file, or everything in the directory if it has none. */
+async function kustomizeContents(repository: RepositoryView, parent: BuiltPath): Promise<Built> {
+  const { path: folder, component } = parent;
   const kustomization = await kustomizationIn(repository, folder);
-  const namespace = fromAbove ?? namespaceSetBy(kustomization);
-  const built = (path: string): BuiltPath => ({ path, namespace, component });
-  if (kustomization !== undefined) {
-    const entriesOf = (key: 'resources' | 'components'): readonly string[] =>
-      localEntries(kustomization, key)
-        .map((each) => cleanPath(join(folder, each)))
-        .filter((each) => !each.startsWith('..'));
-    const resources = entriesOf('resources');
-    return {
-      files: resources.filter(isYaml).map(built),
-      folders: [
-        ...resources.filter((each) => !isYaml(each)).map(built),
-        ...entriesOf('components').map((path) => ({ path, namespace, component: path })),
-      ],
-    };
-  }
-  const entries = (await repository.listFolder(folder)) ?? [];
+  if (kustomization === undefined) return folderContents(repository, parent);
+  const namespace = parent.namespace ?? namespaceSetBy(kustomization);
+  const via = [...(parent.via ?? []), folder];
+  const built = (path: string): BuiltPath => ({ path, namespace, component, via });
+  const entriesOf = (key: Parameters<typeof localEntries>[1]): readonly string[] =>
+    localEntries(kustomization, key)
+      .map((each) => cleanPath(join(folder, each)))
+      .filter((each) => !each.startsWith('..'));
+  const resources = [...entriesOf('resources'), ...entriesOf('bases')];
   return {
-    files: entries
-      .filter(({ kind, name }) => kind === 'file' && isManifestName(name))
-      .map(({ name }) => built(join(folder, name))),
-    folders: entries.filter(({ kind }) => kind === 'folder').map(({ name }) => built(join(folder, name))),
+    files: resources.filter(isYaml).map(built),
+    folders: [
+      ...resources.filter((each) => !isYaml(each)).map(built),
+      ...entriesOf('components').map((path) => ({ path, namespace, component: path })),
+    ],
+  };
+}
+
+async function folderContents(repository: RepositoryView, parent: BuiltPath): Promise<Built> {
+  const entries = (await repository.listFolder(parent.path)) ?? [];
+  const via = [...(parent.via ?? []), parent.path];
+  const built = ({ name }: { readonly name: string }): BuiltPath => ({
+    ...parent,
+    path: join(parent.path, name),
+    via,
+  });
+  return {
+    files: entries.filter(({ kind, name }) => kind === 'file' && isManifestName(name)).map(built),
+    folders: entries.filter(({ kind }) => kind === 'folder').map(built),
+  };
+}
+
+/** Returns what Argo CD reads in a plain directory. */
+async function selectedContents(
+  repository: RepositoryView,
+  parent: BuiltPath,
+  { path: root, directory }: DeployUnit,
+): Promise<Built> {
+  const { files, folders } = await folderContents(repository, parent);
+  return {
+    files: files.filter(({ path }) => isSelectedFile(relative(root, path), directory)),
+    folders: directory?.recurse === true ? folders : [],
   };
 }
 

@@ -47,7 +47,10 @@ export function inferConventions(
   };
 }
 
-function usesStore(spec: Readonly<Record<string, unknown>>, store: ManifestSettings['store']): boolean {
+export function usesStore(
+  spec: Readonly<Record<string, unknown>>,
+  store: ManifestSettings['store'],
+): boolean {
   const ref = spec['secretStoreRef'];
   return isRecord(ref) && ref['name'] === store.name && (ref['kind'] ?? 'SecretStore') === store.kind;
 }

@@ -49,7 +49,7 @@ function templateNameOf({ spec, target }: OpenExternalSecret, property: string):
     code: 'manifest-missing',
     doing: `looking for ${property} in ${target.file}`,
     wrong: 'the ExternalSecret in Git doesn’t read this key',
-    next: 'If the file was just changed, wait for Flux to apply it, then try again.',
+    next: 'If the file was just changed, wait until it is deployed, then try again.',
   });
 }
 

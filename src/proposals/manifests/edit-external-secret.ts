@@ -258,7 +258,7 @@ export function emptyValueNotes(
   return !isValuePending || isGoIdentifier(name)
     ? []
     : [
-        `After Flux applies this change, ${property} will be empty in the Secret until someone enters its value.`,
+        `After this change is deployed, ${property} will be empty in the Secret until someone enters its value.`,
       ];
 }
 

@@ -13,6 +13,20 @@ export function notEditable(path: string, wrong: string): ChatelaineError {
   });
 }
 
+/** A refusal to edit a file in a Helm chart. A snippet that is suggested for such a file must be escaped. */
+export class HelmRefusal extends ChatelaineError {
+  constructor(fault: Refusal) {
+    super({ ...fault, state });
+  }
+}
+
+export function helmNotEditable(path: string, reason: string): HelmRefusal {
+  const { doing, wrong, next } = notEditable(path, reason);
+  return new HelmRefusal({ code: 'manifest-not-editable', doing, wrong, next });
+}
+
+const state = 'No pull request was opened.';
+
 interface Refusal {
   readonly code: Extract<ErrorCode, `manifest-${string}` | 'bad-argument'>;
   readonly doing: string;
@@ -23,5 +37,5 @@ interface Refusal {
 
 /** Creates a planning error. Planning writes nothing, so the error always says that no pull request was opened. */
 export function planRefused(fault: Refusal): ChatelaineError {
-  return new ChatelaineError({ ...fault, state: 'No pull request was opened.' });
+  return new ChatelaineError({ ...fault, state });
 }

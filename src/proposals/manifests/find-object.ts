@@ -1,13 +1,17 @@
 /** Looks up objects among the manifests that `surveyAround` has read. */
 
+import { dirname } from 'node:path/posix';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
-import { cleanPath } from './built-paths.ts';
-import { planRefused } from './errors.ts';
+import { deployerName } from './build-tool.ts';
+import { cleanPath, isInside } from './built-paths.ts';
+import { HelmRefusal, planRefused } from './errors.ts';
+import { findFluxCharts, isFluxChart } from './flux-charts.ts';
 import { unescapeHelm } from './helm-chart.ts';
 import type { ManifestKind, ObjectInGit, RepositorySnapshot } from './manifests.ts';
 import { kustomizationsReferencing, mentions } from './references.ts';
 import type { FoundObject, ManifestFile, Survey } from './survey.ts';
+import { unitsBuildingBase } from './units-building.ts';
 import { describeInvalidYaml, isRecord, plainDocuments } from './yaml.ts';
 
 export interface LocatedObject {
@@ -23,14 +27,13 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
   const found = allObjects(survey).filter(({ object }) => isSameObject(survey, object, kind, target));
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
-  if (first === undefined) assertNotInHelmTemplate(survey, { kind, target });
   const others = found.map(({ file }) => file.path).join(', ');
   throw planRefused({
     code: first === undefined ? 'manifest-missing' : 'manifest-not-editable',
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     wrong:
       first === undefined
-        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ' or in the files that Flux builds with it'}`
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in the files that ${deployerName(survey.covering)} builds with it`}`
         : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined
@@ -40,16 +43,16 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
 }
 
 /** Throws manifest-missing if a Helm template that the bot can't evaluate may produce the object. */
-function assertNotInHelmTemplate({ files }: Survey, { kind, target }: ObjectInGit): void {
+export function assertNotInHelmTemplate(files: readonly ManifestFile[], { kind, target }: ObjectInGit): void {
   const templates = files.filter(
     ({ isInChart, text }) =>
       isInChart && text.includes(`kind: ${kind}`) && unescapeHelm(text).expressions.length > 0,
   );
   if (templates.length === 0) return;
-  throw planRefused({
+  throw new HelmRefusal({
     code: 'manifest-missing',
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
-    wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${templates.map(({ path }) => path).join(', ')}`,
+    wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${[...new Set(templates.map(({ path }) => path))].join(', ')}`,
     next: 'Edit the template in your own pull request.',
   });
 }
@@ -76,7 +79,7 @@ export function assertNotInInvalidFile(files: readonly ManifestFile[], { kind, t
 export async function sharedWith(
   snapshot: RepositorySnapshot,
   { covering, built }: Survey,
-  { path, component }: ManifestFile,
+  { path, component }: Pick<ManifestFile, 'path' | 'component'>,
 ): Promise<string | undefined> {
   if (component !== undefined) {
     const users = await Promise.all([
@@ -87,8 +90,23 @@ export async function sharedWith(
     return count > 1 ? `it belongs to the component ${component}, which is used ${count} times` : undefined;
   }
   if (built.filter((each) => each.path === path).length > 1) return 'it is built for several namespaces';
-  const builders = covering === undefined ? [] : await snapshot.buildersOf(cleanPath(covering.path));
+  const builders = [...new Set(await buildersOfFile(snapshot, covering, path))];
   return builders.length > 1 ? `${builders.join(' and ')} build it` : undefined;
+}
+
+async function buildersOfFile(
+  snapshot: RepositorySnapshot,
+  covering: Survey['covering'],
+  path: string,
+): Promise<readonly string[]> {
+  if (covering === undefined) return snapshot.buildersOf(cleanPath(dirname(path)));
+  if (isFluxChart(covering)) {
+    const charts = await findFluxCharts(snapshot, covering.defaultNamespace ?? covering.id.namespace);
+    return charts.filter((each) => each.path === covering.path).map(({ release }) => release);
+  }
+  const root = cleanPath(covering.path);
+  const throughBase = isInside(root, path) ? [] : await unitsBuildingBase(snapshot, path);
+  return [...(await snapshot.buildersOf(root)), ...throughBase.map(({ id }) => formatObjectName(id))];
 }
 
 function allObjects({ files }: Survey): readonly LocatedObject[] {

@@ -5,7 +5,8 @@
  */
 
 import { quote } from '../../core/sanitize.ts';
-import { notEditable } from './errors.ts';
+import type { DeployUnit } from '../../ports/deployer.ts';
+import { helmNotEditable } from './errors.ts';
 import type { RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
@@ -39,7 +40,7 @@ function escapeLine(line: string): string {
 const escapeAction = /\{\{[ \t]*(printf?[ \t]+)?(?:`([^`]*)`|("(?:[^"\\\n]|\\["\\])*"))[ \t]*\}\}/y;
 
 /** An action that inserts one value, such as {{ .Release.Namespace }}. */
-const valueAction = /^\{\{[ \t]*\.[\w.]+[ \t]*(?:\|[ \t]*quote[ \t]*)?\}\}$/;
+const valueAction = /^\{\{[ \t]*(\.[\w.]+)[ \t]*(?:\|[ \t]*quote[ \t]*)?\}\}$/;
 
 const placeholderPrefix = 'chatelaine-helm-value-';
 
@@ -86,6 +87,23 @@ export function unescapeHelm(template: string): Unescaped {
   return resolveEscapes(template, (action) => action);
 }
 
+/** Resolves the escapes, and the release's name and namespace if they are known. Use it to find objects, not to edit them. */
+export function renderForReading(template: string, unit: DeployUnit | undefined): string {
+  const known = new Map([
+    ['.Release.Name', unit?.releaseName],
+    ['.Release.Namespace', unit?.defaultNamespace],
+  ]);
+  return resolveEscapes(template, (action) => known.get(valueAction.exec(action)?.[1] ?? '') ?? action).text;
+}
+
+/**
+ * Escapes a snippet that a message tells the user to paste into a chart. It avoids backticks, which would end the
+ * message's code span.
+ */
+export function escapeSnippet(text: string): string {
+  return text.replaceAll('{{', '{{ "{{" }}');
+}
+
 /** The fields of `spec` that an edit has to understand. */
 const editedFields = ['data', 'dataFrom', 'target', 'managed'];
 
@@ -117,7 +135,7 @@ export function editChartTemplate(
     check.expressions.length === placeholders
   )
     return result;
-  throw notEditable(
+  throw helmNotEditable(
     path,
     'it is a Helm template, and the change would copy or alter one of its Helm expressions',
   );
@@ -125,7 +143,10 @@ export function editChartTemplate(
 
 function dependsOnValues(path: string, expression: string): Error {
   const shown = quote(expression.slice(0, 80));
-  return notEditable(path, `it is a Helm template, and Chatelaine can’t tell what Helm renders for ${shown}`);
+  return helmNotEditable(
+    path,
+    `it is a Helm template, and Chatelaine can’t tell what Helm renders for ${shown}`,
+  );
 }
 
 /** Gives each unchanged line its original form from the template, and escapes the others. */

@@ -52,7 +52,10 @@ export function addResource(file: TextFile, entry: string): string {
  * Returns the entries that point into the repository, leaving out URLs. It never throws, so that files that can't be
  * edited can still be searched.
  */
-export function localEntries({ text }: TextFile, key: 'resources' | 'components'): readonly string[] {
+export function localEntries(
+  { text }: TextFile,
+  key: 'resources' | 'components' | 'bases',
+): readonly string[] {
   const entries = firstDocument(text)[key];
   if (!Array.isArray(entries)) return [];
   return entries.filter((each): each is string => typeof each === 'string' && !each.includes('://'));

@@ -1,6 +1,8 @@
 /** Keeps the kustomization file consistent with a file that a plan adds or removes. */
 
-import { dirname, relative } from 'node:path/posix';
+import { basename, dirname, join, relative } from 'node:path/posix';
+import type { DeployUnit } from '../../ports/deployer.ts';
+import { describeUnit, isFluxUnit } from './build-tool.ts';
 import { notEditable } from './errors.ts';
 import type { TextFile } from './kustomization.ts';
 import { addResource, openKustomization, removeResource } from './kustomization.ts';
@@ -12,10 +14,10 @@ export interface Listing {
   readonly notes: readonly string[];
 }
 
-/** Ensures that Flux builds a new file, by adding it to the kustomization file if there is one. */
+/** Ensures that the deployer builds a new file, by adding it to the kustomization file if there is one. */
 export function listFile(survey: Survey, path: string): Listing {
   const { kustomization, covering, folder, isInChart } = survey;
-  if (isInChart) return { files: [], notes: [chartNote] };
+  if (isInChart) return { files: [], notes: [] };
   if (kustomization !== undefined) {
     const text = addResource(kustomization, resourceEntry(kustomization, path));
     return {
@@ -23,24 +25,31 @@ export function listFile(survey: Survey, path: string): Listing {
       notes: dirname(kustomization.path) === folder ? [] : [listedAboveNote(survey, kustomization)],
     };
   }
-  if (covering !== undefined) return { files: [], notes: [] };
+  if (covering !== undefined) return newDirectoryListing(survey, covering, path);
   return {
     files: [],
     notes: [
-      `No known Flux Kustomization builds ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `Nothing is known to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ],
   };
 }
 
-const chartNote =
-  'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
+function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: string): Listing {
+  if (unit.id.kind !== 'ApplicationSet') return { files: [], notes: [] };
+  const text = `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n  - ${basename(path)}\n`;
+  return {
+    files: tool === 'kustomize' ? [{ path: join(folder, 'kustomization.yaml'), text }] : [],
+    notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.`],
+  };
+}
 
 /**
  * Warns that a file is listed in the kustomization file of a parent directory. Threat: if the file's own directory
- * later gets a Flux Kustomization, two Kustomizations would apply the same object and keep overwriting each other.
+ * later gets its own deploy unit, two units would apply the same object and keep overwriting each other.
  */
-function listedAboveNote({ folder }: Survey, { path }: TextFile): string {
-  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory gets its own Flux Kustomization later, remove that entry first.`;
+function listedAboveNote({ folder, covering }: Survey, { path }: TextFile): string {
+  const unit = covering === undefined || isFluxUnit(covering) ? 'Flux Kustomization' : 'Application';
+  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory gets its own ${unit} later, remove that entry first.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */
@@ -60,14 +69,16 @@ const otherSources = [
 ];
 
 /**
- * Removes a file from its kustomization file. Refuses if nothing would be left to build, because Flux would then fail
- * without deleting anything.
+ * Removes a file from its kustomization file. Refuses if nothing would be left to build, because the deployer would
+ * then delete nothing.
  */
-export function unlistFile(survey: Survey, path: string): Listing {
-  const { kustomization, files } = survey;
+export function unlistFile(survey: Survey, path: string, hasDependencies: boolean): Listing {
+  const { kustomization, built, files, tool } = survey;
+  // A chart's other objects may all come from its dependencies.
+  if (tool === 'helm' && (built.length > 1 || hasDependencies)) return { files: [], notes: [] };
   if (kustomization === undefined) {
     const others = files.filter((each) => each.path !== path && each.objects.length > 0);
-    if (others.length === 0) throw lastFileRefused(path, survey.folder);
+    if (others.length === 0) throw lastFileRefused(survey, path, survey.folder);
     return { files: [], notes: [] };
   }
   const { entries, plain } = openKustomization(kustomization);
@@ -79,14 +90,15 @@ export function unlistFile(survey: Survey, path: string): Listing {
     };
   }
   if (entries.length === 1 && !otherSources.some((each) => each in plain)) {
-    throw lastFileRefused(path, kustomization.path);
+    throw lastFileRefused(survey, path, kustomization.path);
   }
   return { files: [{ path: kustomization.path, text }], notes: [] };
 }
 
-function lastFileRefused(path: string, where: string): Error {
-  return notEditable(
-    path,
-    `it is the last resource in ${where}. Flux fails on an empty build, so it would never delete the object`,
-  );
+function lastFileRefused({ covering }: Survey, path: string, where: string): Error {
+  const consequence =
+    covering !== undefined && isFluxUnit(covering)
+      ? 'Flux fails on an empty build, so it would never delete the object'
+      : 'An empty directory isn’t deployed, so the object would never be deleted';
+  return notEditable(path, `it is the last resource in ${where}. ${consequence}`);
 }

@@ -5,11 +5,19 @@ import { isKnownError } from '../../core/errors.ts';
 import { commandExample } from '../../core/message.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, ResourceName } from '../../core/names.ts';
-import type { Applier } from '../../ports/deployer.ts';
+import type { Applier, DeployUnit } from '../../ports/deployer.ts';
+import { unitsOfApplier } from './app-folder.ts';
 import { cleanPath } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
-import { assertNotInInvalidFile, requireObject, secretNameOf, sharedWith } from './find-object.ts';
+import {
+  assertNotInHelmTemplate,
+  assertNotInInvalidFile,
+  requireObject,
+  secretNameOf,
+  sharedWith,
+} from './find-object.ts';
+import { findFluxCharts } from './flux-charts.ts';
 import type {
   Category,
   FoundManifest,
@@ -39,7 +47,7 @@ const categoriesByKind: Readonly<Record<ObjectInGit['kind'], readonly Category[]
 };
 
 /**
- * Finds the file of an existing object. It searches the Flux Kustomization that applied the object before the
+ * Finds the file of an existing object. It searches the unit that applied the object before the
  * configured paths, because few objects are named after their directory. Throws manifest-missing, with the reason.
  */
 export async function locate(
@@ -51,16 +59,19 @@ export async function locate(
   const applied = await snapshot.appliedBy(appliedObject(name));
   const configured = new Set(categoriesByKind[kind].map((each) => configuredPath(settings, each, target)));
   if (kind === 'Secret') configured.add(join(bootstrapFolder, '_'));
-  const searches = [
-    ...(known === undefined ? [] : [() => surveyAround(snapshot, known, target)]),
-    ...(applied?.covering === undefined
-      ? []
-      : [() => surveyAround(snapshot, join(applied.covering?.path ?? '', '_'), target, applied.covering)]),
-    ...[...configured].map((path) => () => surveyAround(snapshot, path, target)),
-  ];
+  const surveyOf = (unit: DeployUnit) => () => surveyAround(snapshot, join(unit.path, '_'), target, unit);
+  async function* searches(): AsyncGenerator<() => Promise<Survey>> {
+    if (known !== undefined) yield () => surveyAround(snapshot, known, target);
+    yield* unitsOfApplier(applied).map(surveyOf);
+    // If Argo CD applies the object, a file anywhere else is a leftover or belongs to another cluster.
+    if (applied?.kind === 'Application') return;
+    yield* [...configured].map((path) => () => surveyAround(snapshot, path, target));
+    if (applied === undefined && kind !== 'Secret')
+      yield* (await findFluxCharts(snapshot, target.namespace)).map(surveyOf);
+  }
   let missing: unknown;
   const searched: ManifestFile[] = [];
-  for (const search of searches) {
+  for await (const search of searches()) {
     const survey = await search();
     searched.push(...survey.files);
     try {
@@ -70,6 +81,7 @@ export async function locate(
       missing ??= error;
     }
   }
+  assertNotInHelmTemplate(searched, name);
   assertNotInInvalidFile(searched, name);
   throw applied === undefined ? missing : notInRepositoryError(name, applied);
 }
@@ -118,7 +130,7 @@ function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): 
             : 'Make the change in that source.',
         ]
       : [
-          `${applier}, but none of its files defines this name. It must come from a generator, a patch or a variable`,
+          `${applier}, but none of its files defines this name. It must come from a generator, a patch, a variable or a chart’s values`,
           `Look for it in ${cleanPath(covering.path) || 'the repository root'}, and make the change in your own pull request.`,
         ];
   return planRefused({

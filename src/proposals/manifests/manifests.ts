@@ -10,8 +10,9 @@ import type {
 } from '../../core/names.ts';
 import type { PathTemplate } from '../../core/path-templates.ts';
 import { fillPath } from '../../core/path-templates.ts';
-import type { AppliedObject, Applier, DeployUnit } from '../../ports/deployer.ts';
+import type { AppliedObject, Applier, DeployUnit, UnitName } from '../../ports/deployer.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
+import type { StoreName } from '../../ports/secret-sync.ts';
 import type { ProposedProperty } from '../../secrets/value-sources.ts';
 
 /** The category of a secret decides where its values are stored, and what its proposal contains. */
@@ -24,6 +25,8 @@ export interface ManifestSettings {
   readonly paths: Readonly<Record<Category, PathTemplate>>;
   readonly mount: VaultMount;
   readonly store: { readonly kind: 'SecretStore' | 'ClusterSecretStore'; readonly name: string };
+  /** Lists the cluster's stores for this mount. If absent or empty, `store` is always used. */
+  readonly stores?: () => readonly StoreName[];
   readonly key: KeyFormat;
   readonly read: 'data' | 'extract';
   readonly refreshInterval: string;
@@ -72,7 +75,7 @@ export interface Manifests {
   /** Removes a whole object. If it is alone in its file, also removes the file and its kustomization entry. */
   remove(snapshot: RepositorySnapshot, object: ManifestName): Promise<Plan>;
   /**
-   * Searches for an object in the files of the Flux Kustomization that applied it, and near its configured path. For
+   * Searches for an object in the files of the unit that applied it, and near its configured path. For
    * a Secret, also searches the manually applied bootstrap files, and `namespace/name.sops.yaml` for an encrypted
    * file that isn't a Kubernetes object.
    */
@@ -98,6 +101,10 @@ export interface RepositorySnapshot {
   readonly repository: RepositoryView;
   /** The deploy unit, such as a Flux Kustomization, that builds a path; undefined if none does, or none is known. */
   covering(path: string): DeployUnit | undefined | Promise<DeployUnit | undefined>;
+  /** Explains why no unit builds a path, as a sentence without its full stop. Undefined if one does. */
+  whyUncovered(path: string): Promise<string | undefined>;
+  /** Every unit that builds a part of the branch for this cluster. */
+  units(): Promise<readonly DeployUnit[]>;
   /** The unit that has applied an object; undefined if none has, or none is known. */
   appliedBy(object: AppliedObject): Promise<Applier | undefined>;
   /** The deploy units of this repository that build a directory, as their path or as one of their components. */
@@ -154,7 +161,7 @@ export interface PlannedObject extends ManifestName {
   /** The Kubernetes Secret that it produces. */
   readonly secret: ResourceName;
   /** The unit that builds its file; absent if none is known to. */
-  readonly builtBy?: ObjectName | undefined;
+  readonly builtBy?: UnitName | undefined;
 }
 
 export interface FoundManifest extends PlannedObject {
@@ -197,7 +204,7 @@ const groups: Readonly<Record<ObjectInGit['kind'], string>> = {
   File: '',
 };
 
-/** Identifies an object as Flux's inventory does. */
+/** Identifies an object as the deployers list it. */
 export function appliedObject({ kind, target }: ObjectInGit): AppliedObject {
   return { kind, group: groups[kind], ...target };
 }

@@ -1,9 +1,11 @@
 /** Detects when a changed file is also deployed to another cluster. */
 
-import { dirname, join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import { plural, trimEndSlashes } from '../../core/text.ts';
+import { kustomizationNames } from './kustomization.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 import { readText, yamlFiles } from './references.ts';
+import type { Survey } from './survey.ts';
 import { isRecord, plainDocuments, textOf } from './yaml.ts';
 
 /** The maximum number of files outside this cluster's paths to search for other clusters' Kustomizations. */
@@ -16,17 +18,23 @@ const maxFilesElsewhere = 200;
 export async function otherClusterNotes(
   snapshot: RepositorySnapshot,
   path: string,
+  { builtFolders }: Pick<Survey, 'builtFolders'>,
 ): Promise<readonly string[]> {
   const { repository } = snapshot;
   const isElsewhere = async (folder: string): Promise<boolean> =>
     (await snapshot.covering(folder)) === undefined;
-  const { files } = await yamlFiles(repository, isElsewhere);
+  // A base that this cluster builds is outside its units' paths too.
+  const own = new Set(builtFolders.map((each) => each.path));
+  const { files: outside } = await yamlFiles(repository, isElsewhere);
+  const files = outside.filter(
+    (file) => !own.has(dirname(file)) || !kustomizationNames.includes(basename(file)),
+  );
   const found = await Promise.all(
     files.slice(0, maxFilesElsewhere).map(async (file) => {
       const text = await readText(repository, file);
       const builders = readKustomizations(text ?? '').filter((each) => buildsPath(file, each, path));
-      const own = await Promise.all(builders.map((each) => isAppliedManually(snapshot, each)));
-      return own.includes(false) ? [file] : [];
+      const manual = await Promise.all(builders.map((each) => isAppliedManually(snapshot, each)));
+      return manual.includes(false) ? [file] : [];
     }),
   );
   const others = found.flat();
@@ -49,9 +57,9 @@ function readKustomizations(text: string): readonly unknown[] {
 function buildsPath(file: string, manifest: unknown, path: string): boolean {
   const isAbove = (folder: string): boolean => path.startsWith(`${trimEndSlashes(folder)}/`);
   if (!isRecord(manifest) || manifest['kind'] !== 'Kustomization') return false;
-  const { spec, resources, components } = manifest;
+  const { spec, resources, components, bases } = manifest;
   if (isRecord(spec)) return typeof spec['path'] === 'string' && isAbove(join(spec['path']));
-  return [resources, components].flat().some((entry) => {
+  return [resources, components, bases].flat().some((entry) => {
     return typeof entry === 'string' && isAbove(join(dirname(file), entry));
   });
 }

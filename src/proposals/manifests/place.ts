@@ -1,12 +1,16 @@
 /** Chooses where the file for a new object goes. */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { ResourceName } from '../../core/names.ts';
-import type { DeployUnit } from '../../ports/deployer.ts';
+import type { AppFolder } from './app-folder.ts';
+import { foldersOfApp } from './app-folder.ts';
+import { toolOf } from './build-tool.ts';
+import { cleanPath } from './built-paths.ts';
+import { checkApplied } from './check-applied.ts';
 import { planRefused } from './errors.ts';
-import { isSameObject } from './find-object.ts';
-import type { Category, ManifestSettings, RepositorySnapshot } from './manifests.ts';
+import type { ManifestSettings, NewObject, RepositorySnapshot } from './manifests.ts';
 import { bootstrapFolder, configuredPath } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import type { Survey } from './survey.ts';
@@ -20,24 +24,53 @@ export interface Placement {
 }
 
 /**
- * Chooses the location for a new object. Throws manifest-refused if the object would get a different name or
- * namespace there.
+ * Chooses the location for a new object. Throws manifest-refused if the object wouldn't be deployed from any of the
+ * possible directories, or would get a different name or namespace there. The reason is that of the likeliest one.
  */
 export async function choosePlacement(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  { category, target }: { readonly category: Category; readonly target: ObjectName },
+  { category, target }: NewObject,
 ): Promise<Placement> {
-  const isForFlux = category === 'bootstrap' && (await isNeededByFlux(snapshot, target));
-  const { folder, builtBy, notes } = isForFlux
-    ? { folder: bootstrapFolder, notes: [appliedByHandNote] }
-    : await chooseFolder(settings, snapshot, { category, target });
-  const file = isForFlux ? `${target.name}.sops.yaml` : basename(configuredPath(settings, category, target));
+  if (category === 'bootstrap' && (await isNeededByFlux(snapshot, target))) {
+    const candidate = { folder: bootstrapFolder, notes: [appliedByHandNote] };
+    return placeIn(snapshot, candidate, `${target.name}.sops.yaml`, target);
+  }
+  const file = basename(configuredPath(settings, category, target));
+  let refusal: unknown;
+  for await (const candidate of candidateFolders(settings, snapshot, { category, target })) {
+    try {
+      const placement = await placeIn(snapshot, await inTemplates(snapshot, candidate), file, target);
+      await checkApplied(snapshot, placement.survey, placement.path, target);
+      return placement;
+    } catch (error) {
+      if (!isKnownError(error, 'manifest-refused')) throw error;
+      refusal ??= error;
+    }
+  }
+  throw refusal;
+}
+
+/** Helm ignores a manifest next to Chart.yaml, so the file goes in the chart's `templates/` instead. */
+async function inTemplates(snapshot: RepositorySnapshot, candidate: Candidate): Promise<Candidate> {
+  const entries = await snapshot.repository.listFolder(cleanPath(candidate.folder));
+  if (entries?.some(({ name }) => name === 'Chart.yaml') !== true) return candidate;
+  const unit = candidate.builtBy ?? (await snapshot.covering(join(candidate.folder, '_')));
+  const isChart = unit === undefined || (await toolOf(snapshot.repository, unit)) === 'helm';
+  return isChart ? { ...candidate, folder: join(candidate.folder, 'templates') } : candidate;
+}
+
+async function placeIn(
+  snapshot: RepositorySnapshot,
+  { folder, builtBy, notes }: Candidate,
+  file: string,
+  target: ObjectName,
+): Promise<Placement> {
   const preferred = join(folder, file);
   const survey = await surveyAround(snapshot, preferred, target, builtBy);
   checkPlace(survey, target);
   const path = await freePath(survey, preferred, target);
-  return { survey, path, notes: [...notes, ...(await otherClusterNotes(snapshot, path))] };
+  return { survey, path, notes: [...notes, ...(await otherClusterNotes(snapshot, path, survey))] };
 }
 
 const appliedByHandNote =
@@ -51,31 +84,30 @@ async function isNeededByFlux(snapshot: RepositorySnapshot, target: ObjectName):
   return (await snapshot.neededBy(target)).length > 0;
 }
 
+interface Candidate extends AppFolder {
+  readonly notes: readonly string[];
+}
+
 /**
- * Chooses the configured directory if it exists, or else the directory of the app that the name starts with:
- * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name wins.
+ * Yields the configured directory if it exists, then the directories of the app that the name starts with:
+ * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name comes first. The last
+ * resort is to create the configured directory.
  */
-async function chooseFolder(
+async function* candidateFolders(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  { category, target }: { readonly category: Category; readonly target: ObjectName },
-): Promise<AppFolder & { readonly notes: readonly string[] }> {
+  { category, target }: NewObject,
+): AsyncGenerator<Candidate> {
   for (const app of namePrefixes(target)) {
-    const configured = dirname(configuredPath(settings, category, app));
-    const isThere = (await snapshot.repository.listFolder(configured)) !== undefined;
-    const found = isThere ? { folder: configured } : await folderOfApp(snapshot, app);
-    if (found === undefined) continue;
-    const isOwn = app.name === target.name;
-    return {
-      ...found,
-      notes: isOwn
-        ? []
-        : [
-            `${target.name} has no directory of its own, so the file goes in the directory of ${app.name}: ${found.folder}.`,
-          ],
+    const withNote = (found: AppFolder): Candidate => {
+      const note = `${target.name} has no directory of its own, so the file goes in the directory of ${app.name}: ${found.folder}.`;
+      return { ...found, notes: app.name === target.name ? [] : [note] };
     };
+    const folder = dirname(configuredPath(settings, category, app));
+    if ((await snapshot.repository.listFolder(folder)) !== undefined) yield withNote({ folder });
+    for await (const found of foldersOfApp(snapshot, app)) yield withNote(found);
   }
-  return { folder: dirname(configuredPath(settings, category, target)), notes: [] };
+  yield { folder: dirname(configuredPath(settings, category, target)), notes: [] };
 }
 
 /** Returns a name's prefixes, longest first: `jellyfin-db-backup`, `jellyfin-db`, `jellyfin`. */
@@ -84,35 +116,6 @@ function namePrefixes({ namespace, name }: ObjectName): readonly ObjectName[] {
   return parts
     .map((_, at) => ResourceName.safeParse(parts.slice(0, parts.length - at).join('-')).data)
     .flatMap((each) => (each === undefined ? [] : [{ namespace, name: each }]));
-}
-
-/** The kinds of object that define an app. Those most likely to have the app's exact name come first. */
-const appKinds = [
-  { kind: 'HelmRelease', group: 'helm.toolkit.fluxcd.io' },
-  { kind: 'Deployment', group: 'apps' },
-  { kind: 'StatefulSet', group: 'apps' },
-  { kind: 'Cluster', group: 'postgresql.cnpg.io' },
-];
-
-interface AppFolder {
-  readonly folder: string;
-  /** The Flux Kustomization known to build the directory. Its own path may be elsewhere, if clusters share a base. */
-  readonly builtBy?: DeployUnit;
-}
-
-/** Finds the directory of the file from which Flux applied the app with this name. */
-async function folderOfApp(snapshot: RepositorySnapshot, app: ObjectName): Promise<AppFolder | undefined> {
-  for (const { kind, group } of appKinds) {
-    const applied = await snapshot.appliedBy({ kind, group, ...app });
-    if (applied?.covering === undefined) continue;
-    const survey = await surveyAround(snapshot, join(applied.covering.path, '_'), app, applied.covering);
-    const file = survey.files.find(
-      ({ component, objects }) =>
-        component === undefined && objects.some((each) => isSameObject(survey, each, kind, app)),
-    );
-    if (file !== undefined) return { folder: dirname(file.path), builtBy: applied.covering };
-  }
-  return undefined;
 }
 
 /**

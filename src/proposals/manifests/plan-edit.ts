@@ -1,13 +1,17 @@
 /** Plans edits to an existing ExternalSecret. */
 
-import { checkProperties } from './build-external-secret.ts';
+import { checkProperties, dataEntry, propertyTemplate } from './build-external-secret.ts';
+import { withChartVersion } from './chart-version.ts';
+import { withStoreFor } from './choose-store.ts';
 import { formatKey, inferConventions, parseKey } from './conventions.ts';
 import { addLogin, addRole } from './edit-database-login.ts';
 import { convertToDualLogin } from './edit-dual-login.ts';
 import type { EditResult, EditTarget } from './edit-external-secret.ts';
 import { addProperty, removeProperty } from './edit-external-secret.ts';
+import { HelmRefusal } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
-import { editChartTemplate } from './helm-chart.ts';
+import { writeFlowYaml } from './formatting.ts';
+import { editChartTemplate, escapeSnippet } from './helm-chart.ts';
 import type { Located } from './locate.ts';
 import { locateUnshared, plannedObject } from './locate.ts';
 import type {
@@ -27,9 +31,29 @@ export function planAddedProperties(
   snapshot: RepositorySnapshot,
   change: PropertyChange,
 ): Promise<Plan> {
-  return planPropertyEdits(settings, snapshot, change, (text, target, property) =>
-    addProperty(text, target, property),
+  return planPropertyEdits(settings, snapshot, change, addProperty).catch((error: unknown) => {
+    throw error instanceof HelmRefusal ? withSnippet(error, settings, change) : error;
+  });
+}
+
+/** Tells the user what to add to a Helm template that the bot can't edit. */
+function withSnippet(
+  { code, doing, wrong }: HelmRefusal,
+  { key, mount }: ManifestSettings,
+  { path, properties }: PropertyChange,
+): HelmRefusal {
+  const entries = properties.map(
+    (each) => `\`- ${writeFlowYaml(dataEntry(formatKey(key, mount, path), each, false))}\``,
   );
+  const lines = properties
+    .map(({ property, secretKey }) => secretKey ?? property)
+    .map((name) => `\`${name}: '${escapeSnippet(propertyTemplate(name))}'\``);
+  return new HelmRefusal({
+    code: code === 'manifest-missing' ? code : 'manifest-not-editable',
+    doing,
+    wrong,
+    next: `In your own pull request, add this to spec.data: ${entries.join(' and ')}. If the ExternalSecret has spec.target.template.data, add this there too: ${lines.join(' and ')}.`,
+  });
 }
 
 type PropertyEdit = (
@@ -61,10 +85,11 @@ async function planPropertyEdits(
       ? notes
       : [
           ...notes,
-          ...(await otherClusterNotes(snapshot, file.path)),
+          ...(await otherClusterNotes(snapshot, file.path, survey)),
           ...blockedKustomizationNotes(survey, change.properties),
         ];
-  return { files, notes: allNotes, object: plannedObject(survey, found, 'ExternalSecret', change.target) };
+  const object = plannedObject(survey, found, 'ExternalSecret', change.target);
+  return withChartVersion(survey, file.isInChart, { files, notes: allNotes, object });
 }
 
 /** Returns the file's text after an edit. In a Helm chart, the edit sees the text without Helm's escapes. */
@@ -102,6 +127,7 @@ export async function planAdoptedPassword(
   const object = plannedObject(survey, found, 'ExternalSecret', request.target);
   const texts = new Map([[found.file.path, found.file.text]]);
   const before = new Map(texts);
+  let inChart = found.file.isInChart ? survey : undefined;
   texts.set(
     found.file.path,
     editFile(found, (text) => addLogin(text, target, request)),
@@ -112,6 +138,7 @@ export async function planAdoptedPassword(
     const cluster = await locateUnshared(settings, snapshot, name);
     const { path, text } = cluster.found.file;
     before.set(path, text);
+    if (cluster.found.file.isInChart) inChart ??= cluster.survey;
     const at = { file: path, documentIndex: cluster.found.object.documentIndex };
     // The Cluster may be in the same file as the ExternalSecret, so continue from the edited text.
     const role = { user: request.user, secret: object.secret };
@@ -122,8 +149,9 @@ export async function planAdoptedPassword(
     );
   }
   const files = [...texts].flatMap(([path, text]) => (text === before.get(path) ? [] : [{ path, text }]));
-  const others = await Promise.all(files.map(({ path }) => otherClusterNotes(snapshot, path)));
-  return { files, notes: [...new Set(others.flat())], object };
+  const others = await Promise.all(files.map(({ path }) => otherClusterNotes(snapshot, path, survey)));
+  const plan = { files, notes: [...new Set(others.flat())], object };
+  return inChart === undefined ? plan : withChartVersion(inChart, true, plan);
 }
 
 export async function planDualLogin(
@@ -133,14 +161,15 @@ export async function planDualLogin(
 ): Promise<Plan> {
   const { survey, found, target } = await locateToEdit(settings, snapshot, request);
   const { path } = found.file;
-  const store = { kind: settings.store.kind, name: settings.store.name };
-  return {
+  const { kind, name } = withStoreFor(settings, survey, request.target).store;
+  const store = { kind, name };
+  return withChartVersion(survey, found.file.isInChart, {
     files: [
       { path, text: editFile(found, (text) => convertToDualLogin(text, target, { ...request, store })) },
     ],
-    notes: await otherClusterNotes(snapshot, path),
+    notes: await otherClusterNotes(snapshot, path, survey),
     object: plannedObject(survey, found, 'ExternalSecret', request.target),
-  };
+  });
 }
 
 export function planRemovedProperties(

@@ -7,8 +7,12 @@ import type { FetchSchema } from '../../ports/cluster.ts';
 import { buildCertificate, checkDnsNames } from './build-certificate.ts';
 import type { ExternalSecretParts } from './build-external-secret.ts';
 import { buildExternalSecret, buildShortExternalSecret, checkProperties } from './build-external-secret.ts';
+import { describeUnit, isFluxUnit } from './build-tool.ts';
+import { withChartVersion } from './chart-version.ts';
+import { checkApplied } from './check-applied.ts';
 import { checkEncrypted } from './check-encrypted.ts';
 import { checkAgainstCluster } from './check-schema.ts';
+import { withStoreFor } from './choose-store.ts';
 import { formatKey, inferConventions } from './conventions.ts';
 import { emptyValueNotes } from './edit-external-secret.ts';
 import { notEditable, planRefused } from './errors.ts';
@@ -39,13 +43,14 @@ import { parsesTo } from './yaml.ts';
 
 /** Plans a new ExternalSecret that reads its values with `data`, or with `extract` and a template. */
 export async function planExternalSecret(
-  settings: ManifestSettings,
+  configured: ManifestSettings,
   schemaOf: FetchSchema,
   snapshot: RepositorySnapshot,
   request: NewExternalSecret,
 ): Promise<Plan> {
   checkProperties(request.properties);
-  const placement = await choosePlacement(settings, snapshot, request);
+  const placement = await choosePlacement(configured, snapshot, request);
+  const settings = withStoreFor(configured, placement.survey, request.target);
   const neighbours = await neighboursFor(settings, placement, 'ExternalSecret', request);
   const conventions = inferConventions(neighbours, settings);
   const { name } = request.target;
@@ -64,7 +69,7 @@ export async function planExternalSecret(
     conventions.writesDefaults === false
       ? buildShortExternalSecret(parts, settings, conventions.hasInterval === true)
       : whole;
-  const plan = planFile('ExternalSecret', placement, { manifest, neighbours, secret, request });
+  const plan = await planFile('ExternalSecret', placement, { manifest, neighbours, secret, request });
   return {
     ...plan,
     notes: [
@@ -86,7 +91,7 @@ function missingValueNotes({
 }
 
 /**
- * Returns example files, nearest first: those of the same kind that Flux builds with the new file, then those of
+ * Returns example files, nearest first: those of the same kind that are built with the new file, then those of
  * other apps.
  */
 async function neighboursFor(
@@ -115,13 +120,13 @@ interface Content {
 
 type Manifest = Readonly<Record<string, unknown>>;
 
-function planFile(kind: ManifestKind, { survey, path, notes }: Placement, content: Content): Plan {
+function planFile(kind: ManifestKind, { survey, path, notes }: Placement, content: Content): Promise<Plan> {
   const { manifest, neighbours, secret, request } = content;
   const text = writeManifest(manifest, inferFormatting(neighbours));
   if (!parsesTo(text, [manifest]))
     throw new Error('the new manifest doesn’t parse to the object that it was written from');
   const listing = listFile(survey, path);
-  return {
+  return withChartVersion(survey, survey.isInChart, {
     files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],
     notes: [...notes, ...(survey.isComplete ? [] : [incompleteNote(survey)]), ...listing.notes],
     object: {
@@ -131,7 +136,7 @@ function planFile(kind: ManifestKind, { survey, path, notes }: Placement, conten
       secret: ResourceName.parse(secret),
       builtBy: survey.covering?.id,
     },
-  };
+  });
 }
 
 export async function planWrittenFile(
@@ -148,12 +153,13 @@ export async function planWrittenFile(
   if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
     throw notEditable(path, 'it is now part of a Helm chart, and its template expressions aren’t escaped');
   checkNameIsFree(survey, kind, target, secret);
+  if (dirname(path) !== bootstrapFolder) await checkApplied(snapshot, survey, path, target);
   const listing = listFile(survey, path);
-  return {
+  return withChartVersion(survey, survey.isInChart, {
     files: [{ path, text }, ...listing.files],
     notes: listing.notes,
     object: { kind, target, path, secret, builtBy: survey.covering?.id },
-  };
+  });
 }
 
 function incompleteNote({ folder, covering }: Survey): string {
@@ -190,8 +196,16 @@ export async function planEncryptedSecret(
 }
 
 /** Threat: one encrypted file that Flux can't decrypt stops the whole Kustomization from being applied. */
-function checkDecryption({ covering }: Survey, path: string): void {
+function checkDecryption({ covering, isInChart }: Survey, path: string): void {
   if (covering?.decrypts !== false) return;
+  if (isInChart || !isFluxUnit(covering)) {
+    throw planRefused({
+      code: 'manifest-refused',
+      doing: `planning the encrypted file ${path}`,
+      wrong: `${isInChart ? 'Helm' : describeUnit(covering)} doesn’t decrypt SOPS files, so it would apply the encrypted text as the value`,
+      next: 'Store the secret in Vault with --category infrastructure. If it must exist before Vault does, create it with kubectl.',
+    });
+  }
   throw planRefused({
     code: 'manifest-refused',
     doing: `planning the encrypted file ${path}`,

@@ -1,16 +1,19 @@
 /** Plans the removal of a whole object from the repository. */
 
+import { join } from 'node:path/posix';
+import { withChartVersion } from './chart-version.ts';
 import { notEditable, planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
 import type { Listing } from './listing.ts';
 import { unlistFile } from './listing.ts';
+import type { Located } from './locate.ts';
 import { locateUnshared, plannedObject } from './locate.ts';
 import type { ManifestName, ManifestSettings, Plan, RepositorySnapshot } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import { isSearchable, kustomizationsReferencing, maxFilesSearched, referencesFile } from './references.ts';
 import type { Survey } from './survey.ts';
 import { surveyAround } from './survey.ts';
-import { parsesTo, plainDocuments, readDocuments } from './yaml.ts';
+import { isRecord, mapsIn, parsesTo, plainDocuments, readDocuments } from './yaml.ts';
 
 /** Removes the object's file and the entry that lists it, or only its document if others share the file. */
 export async function planRemovedObject(
@@ -19,6 +22,15 @@ export async function planRemovedObject(
   name: ManifestName,
 ): Promise<Plan> {
   const located = await locateUnshared(settings, snapshot, name);
+  const plan = await planRemoval(snapshot, located, name);
+  return withChartVersion(located.survey, located.found.file.isInChart, plan);
+}
+
+async function planRemoval(
+  snapshot: RepositorySnapshot,
+  located: Located,
+  name: ManifestName,
+): Promise<Plan> {
   const { file, object } = located.found;
   // The file may be outside the directory that was searched. Read the manifests around the file itself, because the
   // kustomization file that lists it is there.
@@ -26,13 +38,13 @@ export async function planRemovedObject(
   const planned = plannedObject(survey, located.found, name.kind, name.target);
   await assertNotNeededByFlux(snapshot, planned);
   const notes = [
-    ...(await otherClusterNotes(snapshot, file.path)),
+    ...(await otherClusterNotes(snapshot, file.path, survey)),
     ...mentionNotes(survey, file.path, planned.secret),
   ];
   const remainingText = withoutDocument(file, object.documentIndex);
   if (remainingText !== undefined)
     return { files: [{ path: file.path, text: remainingText }], notes, object: planned };
-  const listing = unlistFile(survey, file.path);
+  const listing = unlistFile(survey, file.path, await hasDependencies(survey));
   await assertNoOtherReferences(survey, file.path, listing);
   return {
     files: [{ path: file.path, remove: true }, ...listing.files],
@@ -43,6 +55,12 @@ export async function planRemovedObject(
     ],
     object: planned,
   };
+}
+
+async function hasDependencies({ repository, covering, tool }: Survey): Promise<boolean> {
+  if (covering === undefined || tool !== 'helm') return false;
+  const [chart] = plainDocuments((await repository.readFile(join(covering.path, 'Chart.yaml'))) ?? '') ?? [];
+  return isRecord(chart) && mapsIn(chart['dependencies']).length > 0;
 }
 
 const partialSearchNote = `The repository has more than ${maxFilesSearched} YAML files, so not all of them were searched. Check that no other kustomization file refers to the removed file.`;

@@ -1,23 +1,29 @@
-/** Reads the manifests that Flux builds together with a given path. */
+/** Reads the manifests that a deploy unit builds together with a given path. */
 
 import { dirname, join } from 'node:path/posix';
 import type { Namespace, ObjectName } from '../../core/names.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
+import type { ResolvedTool } from './build-tool.ts';
+import { toolOf } from './build-tool.ts';
 import type { Built, BuiltPath } from './built-paths.ts';
 import {
   cleanPath,
+  isInside,
   isManifestName,
   isYaml,
   kustomizationIn,
   namespaceSetBy,
+  nearestKustomization,
   nothingBuilt,
   pathsBuilt,
 } from './built-paths.ts';
 import { planRefused } from './errors.ts';
-import { isChartTemplate, unescapeHelm } from './helm-chart.ts';
+import { findFluxCharts } from './flux-charts.ts';
+import { isChartTemplate, renderForReading } from './helm-chart.ts';
 import type { TextFile } from './kustomization.ts';
 import { localEntries, openKustomization } from './kustomization.ts';
 import type { RepositorySnapshot, RepositoryView } from './manifests.ts';
+import { unitsBuildingBase } from './units-building.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
 /** The manifests and kustomization around a path in the repository. */
@@ -27,16 +33,18 @@ export interface Survey {
   /** Whether Helm renders the files in the folder. No kustomization applies to them then. */
   readonly isInChart: boolean;
   readonly covering: DeployUnit | undefined;
+  /** How `covering` is built. */
+  readonly tool: ResolvedTool | undefined;
   /**
-   * The nearest kustomization file. Undefined if Flux builds every file, or if nothing is known to build the
-   * directory.
+   * The nearest kustomization file. Undefined if there is none, or if the unit doesn't use Kustomize.
    */
   readonly kustomization: TextFile | undefined;
-  /** The files that Flux builds for the same namespace as the path, starting with those in the same directory. */
+  /** The files that the unit builds for the same namespace as the path, starting with those in the same directory. */
   readonly files: readonly ManifestFile[];
-  /** The paths that Flux builds for all namespaces. These files have not been read. */
+  /** The paths that the unit builds for all namespaces. These files have not been read. */
   readonly built: readonly BuiltPath[];
-  /** The namespace that Flux or the kustomization sets for everything that is built here. */
+  readonly builtFolders: readonly BuiltPath[];
+  /** The namespace that the unit or the kustomization sets for everything that is built here. */
   readonly namespace: Namespace | undefined;
   readonly isComplete: boolean;
 }
@@ -55,15 +63,15 @@ export interface FoundObject {
   readonly kind: string;
   readonly apiVersion: string;
   readonly name: string;
-  /** The namespace set by Flux or a kustomization file, or else the one written in the manifest. */
+  /** The namespace set by the unit or a kustomization file, else the manifest's own, else the unit's default. */
   readonly namespace?: string;
   readonly plain: Readonly<Record<string, unknown>>;
 }
 
-/** The maximum number of files to read for one namespace of a Kustomization. */
+/** The maximum number of files to read for one namespace of a unit. */
 const maxFilesRead = 150;
 
-/** Pass `builtBy` if the Flux Kustomization that builds the path is already known. */
+/** Pass `builtBy` if the unit that builds the path is already known. */
 export async function surveyAround(
   snapshot: RepositorySnapshot,
   path: string,
@@ -72,38 +80,64 @@ export async function surveyAround(
 ): Promise<Survey> {
   const { repository } = snapshot;
   const folder = dirname(path);
-  const covering = builtBy ?? (await snapshot.covering(path));
-  const root = covering === undefined ? folder : cleanPath(covering.path);
   const isInChart = await isChartTemplate(repository, path);
+  const covering = builtBy ?? (await findUnit(snapshot, path, target, isInChart));
+  const tool = covering && (await toolOf(repository, covering));
   const [kustomization, inFolder, built] = await Promise.all([
-    // A base or component lies outside the Kustomization's path, so search up to the repository root for its
-    // kustomization file.
-    isInChart
-      ? undefined
-      : nearestKustomization(repository, folder, `${folder}/`.startsWith(`${root}/`) ? root : ''),
+    isInChart ? undefined : listingKustomization(repository, folder, { covering, tool }),
     manifestsInFolder(repository, folder),
     covering === undefined ? nothingBuilt : pathsBuilt(repository, covering),
   ]);
   const namespace = covering?.targetNamespace ?? namespaceIn(built, kustomization);
-  const paths = folderFirst(built.files, inFolder, namespace).filter(
+  // Argo CD's list of files is exact, so any other file in the directory isn't deployed.
+  const nearby = inFolder.filter((each) => !isExact(tool) || built.files.some((file) => file.path === each));
+  const paths = folderFirst(built.files, nearby, namespace).filter(
     (each) => each.namespace === undefined || each.namespace === target.namespace,
   );
   const files = await Promise.all(
     likeliestFirst(paths, target)
       .slice(0, maxFilesRead)
-      .map((each) => readManifests(repository, each)),
+      .map((each) => readManifests(repository, each, covering)),
   );
   return {
     repository,
     folder,
     isInChart,
     covering,
+    tool,
+    builtFolders: built.folders,
     kustomization,
     files: files.filter((each) => each !== undefined),
     built: built.files,
     namespace,
     isComplete: covering !== undefined && paths.length <= maxFilesRead,
   };
+}
+
+function isExact(tool: Survey['tool']): boolean {
+  return tool === 'directory' || tool === 'helm' || tool === 'kustomize';
+}
+
+async function findUnit(
+  snapshot: RepositorySnapshot,
+  path: string,
+  { namespace }: ObjectName,
+  isInChart: boolean,
+): Promise<DeployUnit | undefined> {
+  const charts = isInChart ? await findFluxCharts(snapshot, namespace) : [];
+  const chart = charts.find((each) => isInside(each.path, path));
+  return chart ?? (await snapshot.covering(path)) ?? (await unitsBuildingBase(snapshot, path))[0];
+}
+
+async function listingKustomization(
+  repository: RepositoryView,
+  folder: string,
+  { covering, tool }: Pick<Survey, 'covering' | 'tool'>,
+): Promise<TextFile | undefined> {
+  if (tool === 'directory' || tool === 'helm') return undefined;
+  const root = covering === undefined ? folder : cleanPath(covering.path);
+  // A base or component lies outside the unit's path, so search up to the repository root for its kustomization file.
+  return nearestKustomization(repository, folder, isInside(root, folder) ? root : '');
 }
 
 /**
@@ -125,7 +159,7 @@ function namespaceIn({ folders }: Built, kustomization: TextFile | undefined): N
 }
 
 /**
- * Orders the paths so that the directory's own files come first. A file there that Flux isn't known to build is
+ * Orders the paths so that the directory's own files come first. A file there that the unit isn't known to build is
  * included too, with the directory's namespace.
  */
 function folderFirst(
@@ -141,19 +175,6 @@ function folderFirst(
   ];
 }
 
-async function nearestKustomization(
-  repository: RepositoryView,
-  folder: string,
-  root: string,
-): Promise<TextFile | undefined> {
-  for (let at = folder; ; at = dirname(at)) {
-    const found = await kustomizationIn(repository, at);
-    if (found !== undefined) return found;
-    const isBelow = root === '' ? at !== '.' : at.startsWith(`${root}/`);
-    if (!isBelow) return undefined;
-  }
-}
-
 async function manifestsInFolder(repository: RepositoryView, folder: string): Promise<readonly string[]> {
   const entries = (await repository.listFolder(folder === '.' ? '' : folder)) ?? [];
   return entries
@@ -164,15 +185,19 @@ async function manifestsInFolder(repository: RepositoryView, folder: string): Pr
 async function readManifests(
   repository: RepositoryView,
   { path, namespace, component }: BuiltPath,
+  unit?: DeployUnit,
 ): Promise<ManifestFile | undefined> {
   const text = await repository.readFile(path);
   if (text === undefined) return undefined;
   const isInChart = await isChartTemplate(repository, path);
-  const objects = objectsIn(isInChart ? unescapeHelm(text).text : text, namespace);
+  const objects = objectsIn(isInChart ? renderForReading(text, unit) : text, namespace).map((each) => ({
+    namespace: unit?.defaultNamespace,
+    ...each,
+  }));
   return { path, text, component, isInChart, objects };
 }
 
-/** Parses the objects in a file. Pass `namespace` if Flux or a kustomization sets one for the whole file. */
+/** Parses the objects in a file. Pass `namespace` if the unit or a kustomization sets one for the whole file. */
 export function objectsIn(text: string, namespace?: Namespace): readonly FoundObject[] {
   return (plainDocuments(text) ?? []).flatMap((plain, at) => readObject(plain, at, namespace) ?? []);
 }

@@ -1,5 +1,6 @@
 /* Every kind of change that writes template expressions, for the tests with and without a real Helm. */
 
+import fc from 'fast-check';
 import type { PropertyName } from '../../../src/core/names.ts';
 import type { PathTemplate } from '../../../src/core/path-templates.ts';
 import type { Manifests, Plan, RepositorySnapshot } from '../../../src/proposals/manifests/manifests.ts';
@@ -67,6 +68,30 @@ const dualLogins: Change = (planner, snapshot) =>
       { key: 'b', role: 'jellyfin-b', name: 'jellyfin_b' },
     ],
   });
+
+/** Text that is dense in the characters that matter to Helm. */
+export const bracedText = fc.string({
+  unit: fc.constantFrom(
+    '{{',
+    '}}',
+    '{',
+    '}',
+    '`',
+    '"',
+    '\\',
+    '%',
+    '-',
+    ' ',
+    '.KEY',
+    '/*',
+    '*/',
+    'é',
+    '\n',
+    '\r\n',
+  ),
+  maxLength: 14,
+  size: 'max',
+});
 
 interface ChartCase {
   readonly what: string;

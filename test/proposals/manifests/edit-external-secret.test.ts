@@ -82,7 +82,7 @@ describe('adding a property to an ExternalSecret', () => {
         .notes;
     };
     expect(await notesFor('db-password')).toEqual([
-      'After Flux applies this change, db-password will be empty in the Secret until someone enters its value.',
+      'After this change is deployed, db-password will be empty in the Secret until someone enters its value.',
     ]);
     // External Secrets renders nothing at all if a template refers to a missing field.
     expect(await notesFor('PORT')).toEqual([]);

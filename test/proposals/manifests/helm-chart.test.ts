@@ -1,8 +1,10 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { unescapeHelm } from '../../../src/proposals/manifests/helm-chart.ts';
+import { escapeForHelm, unescapeHelm } from '../../../src/proposals/manifests/helm-chart.ts';
 import {
   add,
   adopt,
+  bracedText,
   type Change,
   chartCases,
   chartFile,
@@ -20,6 +22,13 @@ const chartWith = (text: string) => ({ ...chartYaml, [chartFile]: text });
 test.each(chartCases)('leaves no unescaped expression when it $what', async (each) => {
   const { inChart, plain } = await planBoth(each);
   expect(unescapeHelm(inChart)).toEqual({ text: plain, expressions: [] });
+});
+
+test('escaping any text leaves no Helm expression, and can be undone', () => {
+  const roundTrips = fc.property(bracedText, (text) => {
+    expect(unescapeHelm(escapeForHelm(text))).toEqual({ text, expressions: [] });
+  });
+  fc.assert(roundTrips, { seed: 28, numRuns: 3_000 });
 });
 
 test.each([chartFile, 'charts/jellyfin/templates/secrets/es.yaml'])(

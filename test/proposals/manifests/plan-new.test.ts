@@ -39,6 +39,7 @@ describe('a new ExternalSecret', () => {
     expect(plan.files).toHaveLength(1);
     expect(plan.object).toEqual({
       kind: 'ExternalSecret',
+      builtBy: { namespace: 'flux-system', name: 'apps' },
       target: jellyfin,
       path: file,
       secret: 'jellyfin-secret',
@@ -135,7 +136,7 @@ describe('a new ExternalSecret', () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
       `Only ${folder} was checked for name conflicts.`,
-      `No known Flux Kustomization builds ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `Nothing is known to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ]);
   });
 

@@ -66,6 +66,8 @@ export function manifests(changed: Partial<ManifestSettings> = {}): Manifests {
   return createManifests({ ...settings, ...changed }, schemaOf);
 }
 
+const unitName = { namespace: 'flux-system' as Namespace, name: 'apps' as ResourceName };
+
 /** In the usual layout, one Flux Kustomization builds each app's folder. */
 export function snapshotOf(
   files: Files,
@@ -75,8 +77,12 @@ export function snapshotOf(
   return {
     repository: repositoryOf(files),
     covering: (path) =>
-      covering === 'none' ? undefined : { path: `./${path.slice(0, path.lastIndexOf('/'))}`, ...covering },
+      covering === 'none'
+        ? undefined
+        : { id: unitName, path: `./${path.slice(0, path.lastIndexOf('/'))}`, ...covering },
     appliedBy: async () => applied,
+    whyUncovered: async () => undefined,
+    units: async () => [],
     buildersOf: async () => [],
     neededBy: async () => [],
   };

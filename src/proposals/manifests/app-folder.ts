@@ -1,0 +1,124 @@
+/** Finds the directory of a deployed app, from the unit that applies it. */
+
+import { basename, dirname, join } from 'node:path/posix';
+import type { ObjectName } from '../../core/names.ts';
+import type { Applier, DeployUnit } from '../../ports/deployer.ts';
+import { isFluxUnit } from './build-tool.ts';
+import type { BuiltPath } from './built-paths.ts';
+import { cleanPath, isInside } from './built-paths.ts';
+import { isSameObject } from './find-object.ts';
+import type { RepositorySnapshot } from './manifests.ts';
+import { kustomizationsReferencing } from './references.ts';
+import type { Survey } from './survey.ts';
+import { surveyAround } from './survey.ts';
+
+export interface AppFolder {
+  readonly folder: string;
+  /** The unit known to build the directory. Its own path may be elsewhere, if the directory is a shared base. */
+  readonly builtBy?: DeployUnit;
+}
+
+/** The kinds of object that define an app. Those most likely to have the app's exact name come first. */
+const appKinds = [
+  { kind: 'HelmRelease', group: 'helm.toolkit.fluxcd.io' },
+  { kind: 'Deployment', group: 'apps' },
+  { kind: 'StatefulSet', group: 'apps' },
+  { kind: 'Rollout', group: 'argoproj.io' },
+  { kind: 'DaemonSet', group: 'apps' },
+  { kind: 'CronJob', group: 'batch' },
+  { kind: 'Cluster', group: 'postgresql.cnpg.io' },
+  { kind: 'ExternalSecret', group: 'external-secrets.io' },
+];
+
+/** The units that may define an object. An Application with several sources doesn't record which one does. */
+export function unitsOfApplier(applier: Applier | undefined): readonly DeployUnit[] {
+  return applier?.covering === undefined ? [] : [applier.covering, ...(applier.alsoCovering ?? [])];
+}
+
+/** Yields the directories that belong to the app with this name, most likely first. */
+export async function* foldersOfApp(
+  snapshot: RepositorySnapshot,
+  app: ObjectName,
+): AsyncGenerator<AppFolder> {
+  const surveyOf = (unit: DeployUnit): Promise<Survey> =>
+    surveyAround(snapshot, join(unit.path, '_'), app, unit);
+  for (const { kind, group } of appKinds) {
+    const units = unitsOfApplier(await snapshot.appliedBy({ kind, group, ...app }));
+    const surveys = await Promise.all(units.map(surveyOf));
+    for (const survey of surveys) yield* await nextToObject(survey, kind, app);
+    // The object may come from a chart or a generator.
+    yield* surveys.flatMap((survey) => namedFolders(survey, app, { isApplier: true }));
+  }
+  for (const unit of await snapshot.units()) {
+    if (isNamedAfter(unit, app)) yield* namedFolders(await surveyOf(unit), app, { isApplier: false });
+  }
+}
+
+function hasSegment(path: string, name: string): boolean {
+  return path.split('/').includes(name);
+}
+
+function isNamedAfter({ id, path, releaseName }: DeployUnit, { name }: ObjectName): boolean {
+  return id.name === name || releaseName === name || hasSegment(path, name);
+}
+
+async function nextToObject(survey: Survey, kind: string, app: ObjectName): Promise<readonly AppFolder[]> {
+  const file = survey.files.find(
+    ({ component, objects }) =>
+      component === undefined && objects.some((each) => isSameObject(survey, each, kind, app)),
+  );
+  if (file === undefined || survey.tool === 'helm') return [];
+  const overlay = await overlayOf(survey, file.path, app);
+  return [{ folder: overlay ?? dirname(file.path), builtBy: survey.covering }];
+}
+
+/**
+ * Finds the overlay through which a unit builds an app, if other overlays use the same base. A secret in the base would
+ * be created in every environment, and each would read the same Vault path.
+ */
+async function overlayOf(survey: Survey, path: string, app: ObjectName): Promise<string | undefined> {
+  const isHere = ({ namespace }: BuiltPath): boolean =>
+    namespace === undefined || namespace === app.namespace;
+  const chain = survey.built.find((each) => each.path === path && isHere(each))?.via ?? [];
+  const isOverlay = (folder: string): boolean =>
+    !isInside(folder, path) && [app.name, 'overlays', 'overlay'].some((name) => hasSegment(folder, name));
+  const at = chain.findLastIndex(isOverlay);
+  const base = chain[at + 1];
+  if (at < 0 || base === undefined) return undefined;
+  const users = await kustomizationsReferencing(survey.repository, base);
+  return users.length > 1 ? chain[at] : undefined;
+}
+
+/** Lists a unit's directories that have the app's name, then the unit's own directory if it is the app's. */
+function namedFolders(
+  survey: Survey,
+  app: ObjectName,
+  { isApplier }: { readonly isApplier: boolean },
+): readonly AppFolder[] {
+  const { covering: unit, builtFolders, tool } = survey;
+  if (unit === undefined || !(isApplier || deploysTo(survey, unit, app))) return [];
+  const root = cleanPath(unit.path);
+  if (tool === 'helm')
+    return isGenericChart(unit, app) ? [] : [{ folder: join(root, 'templates'), builtBy: unit }];
+  const named = builtFolders.filter(
+    ({ path, component, namespace = app.namespace }) =>
+      path !== root && basename(path) === app.name && component === undefined && namespace === app.namespace,
+  );
+  const isOwn = isNamedAfter(unit, app) || (isApplier && !isFluxUnit(unit));
+  const folders = isNamedAfter(unit, app)
+    ? [root]
+    : [...named.map(({ path }) => path), ...(isOwn ? [root] : [])];
+  return folders.map((folder) => ({ folder: folder || '.', builtBy: unit }));
+}
+
+function deploysTo({ namespace, files }: Survey, unit: DeployUnit, app: ObjectName): boolean {
+  return (
+    (namespace ?? unit.defaultNamespace) === app.namespace ||
+    files.some(({ objects }) => objects.some((each) => each.namespace === app.namespace))
+  );
+}
+
+/** Whether a chart is a general one, such as `charts/web-app`, that gets the app's values from another directory. */
+function isGenericChart({ path, valueFiles = [] }: DeployUnit, { name }: ObjectName): boolean {
+  return !path.includes(name) && valueFiles.some((file) => !isInside(path, file));
+}

@@ -1,0 +1,47 @@
+/** Raises a chart's version when a plan changes one of its templates, if the deployer would ignore the change otherwise. */
+
+import { join } from 'node:path/posix';
+import { notEditable } from './errors.ts';
+import type { FluxChart } from './flux-charts.ts';
+import { isFluxChart } from './flux-charts.ts';
+import type { Plan, RepositoryView } from './manifests.ts';
+import type { Survey } from './survey.ts';
+import { isRecord, parsesTo, plainDocuments } from './yaml.ts';
+
+const versionLine = /^(version:[ \t]*["']?)(v?\d{1,9}\.\d{1,9}\.)(\d{1,9})(?=["']?[ \t]*(?:#.*)?$)/m;
+
+const unknownDeployerNote =
+  'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
+
+/** Returns the plan with the new Chart.yaml, if one is needed. Throws manifest-not-editable. */
+export async function withChartVersion(
+  { covering, tool, repository }: Survey,
+  isInChart: boolean,
+  plan: Plan,
+): Promise<Plan> {
+  if (!isInChart || plan.files.length === 0) return plan;
+  if (tool !== 'helm') return { ...plan, notes: [...plan.notes, unknownDeployerNote] };
+  if (!isFluxChart(covering) || !covering.needsNewVersion) return plan;
+  return withNextPatchVersion(repository, covering, plan);
+}
+
+async function withNextPatchVersion(
+  repository: RepositoryView,
+  covering: FluxChart,
+  plan: Plan,
+): Promise<Plan> {
+  const path = join(covering.path, 'Chart.yaml');
+  const before = (await repository.readFile(path)) ?? '';
+  const [, prefix = '', minor = '', patch = ''] = versionLine.exec(before) ?? [];
+  const version = `${minor}${Number(patch) + 1}`;
+  const text = before.replace(versionLine, `${prefix}${version}`);
+  const [chart] = plainDocuments(before) ?? [];
+  const why = `HelmRelease ${covering.release} is only upgraded when the chart’s version changes`;
+  if (!isRecord(chart) || !parsesTo(text, [{ ...chart, version }]))
+    throw notEditable(path, `${why}, and that version isn’t of the form 1.2.3`);
+  return {
+    ...plan,
+    files: [...plan.files, { path, text }],
+    notes: [...plan.notes, `${why}, so this raises it to ${version}.`],
+  };
+}

@@ -1,0 +1,122 @@
+/** Checks that the deployer will pick up a new file, and will apply it for the intended app only. */
+
+import { dirname, relative } from 'node:path/posix';
+import { isSelectedFile } from '../../core/directory-filter.ts';
+import type { ObjectName } from '../../core/names.ts';
+import type { DeployUnit } from '../../ports/deployer.ts';
+import { listSome } from '../../ports/doctor.ts';
+import { describeUnit, isFluxUnit } from './build-tool.ts';
+import { cleanPath, isInside } from './built-paths.ts';
+import { planRefused } from './errors.ts';
+import { sharedWith } from './find-object.ts';
+import type { RepositorySnapshot } from './manifests.ts';
+import type { Survey } from './survey.ts';
+
+/** Throws manifest-refused. */
+export async function checkApplied(
+  snapshot: RepositorySnapshot,
+  survey: Survey,
+  path: string,
+  target: ObjectName,
+): Promise<void> {
+  const { covering, folder } = survey;
+  const wrong =
+    covering === undefined
+      ? await uncoveredProblem(snapshot, survey, path)
+      : (toolProblem(survey, covering, path) ??
+        ownerProblem(survey, covering, target) ??
+        (await sharingProblem(snapshot, survey, path, target)));
+  if (wrong === undefined) return;
+  throw planRefused({
+    code: 'manifest-refused',
+    doing: `checking ${folder}`,
+    wrong: `can’t add ${path}: ${wrong}`,
+    next: 'Start the secret’s name with the name of a deployed app, or set gitops.paths in the configuration to a directory that is deployed.',
+  });
+}
+
+/** If nothing is known to deploy the repository, any location is accepted, with a warning. */
+async function uncoveredProblem(
+  snapshot: RepositorySnapshot,
+  survey: Survey,
+  path: string,
+): Promise<string | undefined> {
+  const units = await snapshot.units();
+  if (units.length === 0) return undefined;
+  const builders = await sharedWith(snapshot, survey, { path });
+  if (builders !== undefined) return `the directory is shared: ${builders}`;
+  // Flux may build the directory from an artifact that isn't mapped to this repository.
+  if (units.every(isFluxUnit) && survey.kustomization !== undefined) return undefined;
+  return (await snapshot.whyUncovered(path)) ?? 'nothing deploys that directory';
+}
+
+function toolProblem(survey: Survey, unit: DeployUnit, path: string): string | undefined {
+  const name = describeUnit(unit);
+  const root = cleanPath(unit.path) || 'the repository root';
+  switch (survey.tool) {
+    case 'plugin':
+      return `${name} builds ${root} with a plugin, so the bot can’t tell whether it would read the file`;
+    case 'helm':
+      return isInside(`${cleanPath(unit.path)}/templates`.replace(/^\//, ''), path) && survey.isInChart
+        ? undefined
+        : `${name} builds ${root} with Helm, which only reads the templates/ directory of an existing chart`;
+    case 'directory':
+      return directoryProblem(unit, relative(unit.path, path));
+    case 'kustomize':
+      return isListed(survey, unit)
+        ? undefined
+        : `${name} builds ${root} with Kustomize, which doesn’t include that directory`;
+    default:
+      return undefined;
+  }
+}
+
+function directoryProblem(unit: DeployUnit, file: string): string | undefined {
+  if (isSelectedFile(file, unit.directory)) return undefined;
+  return file.includes('/') && unit.directory?.recurse !== true
+    ? `${describeUnit(unit)} doesn’t read subdirectories, because directory.recurse isn’t set`
+    : `${describeUnit(unit)} would skip the file, because of its directory.include or directory.exclude`;
+}
+
+/** A directory that an ApplicationSet will pick up gets a new kustomization file. */
+function isListed({ kustomization, builtFolders, folder, isInChart }: Survey, unit: DeployUnit): boolean {
+  if (isInChart) return false;
+  if (kustomization === undefined) return unit.id.kind === 'ApplicationSet' && folder === unit.path;
+  return builtFolders.some(({ path }) => path === cleanPath(dirname(kustomization.path)));
+}
+
+/** Threat: two apps in different namespaces have the same name, and the file lands in the other one's Application. */
+function ownerProblem(
+  { files, isComplete }: Survey,
+  unit: DeployUnit,
+  target: ObjectName,
+): string | undefined {
+  const { defaultNamespace, id, path } = unit;
+  if (defaultNamespace === undefined || defaultNamespace === target.namespace) return undefined;
+  const isUsed = files.some(({ objects }) => objects.some(({ namespace }) => namespace === target.namespace));
+  const isNamed = path.split('/').includes(target.namespace);
+  // An Application that only holds secrets or other Applications has no namespace of its own.
+  const isGeneral = ['default', id.namespace, 'external-secrets'].includes(defaultNamespace);
+  return isUsed || isNamed || isGeneral || !isComplete || id.kind === 'ApplicationSet'
+    ? undefined
+    : `${describeUnit(unit)} deploys to namespace ${defaultNamespace}, and has nothing in ${target.namespace}`;
+}
+
+async function sharingProblem(
+  snapshot: RepositorySnapshot,
+  survey: Survey,
+  path: string,
+  target: ObjectName,
+): Promise<string | undefined> {
+  const listing = cleanPath(dirname(survey.kustomization?.path ?? path));
+  const namespaces = survey.builtFolders
+    .filter((each) => each.path === listing)
+    .map(({ namespace }) => namespace);
+  if (namespaces.length > 1)
+    return `the directory is built for several namespaces: ${listSome(
+      namespaces.map((each) => each ?? target.namespace),
+      5,
+    )}`;
+  const shared = await sharedWith(snapshot, survey, { path });
+  return shared && `the directory is shared: ${shared}`;
+}

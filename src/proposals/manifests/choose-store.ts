@@ -1,0 +1,77 @@
+/** Chooses the secret store for an ExternalSecret, in clusters with one store or with one for each namespace. */
+
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { listSome } from '../../ports/doctor.ts';
+import type { StoreName } from '../../ports/secret-sync.ts';
+import { usesStore } from './conventions.ts';
+import { planRefused } from './errors.ts';
+import type { ManifestSettings } from './manifests.ts';
+import type { Survey } from './survey.ts';
+import { isRecord } from './yaml.ts';
+
+type StoreReference = ManifestSettings['store'];
+
+/**
+ * Returns the settings with the store to use. That is the configured store if the namespace can use it, and otherwise
+ * the namespace's own. Throws manifest-refused if there is none, or if the choice is unclear.
+ */
+export function withStoreFor(
+  settings: ManifestSettings,
+  survey: Survey,
+  target: ObjectName,
+): ManifestSettings {
+  const all = settings.stores?.() ?? [];
+  const usable = all.filter(({ namespace }) => namespace === undefined || namespace === target.namespace);
+  const isConfigured = ({ kind, name }: { readonly kind: string; readonly name: string }): boolean =>
+    kind === settings.store.kind && name === settings.store.name;
+  // The configured store may be in Git, and not applied yet.
+  const inGit = survey.files.flatMap(({ objects }) => objects);
+  if (all.length === 0 || usable.some(isConfigured) || inGit.some(isConfigured)) return settings;
+  // The bot may not recognize the URL of a configured ClusterSecretStore, so another one doesn't replace it.
+  const areClusterWide = usable.length > 0 && usable.every(({ kind }) => kind === 'ClusterSecretStore');
+  if (areClusterWide && settings.store.kind === 'ClusterSecretStore') return settings;
+  return { ...settings, store: pickStore(usable, survey, target) };
+}
+
+function pickStore(usable: readonly StoreName[], survey: Survey, target: ObjectName): StoreReference {
+  const own = usable.filter(({ kind }) => kind === 'SecretStore');
+  const choices = own.length > 0 ? own : usable;
+  const store = choices.length === 1 ? choices[0] : storeOfNeighbours(survey, choices);
+  if (store === undefined) throw noStoreError(target, choices);
+  return { kind: store.kind, name: store.name };
+}
+
+/** The one store that the ExternalSecrets in the same directory use. */
+function storeOfNeighbours(
+  { files, folder }: Survey,
+  choices: readonly StoreName[],
+): StoreReference | undefined {
+  const specs = files
+    .filter(({ path }) => folder === '.' || path.startsWith(`${folder}/`))
+    .flatMap(({ objects }) => objects.filter(({ kind }) => kind === 'ExternalSecret'))
+    .map(({ plain }) => plain['spec'])
+    .filter(isRecord);
+  const used = choices.filter((store) => specs.some((spec) => usesStore(spec, store)));
+  return used.length === 1 ? used[0] : undefined;
+}
+
+function noStoreError(target: ObjectName, choices: readonly StoreName[]): Error {
+  const names = choices.map(({ kind, name }) => `${kind} ${name}`);
+  const [wrong, next] =
+    names.length === 0
+      ? [
+          `namespace ${target.namespace} has no SecretStore for this Vault mount, and there is no ClusterSecretStore for it`,
+          `Add a SecretStore to ${target.namespace}, then try again.`,
+        ]
+      : [
+          `can’t tell which store to use in namespace ${target.namespace}: ${listSome(names, 5)}`,
+          'Set gitops.store in the configuration to one of them, or write the manifest yourself.',
+        ];
+  return planRefused({
+    code: 'manifest-refused',
+    doing: `choosing a secret store for ${formatObjectName(target)}`,
+    wrong,
+    next,
+  });
+}

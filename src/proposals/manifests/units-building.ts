@@ -1,0 +1,30 @@
+/** Finds the deploy units that build a directory outside their own path, such as a Kustomize base. */
+
+import { dirname } from 'node:path/posix';
+import type { DeployUnit } from '../../ports/deployer.ts';
+import { cleanPath, isInside, nearestKustomization, pathsBuilt } from './built-paths.ts';
+import type { RepositorySnapshot } from './manifests.ts';
+
+/** Bounds the requests to the Git host. */
+const maxUnitsSearched = 300;
+
+/** Returns the units that build the kustomization file nearest to a path. */
+export async function unitsBuildingBase(
+  snapshot: RepositorySnapshot,
+  path: string,
+): Promise<readonly DeployUnit[]> {
+  const { repository } = snapshot;
+  const kustomization = await nearestKustomization(repository, dirname(path), '');
+  if (kustomization === undefined) return [];
+  const base = cleanPath(dirname(kustomization.path));
+  const others = (await snapshot.units()).filter(
+    (unit) => unit.tool !== 'helm' && unit.tool !== 'directory' && !isInside(cleanPath(unit.path), base),
+  );
+  const found = await Promise.all(
+    others.slice(0, maxUnitsSearched).map(async (unit) => {
+      const { folders } = await pathsBuilt(repository, unit);
+      return folders.some((each) => each.path === base) ? [unit] : [];
+    }),
+  );
+  return found.flat();
+}

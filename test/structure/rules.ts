@@ -240,7 +240,7 @@ export const printsNothing: Rule = ({ path, code }) => {
   return !may && /\bconsole\s*\.\s*\w+/.test(code) ? [`${path} uses console`] : [];
 };
 
-/** The parts that may know Flux's kinds. The manifest planner's three files recognise them in a repository. */
+/** The parts that may know Flux's kinds. The manifest planner's four files recognise them in a repository. */
 const knowsFlux = [
   'src/integrations',
   'src/clients/kubernetes',
@@ -250,7 +250,8 @@ const knowsFlux = [
   'src/init',
   'src/proposals/manifests/kustomization.ts',
   'src/proposals/manifests/other-clusters.ts',
-  'src/proposals/manifests/place.ts',
+  'src/proposals/manifests/app-folder.ts',
+  'src/proposals/manifests/flux-charts.ts',
   'playground',
 ];
 

@@ -45,9 +45,17 @@ async function uncoveredProblem(
   if (units.length === 0) return undefined;
   const builders = await sharedWith(snapshot, survey, { path });
   if (builders !== undefined) return `the directory is shared: ${builders}`;
-  // Flux may build the directory from an artifact that isn't mapped to this repository.
-  if (units.every(isFluxUnit) && survey.kustomization !== undefined) return undefined;
+  // With Flux, the directory may come from an unmapped artifact, or may be a new app whose Kustomization follows later.
+  const isPlausible =
+    survey.kustomization !== undefined || units.some((unit) => isAlike(unit.path, survey.folder));
+  if (units.every(isFluxUnit) && isPlausible) return undefined;
   return (await snapshot.whyUncovered(path)) ?? 'nothing deploys that directory';
+}
+
+/** Whether two directories are equally deep in the same top-level directory. */
+function isAlike(one: string, other: string): boolean {
+  const [first, second] = [cleanPath(one).split('/'), other.split('/')];
+  return first.length === second.length && first[0] === second[0];
 }
 
 function toolProblem(survey: Survey, unit: DeployUnit, path: string): string | undefined {

@@ -80,10 +80,10 @@ export function snapshotAt(
   commit: CommitId,
   call: Call,
 ): RepositorySnapshot {
-  let requested: Promise<Deployments> | undefined;
+  let requested: Promise<[Deployments, GitBranch]> | undefined;
   const read = async () => {
-    requested ??= deployer.deployments(call);
-    const [deployments, base] = await Promise.all([requested, baseBranch(host, call)]);
+    requested ??= Promise.all([deployer.deployments(call), baseBranch(host, call)]);
+    const [deployments, base] = await requested;
     return { deployments, base };
   };
   return {

@@ -87,6 +87,7 @@ async function plan(forge: GitHost): Promise<Plan> {
   const place: RepositorySnapshot = {
     ...snapshotAt(forge, new FakeFlux(), head, call),
     covering: () => ({ id: objectName('flux-system/apps'), path: './kubernetes/apps' }),
+    buildersOf: async () => ['flux-system/apps'],
   };
   return manifests().newExternalSecret(place, {
     target: { namespace: 'space-3' as Namespace, name: 'app-4' as ResourceName },

@@ -133,7 +133,14 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'kubernetes.tokenFile': { value: '/etc/chatelaine/kubernetes-token', off: true },
   'kubernetes.caFile': { value: '/etc/chatelaine/kubernetes-ca.pem', off: true },
   vaults: {
-    value: [{ name: 'staging', address: 'https://vault.staging.example.org', auth: { kubernetes: {} } }],
+    value: [
+      {
+        name: 'staging',
+        address: 'https://vault.staging.example.org',
+        auth: { kubernetes: {} },
+        skipDuplicateCheck: false,
+      },
+    ],
     off: true,
   },
   clusters: {

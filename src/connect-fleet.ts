@@ -69,7 +69,8 @@ function connectVaults(options: StartOptions) {
         : openVault({ ...options, log: withLogFields(options.log, { vault: name }) }, section, (signal) =>
             duplicates.assertUnique(name, signal),
           );
-    duplicates.add({ name, namespace, clusterId: (signal) => login.clusterId(signal) });
+    const skipsCheck = configuration.vaults.some((each) => each === section && each.skipDuplicateCheck);
+    duplicates.add({ name, namespace, skipsCheck, clusterId: (signal) => login.clusterId(signal) });
     for (const mount of mountsOf(section)) vaults.set(keyOf({ vault: name, mount }), login.withMount(mount));
     return login;
   });

@@ -141,4 +141,7 @@ test('a second entry for the same Vault is refused, with both names', async () =
     fleet.vaultOf({ vault: 'staging', mount: 'kv' }).vault.metadata('media/jellyfin', call()),
   ).rejects.toThrow('staging and production are the same Vault');
   expect(await fleet.main.vault.metadata('media/jellyfin', call())).toBeDefined();
+  const clone = { ...entry, address: await aliasOf(world.vault.url), skipDuplicateCheck: true };
+  const allowed = await connect(world, { vaults: [clone] });
+  await expect(allowed.assertUniqueVault('staging', call().signal)).resolves.toBeUndefined();
 });

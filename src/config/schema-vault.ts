@@ -107,6 +107,10 @@ export const VaultsSection = z
       name: VaultName.meta({
         description: 'Name of this Vault in `clusters` and in messages. It is part of the Vault’s lock keys.',
       }),
+      skipDuplicateCheck: z.boolean().default(false).meta({
+        description:
+          'Use this Vault even if it has the cluster ID of an earlier one. Set it only for a separate Vault that was restored from the other’s snapshot.',
+      }),
     }),
   )
   .max(100)

@@ -7,6 +7,8 @@ import { trimSlashes } from '../../core/text.ts';
 export interface ConfiguredVault {
   readonly name: string;
   readonly namespace?: string | undefined;
+  /** Set for a separate Vault that is known to have another one's ID. */
+  readonly skipsCheck?: boolean;
   /** See `fetchClusterId`. */
   readonly clusterId: (signal: AbortSignal) => Promise<string | undefined>;
 }
@@ -54,7 +56,7 @@ export class DuplicateVaults {
   async assertUnique(name: string, signal: AbortSignal): Promise<void> {
     const at = this.#entries.findIndex((each) => each.name === name);
     const own = this.#entries[at];
-    if (own === undefined) return;
+    if (own === undefined || own.skipsCheck === true) return;
     const earlier = this.#entries.slice(0, at);
     await this.#learn(own, earlier);
     signal.throwIfAborted();

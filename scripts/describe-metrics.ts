@@ -38,7 +38,9 @@ function alertTable(): string {
   const rules = parse(readFileSync(file, 'utf8')) as readonly Rule[];
   const rows = rules.map(({ alert, labels, annotations }) => {
     const runbook = annotations.runbook_url;
-    const summary = annotations.summary.replace('{{ $labels.replica }}', 'A Vault node');
+    const summary = annotations.summary
+      .replace('{{ $labels.replica }}', 'A Vault node')
+      .replace(/\{\{ \$labels\.\w+ \}\}/, 'NAME');
     return `| \`${alert}\` | ${labels.severity} | ${summary.replace(': {{ $value }}', '')} | [${runbook}](runbooks/${runbook}) |`;
   });
   return ['| Alert | Severity | Summary | Runbook |', '|---|---|---|---|', ...rows].join('\n');
@@ -66,6 +68,12 @@ ${metricTable()}
 | \`outcome\` | \`success\`, \`warning\`, \`failure\`, or \`info\` for informational responses and pending pull requests |
 | \`code\` | The error code, as in the log |
 | \`replica\` | The Vault node's name in \`vault.replicas\`, or \`vault\` if there is only one node |
+| \`cluster_name\` | The cluster's name in \`clusters\`. The label isn't called \`cluster\`, because many Prometheus setups add that label themselves. |
+| \`vault\` | The Vault's name in \`vaults\` |
+
+With [several clusters or Vaults](clusters.md), \`chatelaine_vault_serving\`, \`chatelaine_vault_replica_sealed\` and the snapshot metrics describe the
+main Vault. \`chatelaine_externalsecrets_failing\` and \`chatelaine_secrets_overdue\` are totals over everything that the bot can currently reach.
+\`chatelaine_ready\` and \`/readyz\` depend only on the bot's own cluster.
 
 CLI commands are not counted.
 

@@ -7,6 +7,7 @@ import type { StartOptions } from './connect.ts';
 import { ChatelaineError, describeUnknown } from './core/errors.ts';
 import { waitUntil } from './core/poll.ts';
 import type { TerminalSigner } from './engine/record-signature.ts';
+import { clusterAvailability } from './incidents/cluster-watch.ts';
 import type { Metrics, ReplicaState } from './metrics.ts';
 import type { Cluster } from './ports/cluster.ts';
 import type { OperationSurface } from './ports/surface.ts';
@@ -66,6 +67,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
       isLeader: watch.role() === 'leader',
       slackConnections: slack.health().connections,
       readings: watch.readings(),
+      clusters: parts.home.fleet && clusterAvailability(parts.home.fleet),
     }));
     page = await startPage(shared, parts);
     webhooks = await startWebhook(shared, parts.gitops);

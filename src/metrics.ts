@@ -11,14 +11,14 @@ import { errorCodes } from './core/errors.ts';
 import type { Command } from './dispatcher/command.ts';
 import type { EndedCommand } from './dispatcher/dispatcher.ts';
 import type { EndedOperation, Operation } from './engine/operation.ts';
-import type { Readings } from './watch.ts';
+import type { FleetState } from './fleet-metrics.ts';
+import { registerFleetGauges, sealsOf } from './fleet-metrics.ts';
 
 /** The state of this bot pod at the time of a scrape. */
-export interface ReplicaState {
+export interface ReplicaState extends FleetState {
   readonly isReady: boolean;
   readonly isLeader: boolean;
   readonly slackConnections: number;
-  readonly readings: Readings;
 }
 
 export interface Metrics {
@@ -146,6 +146,7 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
     gauge: new Gauge({ name, help, registers }),
     read,
   }));
+  const updateFleetGauges = registerFleetGauges(registry);
   for (const outcome of outcomes) {
     for (const { name: command } of commands) ended.commands.inc({ command, outcome }, 0);
     for (const { kind } of kinds) ended.operations.inc({ kind, outcome }, 0);
@@ -176,21 +177,10 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
         else gauge.set(value);
       }
       sealed.reset();
-      for (const [replica, isSealed] of sealsOf(state.readings)) sealed.set({ replica }, Number(isSealed));
+      for (const [replica, isSealed] of sealsOf(state.readings.replicas))
+        sealed.set({ replica }, Number(isSealed));
+      updateFleetGauges(state);
       return registry.metrics();
     },
   };
-}
-
-/**
- * Returns whether each reachable Vault node is sealed. A single node is labelled `vault` instead of its name: if the
- * configuration lists no nodes, the name is the Vault URL, which would reveal a namespace.
- */
-function sealsOf({ replicas = [] }: Readings): readonly (readonly [replica: string, isSealed: boolean])[] {
-  return replicas
-    .filter(({ state }) => state !== 'unreachable')
-    .map(({ name, state }) => [
-      replicas.length === 1 ? 'vault' : name,
-      state === 'sealed' || state === 'uninitialised',
-    ]);
 }

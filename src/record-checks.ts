@@ -6,6 +6,7 @@ import { checkOf, checkOfJournals } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { announcedFreezes } from './freeze/announced-freezes.ts';
 import { freezeRecord } from './freeze/state.ts';
+import { clusterRecord } from './incidents/cluster-incidents.ts';
 import { failureRecord } from './incidents/failure-incidents.ts';
 import { incidentHistory } from './incidents/history.ts';
 import { sealRecord } from './incidents/seal-state.ts';
@@ -23,6 +24,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
   return [
     checkOfJournals(operations),
     checkOf(announcedFreezes),
+    checkOf(clusterRecord),
     checkOf(confirmationRecords),
     checkOf(deletedPathKind),
     checkOf(failureRecord),

@@ -6,15 +6,21 @@ import { maxSnapshotAge, mentionedUsers } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import type { Call } from './core/call.ts';
 import type { Card } from './core/card.ts';
+import { clusterOf } from './core/cluster-names.ts';
 import { errorCard } from './core/error-card.ts';
 import { isKnownError } from './core/errors.ts';
 import type { Actor } from './core/names.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';
-import type { Operations } from './engine/operation.ts';
+import type { Fleet, Operations, View } from './engine/operation.ts';
 import type { RecordStore } from './engine/records.ts';
+import type { DefaultView } from './engine/views.ts';
+import { operationsInView } from './engine/views.ts';
 import type { Freezes } from './freeze/store.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
+import type { FleetMount } from './ports/fleet.ts';
+import { otherVaultName, ViewName, viewOfMount } from './ports/fleet.ts';
 import type { GitHost } from './ports/git-host.ts';
+import type { SyncFailure } from './ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import { defaultApplyTimeoutMs } from './proposals/proposal.ts';
 import type { ProposalServices } from './proposals/services.ts';
@@ -26,6 +32,7 @@ import { startDueRotations } from './rotation/scheduled-rotation.ts';
 import { findMissingProperties } from './secrets/select-keys.ts';
 import type { Watch, WatchOptions } from './watch.ts';
 import { startWatch } from './watch.ts';
+import type { MountOptions } from './watch-alerts.ts';
 
 interface WatchParts {
   readonly operations: Operations;
@@ -36,6 +43,7 @@ interface WatchParts {
   readonly records: RecordStore;
   readonly freezes: Freezes;
   readonly holder: string;
+  readonly home: DefaultView;
 }
 
 interface Surfaces {
@@ -88,30 +96,46 @@ function alertOptions(
     channel: alerts.channel,
     ...(first === undefined ? {} : { user: first }),
   };
-  return {
-    vault: parts.vault.vault,
-    cluster: parts.kubernetes.cluster,
-    secretSync: parts.kubernetes.secretSync,
-    surface,
-    place,
-    mention: mention.map((id) => ({ id, name: id, surface: 'slack' })),
-    freezes: parts.freezes,
-    awaitingValues: (call) => secretsAwaitingValues(parts.gitops, call),
+  const mountOptions = ({ vault, cluster, secretSync, view }: MountPorts): MountOptions => ({
+    vault,
+    cluster,
+    secretSync,
+    inventory: new MetadataInventory({
+      vault,
+      clock,
+      records: parts.records,
+      vaultName: otherVaultName(parts.home.fleet, view),
+    }),
     missingProperties: async (name, call) => {
-      const secret = parts.kubernetes.secretSync.externalSecret(name);
-      return secret === undefined ? [] : findMissingProperties(secret, parts.vault.vault, call);
+      const secret = secretSync.externalSecret(name);
+      return secret === undefined ? [] : findMissingProperties(secret, vault, call);
     },
-    weekly: alerts.reminders,
     nightly: {
       hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },
       rotate: async (due, by, night, call) => {
-        const result = await rotateDue(options, { ...parts, checkMember }, { due, by, night, place });
+        const result = await rotateDue(options, { ...parts, checkMember }, { due, by, night, place, view });
         if (typeof result === 'string') return result;
         await surface.show(place, result, call).catch(() => undefined);
         return 'continue';
       },
     },
-    inventory: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
+  });
+  const { fleet } = parts.home;
+  return {
+    ...mountOptions(parts.home),
+    fleet: fleet && {
+      ...fleet,
+      optionsOf: (mount) => ({
+        ...mountOptions(fleet.viewOf(viewOfMount(mount))),
+        reportsFailure: (failure) => reportingMount(fleet, failure) === mount,
+      }),
+    },
+    surface,
+    place,
+    mention: mention.map((id) => ({ id, name: id, surface: 'slack' })),
+    freezes: parts.freezes,
+    awaitingValues: (call) => secretsAwaitingValues(parts.gitops, call),
+    weekly: alerts.reminders,
     pollMs: alerts.pollSeconds * 1000,
     calmMs: alerts.calmSeconds * 1000,
     failingMs: alerts.failingSeconds * 1000,
@@ -122,7 +146,21 @@ function alertOptions(
   };
 }
 
+type MountPorts = Pick<View, 'vault' | 'cluster' | 'secretSync' | 'view'>;
+
+/**
+ * Chooses the one mount that reports a failure. Several can see it: an ExternalSecret may read several mounts, and one
+ * whose store is missing belongs to none.
+ */
+function reportingMount(fleet: Fleet, failure: SyncFailure): FleetMount | undefined {
+  const cluster = clusterOf(failure.namespace);
+  const used = fleet.mounts.filter(({ clusters }) => cluster === undefined || clusters.includes(cluster));
+  if (used.length < 2) return used[0];
+  return used.find((mount) => fleet.viewOf(viewOfMount(mount)).secretSync.externalSecret(failure)) ?? used[0];
+}
+
 interface DueRotations {
+  readonly view: ViewName | undefined;
   readonly due: readonly OverdueRotation[];
   /** The ID of the user who enabled scheduled rotation for these secrets. */
   readonly by: string;
@@ -137,13 +175,18 @@ interface DueRotations {
 async function rotateDue(
   { loaded, clock, log }: StartOptions,
   { operations, checkMember }: Pick<WatchParts, 'operations'> & Pick<Surfaces, 'checkMember'>,
-  { due, by, night, place }: DueRotations,
+  { due, by, night, place, view }: DueRotations,
 ): Promise<Card | ScheduledOutcome> {
-  const requestId = requestIdOf(`${night} ${by}`);
+  const requestId = requestIdOf(
+    [night, by, ...(view === undefined ? [] : [view.vault, view.mount])].join(' '),
+  );
   try {
     const actor = await checkMember(by);
     const settings = loaded.configuration.limits;
-    return await startDueRotations({ operations, actor, requestId, replyTo: place, clock, settings }, due);
+    return await startDueRotations(
+      { operations: operationsInView(operations, view), actor, requestId, replyTo: place, clock, settings },
+      due,
+    );
   } catch (error) {
     if (!isKnownError(error)) throw error;
     log.warn({ requestId, actor: by, code: error.code, reason: error.wrong }, 'nothing was rotated at night');

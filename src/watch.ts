@@ -8,25 +8,15 @@ import { Leadership } from './engine/leader-election.ts';
 import type { Loop } from './engine/loops.ts';
 import { everyWhileLeading, supervise } from './engine/loops.ts';
 import type { RecordStore } from './engine/records.ts';
-import type { AnnounceOptions } from './freeze/announce.ts';
-import { announceFreezes } from './freeze/announce.ts';
-import type { FreezeStatus } from './freeze/state.ts';
-import type { WatchFailuresOptions } from './incidents/failure-watch.ts';
-import { FailureWatch } from './incidents/failure-watch.ts';
-import type { WatchSealsOptions } from './incidents/seal-watch.ts';
-import { SealWatch } from './incidents/seal-watch.ts';
-import type { WatchSnapshotsOptions } from './incidents/snapshot-watch.ts';
-import { SnapshotWatch } from './incidents/snapshot-watch.ts';
 import type { ThreadedSurface } from './ports/surface.ts';
 import type { Vault } from './ports/vault.ts';
 import { remindDeletedPaths } from './proposals/destroy-reminder.ts';
 import { ProposalWatch } from './proposals/watch.ts';
 import type { ProposalWatchOptions } from './proposals/watch-options.ts';
-import { OverdueCount } from './rotation/overdue-count.ts';
-import type { ReminderOptions } from './rotation/reminder.ts';
-import { remindOfOverdueRotations } from './rotation/reminder.ts';
-import type { ScheduledRotationOptions } from './rotation/scheduled-rotation.ts';
-import { runScheduledRotations } from './rotation/scheduled-rotation.ts';
+import type { AlertOptions } from './watch-alerts.ts';
+import { watchAlerts } from './watch-alerts.ts';
+import type { Readings, Watcher } from './watcher.ts';
+import { unlessQuiet } from './watcher.ts';
 
 export interface Watch {
   /** Descriptions of the current problems. Empty if healthy. */
@@ -37,16 +27,6 @@ export interface Watch {
   /** Stops the loops and releases the leadership. Never throws. */
   close(): Promise<void>;
 }
-
-/** The readings that only the leader has. */
-export type Readings = ReturnType<SealWatch['readings']> &
-  ReturnType<FailureWatch['readings']> &
-  ReturnType<SnapshotWatch['readings']> &
-  ReturnType<OverdueCount['readings']> &
-  ReturnType<ProposalWatch['readings']> & {
-    /** The number of active freezes. Counts as 1 while the record is unreadable, which freezes everything. */
-    readonly freezes?: number;
-  };
 
 export interface WatchOptions extends LeadershipOptions {
   readonly records: RecordStore;
@@ -60,25 +40,6 @@ export interface WatchOptions extends LeadershipOptions {
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
   readonly refreshHomes?: (call: Call) => Promise<void>;
-}
-
-export interface AlertOptions
-  extends WatchSealsOptions,
-    Pick<ReminderOptions, 'inventory' | 'weekly'>,
-    Pick<WatchFailuresOptions, 'awaitingValues' | 'missingProperties'>,
-    Pick<AnnounceOptions, 'freezes'> {
-  readonly secretSync: WatchSealsOptions['secretSync'] & WatchFailuresOptions['secretSync'];
-  readonly records: RecordStore;
-  readonly role: () => Role;
-  readonly isQuiet: () => boolean;
-  /** How long an ExternalSecret must fail before it is reported. */
-  readonly failingMs: number;
-  /** The settings for scheduled rotation. Absent if no hours are configured for it. */
-  readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
-  /** Whether to count overdue rotations continuously for metrics, and not only for the weekly reminder. */
-  readonly countsOverdue?: boolean;
-  /** Absent if the configuration names no CronJob for snapshots. */
-  readonly snapshots?: Pick<WatchSnapshotsOptions, 'snapshots' | 'rules' | 'pollMs'>;
 }
 
 const closeTimeoutMs = 2_000;
@@ -126,56 +87,6 @@ export function startWatch(options: WatchOptions): Watch {
       await leadership.stepDown(AbortSignal.timeout(closeTimeoutMs));
     },
   };
-}
-
-export interface Watcher {
-  loops(): readonly Loop[];
-  /** Descriptions of the current problems. Empty if healthy. */
-  problems(): readonly string[];
-  readings(): Readings;
-  /** Saves unsaved changes. Never throws. */
-  flush(signal: AbortSignal): Promise<void>;
-}
-
-/** Creates all the watchers that post to the alerts channel. */
-export function watchAlerts(options: AlertOptions): Watcher {
-  const seals = new SealWatch(options);
-  const failures = new FailureWatch({
-    ...options,
-    graceMs: options.failingMs,
-    hasSealIncident: () => seals.explainsFailures(),
-  });
-  const snapshots =
-    options.snapshots === undefined ? [] : [new SnapshotWatch({ ...options, ...options.snapshots })];
-  const overdue = options.countsOverdue === true ? [new OverdueCount(options)] : [];
-  return {
-    loops: () => [
-      ...seals.loops(),
-      ...failures.loops(),
-      remindOfOverdueRotations({ ...options, role: unlessQuiet(options.role, options.isQuiet) }),
-      ...(options.nightly === undefined ? [] : [runScheduledRotations({ ...options, ...options.nightly })]),
-      announceFreezes(options),
-      ...snapshots.flatMap((each) => each.loops()),
-      ...overdue.map((each) => each.loop()),
-    ],
-    problems: () => [seals, failures, ...snapshots].flatMap((each) => each.problems()),
-    readings: () => ({
-      ...mergeReadings([seals, failures, ...snapshots, ...overdue]),
-      freezes: options.role() === 'leader' ? countFreezes(options.freezes.known) : undefined,
-    }),
-    async flush(signal) {
-      await Promise.all([seals, failures, ...snapshots].map((each) => each.flush(signal)));
-    },
-  };
-}
-
-/** Reports every bot pod as a follower during quiet hours, so that reminders wait until those hours end. */
-function unlessQuiet(role: () => Role, isQuiet: () => boolean): () => Role {
-  return () => (isQuiet() ? 'follower' : role());
-}
-
-function countFreezes(status: FreezeStatus | undefined): number | undefined {
-  return status?.unreadable === true ? 1 : status?.freezes.length;
 }
 
 function mergeReadings(watching: readonly { readings(): Readings }[]): Readings {

@@ -35,6 +35,17 @@ describe('metrics', () => {
     expect(await valuesOf({})).toEqual({});
   });
 
+  test('of other Vaults and of clusters have their own series', async () => {
+    const otherVaults = new Map([
+      ['staging', [{ name: 'vault.security.svc', state: 'sealed' as const, since }]],
+    ]);
+    expect(await valuesOf({ otherVaults, failingByCluster: new Map([['staging', 2]]) })).toEqual({
+      'chatelaine_other_vault_serving{vault="staging"}': 0,
+      'chatelaine_other_vault_replica_sealed{vault="staging",replica="vault"}': 1,
+      'chatelaine_cluster_externalsecrets_failing{cluster_name="staging"}': 2,
+    });
+  });
+
   test('don’t tell the address of a replica that has no name', async () => {
     const replicas = [{ name: 'vault.security.svc', state: 'active' as const, since }];
     expect(Object.keys(await valuesOf({ replicas }))).toContain(

@@ -44,6 +44,7 @@ async function runNight(checkMember) {
       freezes: house.freezes,
       vault: { vault: house.vault },
       kubernetes: { cluster: house.cluster, secretSync: house.cluster },
+      home: { vault: house.vault, cluster: house.cluster, secretSync: house.cluster },
       holder: 'test',
     } as never,
     { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },

@@ -5,11 +5,11 @@ import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { count, plural } from '../../src/core/text.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { mountViews } from '../../src/dispatcher/fleet-secrets.ts';
 import type { View } from '../../src/engine/operation.ts';
 import { freezableNames } from '../../src/freeze/touched-clusters.ts';
 import type { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { appliesInCluster, blocks, everything } from '../../src/permissions/freeze-scope.ts';
-import { viewOfMount } from '../../src/ports/fleet.ts';
 import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 
@@ -35,9 +35,8 @@ export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext
  * nothing. Returns undefined if that can't be checked now, because a freeze must work even during an outage.
  */
 export async function coveredBy(scope: FreezeScope, context: CommandContext): Promise<string | undefined> {
-  const { fleet } = context;
   if (withoutCluster(scope) === everything) return describeClusters(scope, context);
-  const all: readonly View[] = fleet?.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) ?? [context];
+  const all = mountViews(context);
   const views = all.filter(({ cluster }) => cluster.health().ready);
   const secrets = new Set(views.flatMap((view) => secretsIn(scope, view)));
   if (secrets.size > 0) return count(secrets.size, 'secret');
@@ -63,7 +62,7 @@ function secretsIn(scope: FreezeScope, { secretSync }: View): readonly string[] 
     .filter((each) => {
       // A `find` names a path prefix, which a freeze can cover too.
       const prefixes = each.reads.map(({ path }) => inCluster<string>(clusterOf(each.namespace), path));
-      return blocks(scope, [...freezableNames(each, undefined), ...prefixes]);
+      return blocks(scope, [...freezableNames(each), ...prefixes]);
     })
     .map(formatObjectName);
 }

@@ -3,9 +3,12 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { aboutVault } from '../../src/incidents/named-vault.ts';
 import { noteProblem } from '../../src/recovery/confirmation-note.ts';
 import { confirmable } from '../../src/recovery/confirmations.ts';
 import { confirmationTexts } from '../../src/recovery/readiness.ts';
+import type { SelectedVault } from './select-vaults.ts';
+import { selectVaults, vaultArgument } from './select-vaults.ts';
 
 /** A confirmation is stored with its author and time, and expires after a fixed period. */
 export const confirm = defineCommand({
@@ -27,24 +30,29 @@ export const confirm = defineCommand({
       description: 'Optional note, visible to everyone with read permission',
       isFreeText: true,
     }),
+    vault: vaultArgument('the main Vault'),
   }),
   positional: ['item'],
-  async handler({ actor, recovery, call }, { item, note }) {
+  async handler(context, { item, note, vault: typed }) {
+    const { actor, recovery, fleet, call } = context;
+    const [{ name, recordName: vault }] = selectVaults(context, 'confirm', typed ?? fleet?.main.vault) as [
+      SelectedVault,
+    ];
     const problem = note === undefined ? undefined : noteProblem(note);
     if (problem !== undefined) throw noteRefused(problem);
     const holders = recovery.shareHolders;
     if (item === 'shares' && holders.length > 0 && !holders.some(({ id }) => id === actor.id))
       throw notAShareHolder();
-    const { at } = await recovery.confirmations.record(item, { by: actor, note }, call);
+    const { at } = await recovery.confirmations.record(item, { by: actor, note, vault }, call);
     const { title, claim, validDays } = confirmationTexts[item];
     const until = new Date(Date.parse(at) + validDays * 86_400_000).toISOString();
     return {
-      card: {
+      card: aboutVault(name, {
         state: 'success',
         title: `Confirmed: ${title.toLowerCase()}`,
         lines: [`You confirmed that ${claim}.`, ['This confirmation is valid until ', { time: until }, '.']],
         actions: [{ label: 'Readiness', command: 'vault readiness' }],
-      },
+      }),
     };
   },
 });

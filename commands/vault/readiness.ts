@@ -6,6 +6,7 @@ import { commandExample } from '../../src/core/message.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
 import { readinessCard } from './readiness-cards.ts';
+import { combineVaultCards, selectVaults, vaultArgument } from './select-vaults.ts';
 
 /** Each prerequisite is either checked by the bot or confirmed by a person. */
 export const readiness = defineCommand({
@@ -16,26 +17,35 @@ export const readiness = defineCommand({
   examples: ['vault readiness'],
   permission: 'read',
   writes: false,
-  args: z.object({}),
-  positional: [],
-  async handler({ vault, recovery, clock, call, ...ports }) {
-    const [replicas, snapshots, confirmations] = await Promise.all([
-      vault.replicas(call),
-      orReason(ports.snapshots?.status(call) ?? 'no snapshot CronJob is configured'),
-      orReason(recovery.confirmations.list(call)),
-    ]);
-    const { shareHolders, maxAgeMs } = recovery;
-    const steps = readinessSteps({
-      now: clock.now(),
-      snapshots,
-      maxAgeMs,
-      replicas,
-      confirmations,
-      shareHolders,
-    });
+  args: z.object({ vault: vaultArgument('all') }),
+  positional: ['vault'],
+  async handler(context, { vault: vaultName }) {
+    const { recovery, clock, call } = context;
+    const { shareHolders, maxAgeMs, docsUrl } = recovery;
+    const results = await Promise.all(
+      selectVaults(context, 'read', vaultName).map(async ({ name, recordName, views: [view] }) => {
+        const isMain = recordName === undefined;
+        const unwatched = isMain
+          ? 'no snapshot CronJob is configured'
+          : 'the bot only checks the main Vault’s snapshots';
+        const [replicas, snapshots, confirmations] = await Promise.all([
+          view.vault.replicas(call),
+          orReason(view.snapshots?.status(call) ?? unwatched),
+          orReason(recovery.confirmations.list(call, recordName)),
+        ]);
+        const facts = { now: clock.now(), snapshots, maxAgeMs, replicas, confirmations, shareHolders };
+        const card = readinessCard(readinessSteps({ ...facts, vault: recordName }), docsUrl);
+        // Its only button takes a snapshot of the main Vault.
+        return { name, card: isMain ? card : { ...card, actions: [] }, confirmations };
+      }),
+    );
+    const isUnchecked = results.some(({ confirmations }) => typeof confirmations === 'string');
     return {
-      card: readinessCard(steps, recovery.docsUrl),
-      facts: () => ({ unchecked: typeof confirmations === 'string' ? ['confirmations'] : [] }),
+      card: combineVaultCards(results, {
+        command: 'vault readiness',
+        allWell: 'Every Vault can be restored after a disaster',
+      }),
+      facts: () => ({ unchecked: isUnchecked ? ['confirmations'] : [] }),
     };
   },
 });

@@ -1,8 +1,10 @@
 /** The card of `vault status`. */
 
 import type { Card, Inline, Text } from '../../src/core/card.ts';
+import { clusterOf, inCluster } from '../../src/core/cluster-names.ts';
 import { count } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';
+import { joinNames } from '../../src/incidents/incident.ts';
 import { nextRefreshes } from '../../src/incidents/next-refreshes.ts';
 import { instructions } from '../../src/incidents/seal-cards.ts';
 import {
@@ -21,6 +23,8 @@ export interface VaultStatus {
   readonly stores: readonly Store[];
   readonly secrets: readonly SyncedSecret[];
   readonly staleCacheNotes: readonly string[];
+  /** The clusters that use this Vault, but that the bot can't watch right now. */
+  readonly unseen?: readonly string[] | undefined;
   readonly now: number;
 }
 
@@ -84,7 +88,7 @@ export function jsonPartsOf({
 }
 
 /** The title names the most serious problem. */
-function titleOf({ replicas, raft, session, stores, staleCacheNotes }: VaultStatus): string {
+function titleOf({ replicas, raft, session, stores, staleCacheNotes, unseen = [] }: VaultStatus): string {
   const outage = describeOutage(replicas);
   if (outage !== undefined) return outage;
   const problem = describeProblem({ replicas });
@@ -92,6 +96,7 @@ function titleOf({ replicas, raft, session, stores, staleCacheNotes }: VaultStat
   if (session.state !== 'logged-in') return 'Vault is up, but the bot isn’t logged in';
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
   if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is lagging';
+  if (unseen.length > 0) return `Vault is up, but Chatelaine can’t reach ${joinNames(unseen)}`;
   return staleCacheNotes.length > 0 ? 'Vault is up, but the Kubernetes API is unreachable' : 'Vault is up';
 }
 
@@ -172,15 +177,17 @@ function describeSession({ state, method, role, expires, why }: VaultSession): T
   return expires === undefined ? `as ${as}` : [`as ${as}, token expires `, { time: expires }];
 }
 
-export function storeName({ namespace, name }: Store): string {
-  return namespace === undefined ? name : `${namespace}/${name}`;
+export function storeName({ cluster, namespace, name }: Store): string {
+  return namespace === undefined ? inCluster(cluster, name) : `${namespace}/${name}`;
 }
 
 function describeStore(described: Store, secrets: readonly SyncedSecret[]): string {
-  const { kind, name, namespace, ready } = described;
+  const { kind, name, cluster, namespace, ready } = described;
   const readers = secrets.filter(
     ({ store, namespace: of }) =>
-      store.kind === kind && store.name === name && (namespace === undefined || of === namespace),
+      store.kind === kind &&
+      store.name === name &&
+      (namespace === undefined ? clusterOf(of) === cluster : of === namespace),
   );
   const state = ready.status === 'True' ? 'Ready' : `not Ready: ${ready.reason}`;
   return `${kind} ${storeName(described)} ${state}, used by ${count(readers.length, 'ExternalSecret')}`;

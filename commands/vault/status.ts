@@ -2,12 +2,16 @@
 
 import { z } from 'zod';
 import type { ResultFacts } from '../../src/core/result.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
+import { resyncPortOf } from '../../src/incidents/resync-mounts.ts';
 import { describeOutage } from '../../src/incidents/seal-wording.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store } from '../../src/ports/secret-sync.ts';
+import type { SelectedVault } from './select-vaults.ts';
+import { combineVaultCards, selectVaults, vaultArgument } from './select-vaults.ts';
 import type { VaultStatus } from './status-cards.ts';
 import { isBroken, isHealthy, jsonPartsOf, peerOf, storeName, vaultStatusCard } from './status-cards.ts';
 
@@ -19,40 +23,72 @@ export const status = defineCommand({
   examples: ['vault status'],
   permission: 'read',
   writes: false,
-  args: z.object({}),
-  positional: [],
-  async handler(context) {
-    const { vault, cluster, secretSync, permissions, actor, clock, call } = context;
-    const [replicas, raft, { lines: frozen, freezes }] = await Promise.all([
-      vault.replicas(call),
-      vault.raft(call),
+  args: z.object({ vault: vaultArgument('all') }),
+  positional: ['vault'],
+  async handler(context, { vault: name }) {
+    const selected = selectVaults(context, 'read', name);
+    const [all, { lines: frozen, freezes }] = await Promise.all([
+      Promise.all(selected.map((each) => readStatus(each, context))),
       reportFreezes(context),
     ]);
-    const { ready } = cluster.health();
-    const vaultStatus = {
-      replicas,
-      raft,
-      session: vault.session(),
-      stores: ready ? secretSync.stores() : [],
-      secrets: ready ? secretSync.externalSecrets() : [],
-      staleCacheNotes: staleCacheLines(cluster),
-      now: clock.now(),
-    };
-    const card = vaultStatusCard(vaultStatus);
-    const isVisible = ({ namespace }: Store): boolean => permissions.allows(actor, 'read', { namespace });
+    const card = combineVaultCards(
+      all.map((each) => ({ name: each.name, card: vaultStatusCard(each.status) })),
+      { command: 'vault status', allWell: `All ${all.length} Vaults are up` },
+    );
+    const main = all.find(({ recordName }) => recordName === undefined) ?? (all[0] as ReadStatus);
+    const unchecked = selected.flatMap(({ views }) =>
+      views.flatMap(({ cluster }) => uncheckedSources(cluster, { freezes: freezes === undefined })),
+    );
     return {
       card: { ...card, lines: [...frozen, ...(card.lines ?? [])] },
-      jsonParts: () => jsonPartsOf(vaultStatus),
+      jsonParts: () => jsonPartsOf(main.status),
       facts: () => ({
-        unchecked: uncheckedSources(cluster, { freezes: freezes === undefined }),
-        vault: vaultFacts(vaultStatus, vaultStatus.stores.filter(isVisible)),
+        unchecked: [...new Set(unchecked)],
+        vault: main.facts(),
+        ...(main.name !== undefined && {
+          vaults: all.map((each) => ({ name: each.name ?? '', ...each.facts() })),
+        }),
         freezes,
       }),
     };
   },
 });
 
-function vaultFacts(vaultStatus: VaultStatus, visibleStores: readonly Store[]): ResultFacts['vault'] {
+interface ReadStatus extends SelectedVault {
+  readonly status: VaultStatus;
+  facts(): NonNullable<ResultFacts['vault']>;
+}
+
+async function readStatus(
+  selected: SelectedVault,
+  { actor, clock, call }: CommandContext,
+): Promise<ReadStatus> {
+  const [{ vault, cluster, permissions }] = selected.views;
+  const [replicas, raft] = await Promise.all([vault.replicas(call), vault.raft(call)]);
+  const loaded = selected.views.filter((view) => view.cluster.health().ready).map((view) => view.secretSync);
+  const secretSync = loaded.length === 0 ? undefined : resyncPortOf(loaded);
+  const vaultStatus = {
+    replicas,
+    raft,
+    session: vault.session(),
+    stores: secretSync?.stores() ?? [],
+    secrets: secretSync?.externalSecrets() ?? [],
+    staleCacheNotes: staleCacheLines(cluster),
+    unseen: cluster.health().unseen,
+    now: clock.now(),
+  };
+  const isVisible = ({ namespace }: Store): boolean => permissions.allows(actor, 'read', { namespace });
+  return {
+    ...selected,
+    status: vaultStatus,
+    facts: () => vaultFacts(vaultStatus, vaultStatus.stores.filter(isVisible)),
+  };
+}
+
+function vaultFacts(
+  vaultStatus: VaultStatus,
+  visibleStores: readonly Store[],
+): NonNullable<ResultFacts['vault']> {
   const { replicas, raft, session } = vaultStatus;
   const available = describeOutage(replicas) === undefined;
   return {

@@ -1,11 +1,13 @@
 /** `vault unseal`: shows key holders how to unseal Vault. */
 
 import { z } from 'zod';
+import type { Card } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { quote } from '../../src/core/sanitize.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { needsUnsealKeys } from '../../src/incidents/seal-wording.ts';
 import type { Replica } from '../../src/ports/vault.ts';
+import { combineVaultCards, selectVaults, vaultArgument } from './select-vaults.ts';
 import { autoUnsealCard, guideCard, isSealed, nothingToUnseal } from './unseal-cards.ts';
 
 /** The command never accepts an unseal key. Input that looks like a key is refused before it is parsed. */
@@ -23,16 +25,36 @@ export const unseal = defineCommand({
       title: 'Node',
       description: 'Vault node (default: all sealed nodes)',
     }),
+    vault: vaultArgument('all'),
   }),
   positional: ['replica'],
-  async handler({ vault, call }, { replica: name }) {
-    const all = await vault.replicas(call);
-    const requested = name === undefined ? all : all.filter((each) => each.name === name);
-    if (requested.length === 0) throw unknownReplica(name ?? '', all);
-    if (requested.some(needsUnsealKeys)) return { card: guideCard(requested) };
-    return { card: requested.some(isSealed) ? autoUnsealCard(requested) : nothingToUnseal(requested, all) };
+  async handler(context, { replica: typed, vault: vaultName }) {
+    const selected = await Promise.all(
+      selectVaults(context, 'read', vaultName).map(async ({ name, views: [{ vault }] }) => ({
+        name,
+        all: await vault.replicas(context.call),
+      })),
+    );
+    const cards = selected.flatMap(({ name, all }) => {
+      const nodes = all.filter((each) => typed === undefined || each.name === typed);
+      // `/vault unseal staging` names a Vault instead of a node.
+      const requested = nodes.length === 0 && typed === name ? all : nodes;
+      return requested.length === 0 ? [] : [{ name, card: unsealCard(requested, all) }];
+    });
+    if (cards.length === 0)
+      throw unknownReplica(
+        typed ?? '',
+        selected.flatMap(({ all }) => all),
+      );
+    const allWell = `All ${cards.length} Vaults are unsealed`;
+    return { card: combineVaultCards(cards, { command: 'vault unseal', allWell }) };
   },
 });
+
+function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Card {
+  if (requested.some(needsUnsealKeys)) return guideCard(requested);
+  return requested.some(isSealed) ? autoUnsealCard(requested) : nothingToUnseal(requested, all);
+}
 
 function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError {
   return new ChatelaineError({
@@ -40,6 +62,6 @@ function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError 
     doing: 'looking up the Vault node',
     wrong: `there is no Vault node named ${quote(name)}`,
     state: 'Nothing changed.',
-    next: `Available nodes: ${all.map((each) => each.name).join(', ')}.`,
+    next: `Available nodes: ${[...new Set(all.map((each) => each.name))].join(', ')}.`,
   });
 }

@@ -221,6 +221,10 @@ export const CommandResult = z.strictObject({
     actor: text('Slack user ID, `terminal` or `agent`'),
   }).optional(),
   vault: vault.optional(),
+  vaults: z
+    .array(vault.extend({ name: text('Name of the Vault in the configuration') }))
+    .describe('Each Vault, if several are configured. `vault` is then the selected one, or else the main one')
+    .optional(),
   findings: listOf('Every check of the doctor', {
     area: text('Part of the installation, such as `Vault`'),
     cluster: text('Cluster that was checked, if several are configured').optional(),

@@ -58,7 +58,6 @@ export interface EndedCommand {
 export function createDispatcher(options: DispatchOptions): Dispatcher {
   const secretsFor = (actor: Actor): Secrets => secretsIn(options, actor);
   const views = new RequestViews();
-  const rotations = views.inventoryOf(options);
   const parseOptions = { commands: options.commands, secretsFor, isRouted: options.fleet !== undefined };
   // A request can be delivered twice. This cache catches duplicates within a pod, and the operation ID catches them
   // across pods. It uses `maxSize` because `max` would allocate memory for all entries up front.
@@ -81,7 +80,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     choices: (request) => findChoices(request, options),
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
-    homes: new HomePages({ ...options, rotations, secretsFor }),
+    homes: new HomePages({ ...options, inventoryOf: (view) => views.inventoryOf({ ...options, ...view }) }),
     async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
       const id = requestIdOf(deliveryId);
       const request = {

@@ -3,62 +3,55 @@
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
-import type { Clock } from '../core/clock.ts';
 import { errorCard } from '../core/error-card.ts';
 import { isKnownError } from '../core/errors.ts';
 import { quoted } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
-import type { Ports } from '../engine/operation.ts';
 import type { RecordListing, RecordStore } from '../engine/records.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { FreezeViewer } from '../freeze/visible-freezes.ts';
 import { maySeeFreeze } from '../freeze/visible-freezes.ts';
-import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
+import { describeOutage } from '../incidents/seal-wording.ts';
 import { describeWritesFirst } from '../permissions/freeze-scope.ts';
-import type { Permission, Permissions } from '../permissions/permissions.ts';
-import type { Secrets } from '../permissions/visible-secrets.ts';
-import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { Permission } from '../permissions/permissions.ts';
+import { pathsOf, secretsIn } from '../permissions/visible-secrets.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
-import type { ProposalServices } from '../proposals/services.ts';
-import { scanProposals, secretsAwaitingValues } from '../proposals/stored-proposals.ts';
-import type { MetadataInventory } from '../rotation/inventory.ts';
+import { scanProposals } from '../proposals/stored-proposals.ts';
 import { userProvidedNames } from '../secrets/value-sources.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from './activity.ts';
 import type { Homes } from './dispatcher-interface.ts';
+import { mountViews, requireSomewhere } from './fleet-secrets.ts';
+import type { HomeMount, HomeMountOptions, SharedRead } from './home-mounts.ts';
+import {
+  homeMounts,
+  homeReadTimeoutMs,
+  shareRead,
+  unavailableClusterCards,
+  vaultCards,
+} from './home-mounts.ts';
 import type { Task } from './home-tasks.ts';
 import { overdueTask, reviewTask } from './home-tasks.ts';
 import { OpenHomePages } from './open-homes.ts';
 
-export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
+export interface HomeOptions extends HomeMountOptions {
   readonly records: RecordStore;
-  readonly permissions: Permissions;
   readonly freezes: Freezes;
-  readonly rotations: MetadataInventory;
-  readonly gitops?: ProposalServices;
-  readonly secretsFor: (actor: Actor) => Secrets;
-  readonly clock: Clock;
 }
 
 /** A home page shows the user's tasks, failing secrets and the Vault status. It includes only what the user may see. */
 export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #openPages: OpenHomePages;
-  readonly #replicas: SharedRead<Awaited<ReturnType<Ports['vault']['replicas']>>>;
-  readonly #failures: SharedRead<Awaited<ReturnType<Ports['secretSync']['failures']>>>;
+  readonly #mounts: readonly HomeMount[];
   readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
-    const { vault, secretSync, gitops, clock, records } = options;
+    const { gitops, clock, records } = options;
     this.#options = options;
     this.#openPages = new OpenHomePages(records, clock);
-    this.#replicas = shareRead(clock, (call) => vault.replicas(call));
-    this.#failures = shareRead(clock, async (call) => {
-      const failures = await secretSync.failures(call);
-      const awaiting = failures.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
-      return failures.filter((each) => !awaiting.has(formatObjectName(each)));
-    });
+    this.#mounts = homeMounts(options);
     this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
   }
 
@@ -71,43 +64,36 @@ export class HomePages implements Homes {
   }
 
   async cards(actor: Actor, call: Call): Promise<readonly Card[]> {
-    this.#options.permissions.require(actor, 'read', {});
+    requireSomewhere(this.#options, actor, 'read');
+    const readable = this.#mounts.filter(({ view }) => view.permissions.allows(actor, 'read', {}));
+    // The mount of an unavailable cluster must not hide the others. That cluster has its own card.
+    const loaded = readable.filter(({ view }) => view.cluster.health().ready);
+    const mounts = loaded.length > 0 ? loaded : readable;
     const [vault = [], ...rest] = await Promise.all(
       [
-        this.#vaultCards(),
-        this.#waitingCards(actor, call),
-        this.#failingCards(actor),
+        vaultCards(readable).then((cards) => [...unavailableClusterCards(readable), ...cards]),
+        this.#waitingCards(actor, mounts, call),
+        this.#failingCards(actor, mounts),
         this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
     );
     // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
     const isHealthy = vault.every(({ state }) => state === 'success');
     const now = isHealthy ? [...rest.flat(), ...vault] : [...vault, ...rest.flat()];
-    return [...now, ...(await this.#latestCards(actor, call).catch(unavailableCards))];
+    return [...now, ...(await this.#latestCards(actor, mounts, call).catch(unavailableCards))];
   }
 
-  async #vaultCards(): Promise<readonly Card[]> {
-    const replicas = await this.#replicas();
-    const actions = [{ label: 'Vault status', command: 'vault status' }];
-    const outage = describeOutage(replicas);
-    if (outage !== undefined)
-      return [{ state: 'failure', isLoud: true, title: outage, lines: [describeImpact(replicas)], actions }];
-    const problem = describeProblem({ replicas });
-    return [
-      problem === ''
-        ? { state: 'success', title: 'Vault is healthy', actions }
-        : { state: 'warning', title: problem, lines: ['Vault still serves secrets.'], actions },
-    ];
-  }
-
-  async #waitingCards(actor: Actor, call: Call): Promise<readonly Card[]> {
-    const [proposals, overdue] = await Promise.all([this.#proposals(), this.#overdueTasks(actor, call)]);
+  async #waitingCards(actor: Actor, mounts: readonly HomeMount[], call: Call): Promise<readonly Card[]> {
+    const [proposals, overdue] = await Promise.all([
+      this.#proposals(),
+      Promise.all(mounts.map((mount) => this.#overdueTasks(actor, mount, call))),
+    ]);
     const tasks = [
       ...proposals.readable.flatMap(({ record }) => this.#taskOf(record, actor)),
-      ...overdue.tasks,
+      ...overdue.flatMap((each) => each.tasks),
     ];
     const notes = [
-      ...(overdue.note === undefined ? [] : [overdue.note]),
+      ...new Set(overdue.flatMap(({ note }) => (note === undefined ? [] : [note]))),
       ...(proposals.rejected.length === 0 ? [] : [rejectedRecordsNote(proposals.rejected.length)]),
     ];
     const more = tasks.length - maxTasks;
@@ -134,7 +120,8 @@ export class HomePages implements Homes {
 
   /** Returns buttons for the common commands that the user may run. Each opens a form. */
   #commandButtons(actor: Actor): readonly Action[] {
-    const { permissions, gitops } = this.#options;
+    const { gitops } = this.#options;
+    const views = mountViews(this.#options);
     const buttons: readonly (Action & { readonly permission: Permission })[] = [
       { label: 'Rotate…', command: 'secret rotate', permission: 'rotate' },
       ...(gitops === undefined
@@ -143,7 +130,7 @@ export class HomePages implements Homes {
       { label: 'Enter a value…', command: 'secret set', permission: 'set' },
     ];
     return buttons
-      .filter(({ permission }) => permissions.allows(actor, permission, {}))
+      .filter(({ permission }) => views.some(({ permissions }) => permissions.allows(actor, permission, {})))
       .map(({ label, command }) => ({ label, command }));
   }
 
@@ -178,10 +165,11 @@ export class HomePages implements Homes {
   /** Lists the overdue rotations that the user may perform. `note` explains why the list may be incomplete. */
   async #overdueTasks(
     actor: Actor,
+    { view, rotations, replicas }: HomeMount,
     call: Call,
   ): Promise<{ readonly tasks: readonly Task[]; readonly note?: Text }> {
-    const { permissions, rotations, secretsFor } = this.#options;
-    const own = secretsFor(actor)
+    const { permissions } = view;
+    const own = secretsIn(view, actor)
       .all()
       .filter((secret) => {
         const { namespace, staticRoles = [] } = secret;
@@ -191,16 +179,14 @@ export class HomePages implements Homes {
         ];
         return scopes.some((scope) => permissions.allows(actor, 'rotate', { namespace, ...scope }));
       });
-    if (own.length > maxSecretsToRead)
-      return { tasks: [], note: ['To list overdue rotations, run ', { command: '/secret list --overdue' }] };
+    if (own.length > maxSecretsToRead) return { tasks: [], note: tooManyNote };
     const unknown = { tasks: [], note: 'Couldn’t check for overdue rotations.' };
     // A sealed Vault still reports its status, but its secrets can't be read.
-    if (describeOutage(await this.#replicas()) !== undefined)
-      return own.length === 0 ? { tasks: [] } : unknown;
+    if (describeOutage(await replicas()) !== undefined) return own.length === 0 ? { tasks: [] } : unknown;
     try {
       const { overdue, unreadable } = await within(
         call,
-        readTimeoutMs,
+        homeReadTimeoutMs,
         'checking for overdue rotations',
         (limited) => rotations.overdue(own, limited),
       );
@@ -211,12 +197,17 @@ export class HomePages implements Homes {
     }
   }
 
-  async #failingCards(actor: Actor): Promise<readonly Card[]> {
-    const visible = new Set(this.#options.secretsFor(actor).all().map(formatObjectName));
-    const isSealed = describeOutage(await this.#replicas()) !== undefined;
-    const failing = (await this.#failures())
-      .map((each) => ({ ...each, title: formatObjectName(each) }))
-      .filter(({ title, bySeal }) => visible.has(title) && !(isSealed && bySeal));
+  async #failingCards(actor: Actor, mounts: readonly HomeMount[]): Promise<readonly Card[]> {
+    const lists = await Promise.all(
+      mounts.map(async ({ view, replicas, failures }) => {
+        const visible = new Set(secretsIn(view, actor).all().map(formatObjectName));
+        const isSealed = describeOutage(await replicas()) !== undefined;
+        return (await failures())
+          .map((each) => ({ ...each, title: formatObjectName(each) }))
+          .filter(({ title, bySeal }) => visible.has(title) && !(isSealed && bySeal));
+      }),
+    );
+    const failing = [...new Map(lists.flat().map((each) => [each.title, each])).values()];
     const [first] = failing;
     if (first === undefined) return [];
     return [
@@ -238,25 +229,31 @@ export class HomePages implements Homes {
   }
 
   /** Shows the most recent changes by any user. */
-  async #latestCards(actor: Actor, call: Call): Promise<readonly Card[]> {
-    const { rotations, secretsFor, freezes } = this.#options;
-    const visible = secretsFor(actor).all();
-    const isReadable =
-      visible.length <= maxSecretsToRead && describeOutage(await this.#replicas()) === undefined;
+  async #latestCards(actor: Actor, mounts: readonly HomeMount[], call: Call): Promise<readonly Card[]> {
+    const { freezes } = this.#options;
+    const latestIn = async ({ view, rotations, replicas }: HomeMount) => {
+      const visible = secretsIn(view, actor).all();
+      const isReadable = visible.length <= maxSecretsToRead && describeOutage(await replicas()) === undefined;
+      const { versions, unreadable } = await within(
+        call,
+        homeReadTimeoutMs,
+        'reading recent changes',
+        (limited) => rotations.latest(isReadable ? visible : [], limited),
+      );
+      return { versions, isComplete: isReadable && unreadable === 0 };
+    };
     const [written, proposals, frozen] = await Promise.all([
-      within(call, readTimeoutMs, 'reading recent changes', (limited) =>
-        rotations.latest(isReadable ? visible : [], limited),
-      ),
+      Promise.all(mounts.map(latestIn)),
       this.#proposals(),
       freezes.readRecent(),
     ]);
     const evidence = {
-      versions: written.versions,
+      versions: written.flatMap(({ versions }) => versions),
       proposals: proposals.readable.map(({ record }) => record),
       frozen,
     };
     const all = listActivity(evidence, this.#viewer(actor));
-    const isComplete = isReadable && written.unreadable === 0;
+    const isComplete = written.every((each) => each.isComplete);
     if (all.length === 0 && isComplete) return [];
     return [
       {
@@ -272,8 +269,8 @@ export class HomePages implements Homes {
   }
 
   #viewer(actor: Actor): FreezeViewer {
-    const { permissions, secretsFor } = this.#options;
-    return { actor, permissions, secrets: secretsFor(actor) };
+    const { permissions, fleet } = this.#options;
+    return { actor, permissions, fleet, secrets: secretsIn(this.#options, actor) };
   }
 
   async #frozenCards(actor: Actor): Promise<readonly Card[]> {
@@ -302,6 +299,8 @@ function unavailableCards(error: unknown): readonly Card[] {
   return [{ state: 'warning', title, lines }];
 }
 
+const tooManyNote: Text = ['To list overdue rotations, run ', { command: '/secret list --overdue' }];
+
 const maxTasks = 8;
 
 const maxTaskButtons = 3;
@@ -312,24 +311,3 @@ const maxLatest = 10;
 
 /** Each path costs one Vault request a minute. A user who has more secrets is referred to `/secret list --overdue`. */
 const maxSecretsToRead = 300;
-
-type SharedRead<T> = () => Promise<T>;
-
-const sharedMs = 2_000;
-
-const readTimeoutMs = 5_000;
-
-/** Caches a read, so that all pages built within two seconds share one result. */
-function shareRead<T>(clock: Clock, read: (call: Call) => Promise<T>): SharedRead<T> {
-  let last: { readonly startedAt: number; readonly answer: Promise<T> } | undefined;
-  return () => {
-    if (last === undefined || clock.monotonic() - last.startedAt > sharedMs) {
-      const call = { signal: new AbortController().signal, requestId: 'home' };
-      last = {
-        startedAt: clock.monotonic(),
-        answer: within(call, readTimeoutMs, 'loading the Home tab', read),
-      };
-    }
-    return last.answer;
-  };
-}

@@ -5,7 +5,7 @@ import type { View } from '../engine/operation.ts';
 import { operationsInView } from '../engine/views.ts';
 import { secretsIn } from '../permissions/visible-secrets.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
-import { defaultView } from '../ports/fleet.ts';
+import { defaultView, otherVaultName } from '../ports/fleet.ts';
 import type { Vault } from '../ports/vault.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
 import type { Command, CommandContext } from './command.ts';
@@ -19,8 +19,12 @@ export class RequestViews {
   /** Each mount has one inventory, because an inventory caches metadata by path. */
   readonly #inventories = new WeakMap<Vault, MetadataInventory>();
 
-  inventoryOf(options: Pick<CommandContext, 'vault' | 'clock' | 'records'>): MetadataInventory {
-    const inventory = this.#inventories.get(options.vault) ?? new MetadataInventory(options);
+  inventoryOf(
+    options: Pick<CommandContext, 'vault' | 'clock' | 'records' | 'fleet' | 'view'>,
+  ): MetadataInventory {
+    const vaultName = otherVaultName(options.fleet, options.view);
+    const inventory =
+      this.#inventories.get(options.vault) ?? new MetadataInventory({ ...options, vaultName });
     this.#inventories.set(options.vault, inventory);
     return inventory;
   }
@@ -44,7 +48,7 @@ export class RequestViews {
       ...view,
       stages,
       secrets: secretsIn(view, base.actor),
-      rotations: this.inventoryOf({ ...base, vault: view.vault }),
+      rotations: this.inventoryOf({ ...base, ...view }),
       operations: operationsInView(base.operations, name),
       valueRequests:
         name === undefined || valueRequests === undefined

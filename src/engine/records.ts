@@ -30,6 +30,8 @@ export interface RecordKind<T> {
   readonly schema: z.ZodType<T>;
   /** Absent if there is only one record of this kind. */
   readonly id?: (record: T) => string;
+  /** For a kind without `id` that has one record for each Vault or mount: the ID of this one. The main one has none. */
+  readonly instance?: string | undefined;
   /** Whether a terminal or agent key may sign this record. Default: no. */
   readonly terminalMaySign?: (record: T, signer: TerminalSigner) => boolean;
   /**
@@ -423,7 +425,7 @@ export class Records<T> {
     });
   }
 
-  #nameOf(id: string | undefined): string {
+  #nameOf(id: string | undefined = this.#kind.instance): string {
     return id === undefined ? this.#kind.role : `${this.#kind.role}-${id}`;
   }
 }

@@ -67,8 +67,8 @@ function ifLoaded<T>(read: () => T): T | undefined {
 }
 
 /** The names by which a freeze can cover a secret, each with the secret's cluster. */
-export function freezableNames(secret: SyncedSecret, focus: ClusterName | undefined): readonly string[] {
-  const cluster = clusterOf(secret.namespace) ?? focus;
+export function freezableNames(secret: SyncedSecret): readonly string[] {
+  const cluster = clusterOf(secret.namespace);
   return [
     secret.namespace,
     formatObjectName(secret),

@@ -4,11 +4,13 @@ import { withoutCluster } from '../core/cluster-names.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor, Namespace, VaultPath } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
+import type { Fleet } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { blocks, everything } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
-import { ViewName } from '../ports/fleet.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
+import { viewOfMount } from '../ports/fleet.ts';
 import type { Freeze } from './state.ts';
 import { freezableNames } from './touched-clusters.ts';
 
@@ -16,7 +18,8 @@ export interface FreezeViewer {
   readonly actor: Actor;
   readonly permissions: Permissions;
   readonly secrets: Pick<Secrets, 'all'>;
-  readonly view?: ViewName | undefined;
+  /** If set, the viewer's permissions and secrets in all mounts count. */
+  readonly fleet?: Fleet | undefined;
 }
 
 /**
@@ -24,10 +27,17 @@ export interface FreezeViewer {
  * includes its scope, or if it covers a secret that they can read.
  */
 export function maySeeFreeze(viewer: FreezeViewer): (freeze: Freeze) => boolean {
+  const { actor, fleet } = viewer;
+  const views = fleet?.mounts.map((mount) => fleet.viewOf(viewOfMount(mount)));
+  const viewers = views?.map((view) => ({
+    actor,
+    permissions: view.permissions,
+    secrets: secretsIn(view, actor),
+  })) ?? [viewer];
   let names: readonly string[] | undefined;
   return ({ scope }) => {
-    if (scope === everything || isGranted(viewer, scope)) return true;
-    names ??= readableNames(viewer);
+    if (scope === everything || viewers.some((each) => isGranted(each, scope))) return true;
+    names ??= viewers.flatMap(readableNames);
     // Matching a pattern is slow, and there can be ten thousand secrets.
     const [prefix = ''] = withoutCluster(scope).split('*');
     const candidates = names.filter((name) => withoutCluster(name).startsWith(prefix));
@@ -56,9 +66,9 @@ function isGranted({ actor, permissions }: FreezeViewer, scope: FreezeScope): bo
 }
 
 /** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
-function readableNames({ secrets, view }: FreezeViewer): readonly string[] {
+function readableNames({ secrets }: FreezeViewer): readonly string[] {
   try {
-    return secrets.all().flatMap((each) => freezableNames(each, view?.focus));
+    return secrets.all().flatMap(freezableNames);
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return [];

@@ -3,11 +3,12 @@
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
 import { isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names.ts';
-import { formatObjectName } from '../core/names.ts';
+import { ClusterName, formatObjectName } from '../core/names.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
@@ -17,6 +18,7 @@ import type { SecretSync, SyncFailure } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import { timelineCard } from './cards.ts';
 import { duplicateFailureCard, failureCard, maxNamed } from './failure-cards.ts';
+import { withQualifiedMembers, withUnseenFailures } from './failure-clusters.ts';
 import { FailureState, failureRecord, updateFailures } from './failure-incidents.ts';
 import { IncidentStore, reconcileStored } from './incident-store.ts';
 
@@ -42,6 +44,12 @@ export interface WatchFailuresOptions {
   /** How long an ExternalSecret must fail before it is reported. */
   readonly graceMs: number;
   readonly calmMs: number;
+  /** Tells this mount's record from those of the others. Undefined for the main mount. */
+  readonly instance?: string | undefined;
+  /** The bot's own cluster, if several are configured. */
+  readonly home?: ClusterName | undefined;
+  /** Returns false for a failure that the watch of another mount reports. Default: this watch reports all. */
+  readonly reportsFailure?: ((failure: SyncFailure) => boolean) | undefined;
 }
 
 const maxPollMs = 10_000;
@@ -58,14 +66,14 @@ export class FailureWatch {
   /** Caches the missing keys by ExternalSecret and failure start time, so that Vault is queried only once. */
   readonly #missing = new LRUCache<string, string>({ max: 100 });
   #problem: string | undefined;
-  #failing: number | undefined;
+  #failing: readonly SyncFailure[] | undefined;
 
   constructor(options: WatchFailuresOptions) {
     this.#options = options;
     const { graceMs, calmMs } = options;
     this.#incidents = new IncidentStore({
       ...options,
-      record: failureRecord,
+      record: { ...failureRecord, instance: options.instance },
       reconcile: reconcileStored,
       cards: {
         incident: (_, incident) => failureCard(incident, { graceMs, calmMs }),
@@ -93,7 +101,13 @@ export class FailureWatch {
 
   /** The number of failing ExternalSecrets, whether or not they were reported. */
   readings(): { readonly failing?: number } {
-    return this.#incidents.isLeader() ? { failing: this.#failing } : {};
+    return this.#incidents.isLeader() ? { failing: this.#failing?.length } : {};
+  }
+
+  /** The same number for one cluster. Undefined while it is unknown. */
+  failingIn(cluster: ClusterName): number | undefined {
+    if (!this.#incidents.isLeader()) return undefined;
+    return this.#failing?.filter(({ namespace }) => clusterOf(namespace) === cluster).length;
   }
 
   /** Describes why alerts aren't being published. */
@@ -109,20 +123,27 @@ export class FailureWatch {
   }
 
   async #check(call: Call): Promise<void> {
-    const { cluster, clock, hasSealIncident, graceMs, calmMs } = this.#options;
-    if (!cluster.health().ready) return;
+    const { cluster, clock, hasSealIncident, graceMs, calmMs, home } = this.#options;
+    const before = cluster.health();
+    if (!before.ready) return;
     const { failures, expected } = await this.#findFailures(call).catch((error: unknown) => {
       this.#failing = undefined;
-      if (isKnownError(error)) this.#problem = `can’t tell which ExternalSecrets are failing: ${error.wrong}`;
+      // With several clusters, the error may come from a remote one, which must not make this pod unready.
+      if (isKnownError(error) && home === undefined)
+        this.#problem = `can’t tell which ExternalSecrets are failing: ${error.wrong}`;
       throw error;
     });
     this.#problem = undefined;
-    this.#failing = failures.length;
+    this.#failing = failures;
     // Checked again, because this pod may have lost the election in the meantime.
     if (!this.#incidents.isLeader()) return;
     const missing = await this.#findMissing(failures, call);
     const observation = { at: clock.now(), failures, expected, missing, hasSealIncident: hasSealIncident() };
-    this.#incidents.update((state) => updateFailures(state, observation, { graceMs, calmMs }));
+    const unseen = [before, cluster.health()].flatMap((health) => health.unseen ?? []);
+    this.#incidents.update((stored) => {
+      const state = withQualifiedMembers(stored, home);
+      return updateFailures(state, withUnseenFailures(observation, state, unseen), { graceMs, calmMs });
+    });
   }
 
   /** Looks up the missing keys of only the first few failures, because an alert offers to fix just one. */
@@ -146,9 +167,11 @@ export class FailureWatch {
   }
 
   async #findFailures(call: Call): Promise<Record<'failures' | 'expected', readonly SyncFailure[]>> {
-    const failures = await this.#options.secretSync.failures(call);
+    const { secretSync, home, reportsFailure = () => true } = this.#options;
+    const failures = (await secretSync.failures(call)).filter(reportsFailure);
     const awaiting = failures.length === 0 ? undefined : await this.#options.awaitingValues?.(call);
-    const isExpected = (each: SyncFailure): boolean => awaiting?.has(formatObjectName(each)) === true;
+    const expected = new Set([...(awaiting ?? [])].map((name) => inCluster(home, name)));
+    const isExpected = (each: SyncFailure): boolean => expected.has(formatObjectName(each));
     return { failures: failures.filter((each) => !isExpected(each)), expected: failures.filter(isExpected) };
   }
 }

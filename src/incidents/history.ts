@@ -9,6 +9,8 @@ import { timestamp } from './incident.ts';
 const PastIncident = z.strictObject({
   /** The role of the record that held the incident, such as `incident-seals`. */
   kind: z.string().max(63),
+  /** The Vault or mount, unless it is the main one. */
+  instance: z.string().max(100).optional(),
   number: z.int(),
   since: timestamp,
   endedAt: timestamp.optional(),
@@ -39,5 +41,9 @@ export async function addToHistory(
 
 /** If an incident is listed twice, the later entry wins. */
 export function uniqueIncidents(all: readonly PastIncident[]): PastIncident[] {
-  return [...new Map(all.map((each) => [`${each.kind} ${each.number} ${each.since}`, each])).values()];
+  return [
+    ...new Map(
+      all.map((each) => [`${each.kind} ${each.instance} ${each.number} ${each.since}`, each]),
+    ).values(),
+  ];
 }

@@ -110,9 +110,16 @@ export class IncidentStore<S extends Incidents> {
 
   #noteEnded({ incidents }: S): void {
     const known = new Set(this.#state.incidents.filter((each) => each.endedAt).map(({ number }) => number));
+    const { role, instance } = this.#options.record;
     const ended = incidents
       .filter(({ number, endedAt }) => endedAt !== undefined && !known.has(number))
-      .map(({ number, since, endedAt }) => ({ kind: this.#options.record.role, number, since, endedAt }));
+      .map(({ number, since, endedAt }) => ({
+        kind: role,
+        ...(instance && { instance }),
+        number,
+        since,
+        endedAt,
+      }));
     this.#ended = [...this.#ended, ...ended].slice(-maxPastIncidents);
   }
 

@@ -12,7 +12,7 @@ import type { Entry, Incidents } from './incident.ts';
 import { markPublished, removeIncident, removePublishedEntry } from './incident.ts';
 
 export interface PublishOptions<S extends Incidents> {
-  readonly record: Pick<RecordKind<S>, 'role'>;
+  readonly record: Pick<RecordKind<S>, 'role' | 'instance'>;
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
   readonly cards: IncidentCards<S>;
@@ -158,7 +158,8 @@ export class IncidentPublisher<S extends Incidents> {
 
   /** Every pod computes the same name, so the next leader can find a message whose reference wasn't saved. */
   #nameOf({ number, since }: S['incidents'][number]): string {
-    return `${this.#options.record.role} ${number} ${since}`;
+    const { role, instance } = this.#options.record;
+    return `${instance === undefined ? role : `${role}-${instance}`} ${number} ${since}`;
   }
 
   #find(number: number): S['incidents'][number] | undefined {

@@ -2,6 +2,7 @@
 
 import type { Call } from '../core/call.ts';
 import type { RecordKind, RecordStore } from '../engine/records.ts';
+import { clusterRecord } from './cluster-incidents.ts';
 import { failureRecord } from './failure-incidents.ts';
 import { incidentHistory, uniqueIncidents } from './history.ts';
 import type { Incidents } from './incident.ts';
@@ -11,6 +12,7 @@ import { snapshotRecord } from './snapshot-incidents.ts';
 const kinds: readonly { readonly record: RecordKind<Incidents>; readonly subject: string }[] = [
   { record: sealRecord, subject: 'a sealed or unreachable Vault node' },
   { record: failureRecord, subject: 'failing ExternalSecrets' },
+  { record: clusterRecord, subject: 'an unavailable cluster' },
   { record: snapshotRecord, subject: 'missing Vault snapshots' },
 ];
 
@@ -29,21 +31,26 @@ export interface RecentIncidents {
 export async function readRecentIncidents(store: RecordStore, call: Call): Promise<RecentIncidents> {
   const [history, current] = await Promise.all([
     store.of(incidentHistory).get(call),
-    Promise.all(kinds.map(({ record }) => store.of(record).get(call))),
+    Promise.all(kinds.map(({ record }) => store.of(record).scan(call))),
   ]);
-  const open = kinds.flatMap(({ record }, index) =>
-    (current[index]?.record?.incidents ?? []).map(({ number, since, endedAt }) => ({
-      kind: record.role,
-      number,
-      since,
-      endedAt,
-    })),
+  const open = kinds.flatMap(({ record: { role } }, index) =>
+    (current[index]?.readable ?? []).flatMap(({ record, lease }) => {
+      const instance = lease.name.slice(role.length + 1) || undefined;
+      return record.incidents.map(({ number, since, endedAt }) => ({
+        kind: role,
+        instance,
+        number,
+        since,
+        endedAt,
+      }));
+    }),
   );
   return {
-    incidents: uniqueIncidents([...open, ...(history?.record ?? [])]).map(({ kind, ...times }) => ({
-      ...times,
+    incidents: uniqueIncidents([...open, ...(history?.record ?? [])]).map(({ kind, since, endedAt }) => ({
+      since,
+      endedAt,
       subject: kinds.find(({ record }) => record.role === kind)?.subject ?? 'another problem',
     })),
-    rejected: [history, ...current].filter((each) => each?.rejected !== undefined).length,
+    rejected: current.flatMap((each) => each.rejected).length + (history?.rejected === undefined ? 0 : 1),
   };
 }

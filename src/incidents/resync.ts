@@ -4,6 +4,7 @@ import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -28,7 +29,7 @@ export interface ResyncOptions {
 
 export type ResyncPort = Pick<
   SecretSync,
-  'externalSecrets' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
+  'externalSecrets' | 'externalSecret' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
 >;
 
 export interface ResyncTimings {
@@ -312,8 +313,8 @@ export class ResyncRun {
   }
 }
 
-function storeName({ kind, namespace, name }: Store): string {
-  return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
+function storeName({ kind, cluster, namespace, name }: Store): string {
+  return `${kind} ${namespace === undefined ? inCluster(cluster, name) : `${namespace}/${name}`}`;
 }
 
 function reasonNotToSync(
@@ -327,7 +328,7 @@ function reasonNotToSync(
     (each) =>
       each.kind === store.kind &&
       each.name === store.name &&
-      (each.namespace === undefined || each.namespace === namespace),
+      (each.namespace === undefined ? each.cluster === clusterOf(namespace) : each.namespace === namespace),
   );
   return failed === undefined ? undefined : `its store ${failed.name} is not Ready`;
 }

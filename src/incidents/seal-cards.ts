@@ -8,6 +8,7 @@ import type { Replica } from '../ports/vault.ts';
 import { podTarget, unsealCommand } from '../ports/vault.ts';
 import { duplicateCard, lateLine, timelineCard } from './cards.ts';
 import type { Entry } from './incident.ts';
+import { joinNames } from './incident.ts';
 import { isFullyResynced, isNothingToResync } from './resync-progress.ts';
 import {
   describeResyncProgress,
@@ -35,13 +36,27 @@ export interface SealCardOptions {
   readonly addresses: ReadonlyMap<string, string>;
   /** How long all Vault nodes must be healthy before the incident ends. */
   readonly calmMs: number;
+  /** The clusters that use this Vault, but that the bot can't watch right now. */
+  readonly unseen?: readonly string[] | undefined;
 }
 
 /** Depends on nothing but its arguments, so that the message is edited only when something changes. */
 export function sealCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
   const isOver = incident.endedAt !== undefined || incident.calmSince !== undefined;
-  const card = isOver ? recoveredCard(incident, options) : openCard(state, incident, options);
+  const card = isOver
+    ? withUnseen(recoveredCard(incident, options), options)
+    : openCard(state, incident, options);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident)] };
+}
+
+function withUnseen(card: Card, { unseen = [] }: SealCardOptions): Card {
+  if (unseen.length === 0) return card;
+  const line = `Couldn’t check or resync the ExternalSecrets in ${joinNames(unseen)}, which Chatelaine can’t reach. External Secrets will retry on its own.`;
+  return {
+    ...card,
+    state: card.state === 'success' ? 'warning' : card.state,
+    lines: [...(card.lines ?? []), line],
+  };
 }
 
 const statusAction: Action = { label: 'Vault status', command: 'vault status' };

@@ -11,6 +11,7 @@ import type { Cluster } from '../ports/cluster.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { IncidentStore } from './incident-store.ts';
+import { aboutVault } from './named-vault.ts';
 import { nextRefreshes } from './next-refreshes.ts';
 import type { ResyncPort, ResyncTimings } from './resync.ts';
 import { ResyncLoop } from './resync.ts';
@@ -38,6 +39,10 @@ export interface WatchSealsOptions {
   /** How long all nodes must be healthy before an incident ends. */
   readonly calmMs: number;
   readonly healing?: Partial<ResyncTimings>;
+  /** Tells this Vault's record from those of the others. Undefined for the main Vault. */
+  readonly instance?: string | undefined;
+  /** The Vault's name in alerts. Undefined if there is only one. */
+  readonly shownName?: string | undefined;
 }
 
 const dueIntervalMs = 30_000;
@@ -57,16 +62,21 @@ export class SealWatch {
 
   constructor(options: WatchSealsOptions) {
     this.#options = options;
-    const { mention, calmMs } = options;
+    const { mention, calmMs, instance, shownName, cluster } = options;
     const addresses = this.#addresses;
     this.#incidents = new IncidentStore({
       ...options,
-      record: sealRecord,
+      record: { ...sealRecord, instance },
       reconcile: reconcileSeals,
       cards: {
-        incident: (state, incident) => sealCard(state, incident, { mention, addresses, calmMs }),
-        entry: (entry, state, at) => sealEntryCard(entry, state, { at, mention, addresses }),
-        duplicate: duplicateSealCard,
+        incident: (state, incident) =>
+          aboutVault(
+            shownName,
+            sealCard(state, incident, { mention, addresses, calmMs, unseen: cluster.health().unseen }),
+          ),
+        entry: (entry, state, at) =>
+          aboutVault(shownName, sealEntryCard(entry, state, { at, mention, addresses })),
+        duplicate: (incident) => aboutVault(shownName, duplicateSealCard(incident)),
       },
     });
     this.#resyncLoop = new ResyncLoop(options, this.#incidents);

@@ -53,6 +53,14 @@ export function defaultView({ main, home }: FleetLayout): ViewName {
   return { ...viewOfMount(main), ...(home !== undefined && { focus: home }) };
 }
 
+/** The name by which records tell a Vault from the others. Undefined for the main Vault, whose records have none. */
+export function otherVaultName(
+  layout: FleetLayout | undefined,
+  view: Pick<ViewName, 'vault'> | undefined,
+): string | undefined {
+  return view?.vault === layout?.main.vault ? undefined : view?.vault;
+}
+
 /** Undefined if the mount is no longer configured. */
 export function mountOf({ mounts }: FleetLayout, view: ViewName): FleetMount | undefined {
   return mounts.find(({ vault, mount }) => vault === view.vault && mount === view.mount);

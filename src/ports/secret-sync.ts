@@ -2,6 +2,7 @@
 
 import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
+import { ClusterName } from '../core/names.ts';
 import type { NamespacedObject } from './deployer.ts';
 import type { DynamicRole, KeyTree, StaticRole, Vault } from './vault.ts';
 
@@ -260,6 +261,8 @@ export interface SyncFailure extends ObjectName {
 
 export interface StoreName {
   readonly kind: 'SecretStore' | 'ClusterSecretStore';
+  /** The cluster of a ClusterSecretStore, in a view in which that cluster's namespaces are qualified. */
+  readonly cluster?: ClusterName | undefined;
   /** Absent for a ClusterSecretStore. */
   readonly namespace?: Namespace;
   readonly name: string;

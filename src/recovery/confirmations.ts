@@ -18,6 +18,8 @@ export const Confirmation = z.strictObject({
   by: StoredActor,
   at: z.iso.datetime(),
   note: z.string().max(200).optional(),
+  /** Absent for the main Vault. */
+  vault: z.string().max(63).optional(),
 });
 
 export type Confirmation = z.infer<typeof Confirmation>;
@@ -25,7 +27,10 @@ export type Confirmation = z.infer<typeof Confirmation>;
 export const confirmationRecords: RecordKind<Confirmation> = {
   role: 'confirmation',
   schema: Confirmation,
-  id: ({ item, by }) => `${item}-${by.surface}-${by.id.toLowerCase()}`,
+  id: ({ item, by, vault }) =>
+    `${item}-${by.surface}-${by.id.toLowerCase()}${vault === undefined ? '' : `-${vault}`}`,
+  // Format 2 adds `vault`. An older release would count the confirmation for the main Vault.
+  formats: { newest: 2, of: ({ vault }) => (vault === undefined ? 1 : 2) },
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };
 
@@ -39,20 +44,29 @@ export class Confirmations {
     this.#clock = clock;
   }
 
-  /** Returns the newest first. Throws kubernetes-unreachable or kubernetes-denied. */
-  async list(call: Call): Promise<readonly Confirmation[]> {
+  /** Returns those of one Vault (default: the main one), newest first. Throws kubernetes-unreachable or kubernetes-denied. */
+  async list(call: Call, vault?: string): Promise<readonly Confirmation[]> {
     const all = await this.#records.list(call);
-    return all.map(({ record }) => record).toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+    return all
+      .map(({ record }) => record)
+      .filter((each) => each.vault === vault)
+      .toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
   }
 
   /** Replaces the person's older confirmation, so it is safe to repeat. Throws the API server's errors. */
   async record(
     item: Confirmable,
-    { by, note }: { readonly by: Actor; readonly note?: string | undefined },
+    { by, note, vault }: { readonly by: Actor } & Pick<Confirmation, 'note' | 'vault'>,
     call: Call,
   ): Promise<Confirmation> {
     const at = new Date(this.#clock.now()).toISOString();
-    const confirmation = Confirmation.parse({ item, by: { ...by, name: by.name.slice(0, 120) }, at, note });
+    const confirmation = Confirmation.parse({
+      item,
+      by: { ...by, name: by.name.slice(0, 120) },
+      at,
+      note,
+      ...(vault && { vault }),
+    });
     const id = confirmationRecords.id?.(confirmation);
     for (;;) {
       call.signal.throwIfAborted();

@@ -18,6 +18,8 @@ export interface ReadinessFacts {
   readonly replicas: readonly Replica[];
   readonly confirmations: readonly Confirmation[] | string;
   readonly shareHolders: readonly Actor[];
+  /** The Vault's name, unless it is the main Vault. */
+  readonly vault?: string | undefined;
 }
 
 /** Returns the prerequisites of a restore in order, each observed by the bot or confirmed by a person. */
@@ -108,7 +110,7 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
     return {
       text: [
         `${title}: no one has confirmed that ${confirmationTexts[item].claim}. `,
-        { command: `/vault confirm ${item}` },
+        confirmCommand(item, facts),
       ],
       state: 'failed',
     };
@@ -149,11 +151,15 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
         ? []
         : [
             '. Each holder should check that they still have their key, then run ',
-            { command: '/vault confirm shares' },
+            confirmCommand('shares', facts),
           ]),
     ],
     state: missing.length === 0 ? 'done' : confirmed.length === 0 ? 'failed' : 'unsure',
   };
+}
+
+function confirmCommand(item: Confirmable, { vault }: ReadinessFacts): Inline {
+  return { command: `/vault confirm ${item}${vault === undefined ? '' : ` --vault ${vault}`}` };
 }
 
 function isExpired({ item, at }: Confirmation, now: number): boolean {

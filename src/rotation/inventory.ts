@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
+import { withoutCluster } from '../core/cluster-names.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';
@@ -109,14 +110,17 @@ export class MetadataInventory {
     vault,
     clock,
     records,
+    vaultName,
   }: {
     readonly vault: Pick<Vault, 'metadata' | 'staticRole'>;
     readonly clock: Clock;
     readonly records: RecordStore;
+    /** Undefined for the main Vault. */
+    readonly vaultName?: string | undefined;
   }) {
     this.#vault = vault;
     this.#clock = clock;
-    this.#rolePolicies = new RolePolicies(records);
+    this.#rolePolicies = new RolePolicies(records, vaultName);
   }
 
   /** Lists the overdue rotations. Read errors are counted in the report. An aborted call throws. */
@@ -162,7 +166,8 @@ export class MetadataInventory {
       const { role } = policy;
       const due = roleRotationPolicy(policy, await this.#vault.staticRole(role, call));
       const names = all.map(formatObjectName);
-      const named = names.filter((name) => name === policy.target);
+      // A policy from before a second cluster was configured names no cluster.
+      const named = names.filter((name) => [name, withoutCluster(name)].includes(policy.target));
       return due === undefined ? [] : [{ ...due, path, role, names: [...new Set([...named, ...names])] }];
     });
   }

@@ -28,6 +28,8 @@ export interface ReminderOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly checkIntervalMs?: number;
+  /** Tells this mount's record from those of the others. Undefined for the main mount. */
+  readonly instance?: string | undefined;
 }
 
 export const defaultCheckIntervalMs = 60_000;
@@ -60,7 +62,7 @@ export const lastReminder: RecordKind<string> = {
 
 async function remindOncePerWeek(options: ReminderOptions, call: Call): Promise<void> {
   const slot = weeklySlot(options.clock.now(), options.weekly);
-  const reminders = options.records.of(lastReminder);
+  const reminders = options.records.of({ ...lastReminder, instance: options.instance });
   const last = await reminders.get(call);
   if (last?.record === slot || last?.rejected?.problem === 'unreadable') return;
   // An unsigned record counts as a new installation, too.
@@ -79,12 +81,16 @@ async function postWeeklyList(
   const report = await options.inventory.overdue(options.secretSync.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
-  const reminders = options.records.of(lastReminder);
+  const reminders = options.records.of({ ...lastReminder, instance: options.instance });
   // The result is undefined if another bot pod claimed the week first.
   const claimed = await reminders.change(last, slot, call);
   if (claimed === undefined || report.overdue.length === 0) return;
   try {
-    await options.surface.show(options.place, reminderCard(report, options.clock.now()), call);
+    const card = reminderCard(report, options.clock.now());
+    const unseen = (options.cluster.health().unseen ?? []).map(
+      (name) => `Cluster ${name} is unavailable, so this list may lack its secrets.`,
+    );
+    await options.surface.show(options.place, { ...card, lines: [...(card.lines ?? []), ...unseen] }, call);
     options.log.info({ count: report.overdue.length }, 'rotation reminders posted');
   } catch (error) {
     // Release the claim so that the reminder is retried, either by this process or by the next leader.

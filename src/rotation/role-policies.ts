@@ -26,6 +26,8 @@ export const RolePolicy = z.strictObject({
   /** Whether the password is rotated automatically, with the permissions of the user who set the policy (`by`). */
   isAuto: z.boolean(),
   by: StoredActor,
+  /** Absent for the main Vault. Several Vaults can have a role of the same name. */
+  vault: z.string().max(63).optional(),
 });
 
 export type RolePolicy = z.infer<typeof RolePolicy>;
@@ -33,17 +35,18 @@ export type RolePolicy = z.infer<typeof RolePolicy>;
 export const rolePolicies: RecordKind<RolePolicy> = {
   role: 'role-policy',
   schema: RolePolicy,
-  id: ({ role }) => idOf(role),
+  id: ({ role, vault }) => idOf(credentialsPath(role), vault),
+  // Format 2 adds `vault`. An older release would apply the policy to the main Vault's role.
+  formats: { newest: 2, of: ({ vault }) => (vault === undefined ? 1 : 2) },
   // An automatic rotation must never run with the permissions of a terminal user.
   terminalMaySign: ({ by, isAuto }, signer) => !isAuto && isFromTerminal({ actor: by }, signer),
 };
 
-function idOf(role: StaticRole): string {
-  return idOfPath(credentialsPath(role));
-}
-
-function idOfPath(path: string): string {
-  return createHash('sha256').update(path).digest('hex').slice(0, 32);
+function idOf(path: string, vault: string | undefined): string {
+  return createHash('sha256')
+    .update(vault === undefined ? path : `${vault}:${path}`)
+    .digest('hex')
+    .slice(0, 32);
 }
 
 /**
@@ -52,8 +55,11 @@ function idOfPath(path: string): string {
  */
 export class RolePolicies {
   readonly #records: Records<RolePolicy>;
+  readonly #vault: string | undefined;
 
-  constructor(records: RecordStore) {
+  /** `vault` is undefined for the main Vault. */
+  constructor(records: RecordStore, vault?: string) {
+    this.#vault = vault;
     this.#records = records.of(rolePolicies);
   }
 
@@ -63,25 +69,26 @@ export class RolePolicies {
    */
   async list(call: Call): Promise<(path: string) => RolePolicy | RejectedRecord | undefined> {
     const { readable, rejected } = await this.#records.scan(call);
-    const byPath = new Map(readable.map(({ record }) => [credentialsPath(record.role), record]));
+    const own = readable.filter(({ record }) => record.vault === this.#vault);
+    const byPath = new Map(own.map(({ record }) => [credentialsPath(record.role), record]));
     return (path) =>
       byPath.get(path) ??
-      rejected.find(({ lease }) => lease.name === `${rolePolicies.role}-${idOfPath(path)}`);
+      rejected.find(({ lease }) => lease.name === `${rolePolicies.role}-${idOf(path, this.#vault)}`);
   }
 
   /** Saves a policy. Safe to repeat. Throws API server errors. */
   async set(policy: RolePolicy, call: Call): Promise<void> {
     for (;;) {
       call.signal.throwIfAborted();
-      const before = await this.#records.get(call, idOf(policy.role));
+      const before = await this.#records.get(call, idOf(credentialsPath(policy.role), this.#vault));
       // The result is undefined if someone else saved the policy at the same time.
-      if ((await this.#records.save(before, policy, call)) !== undefined) return;
+      if ((await this.#records.save(before, { ...policy, vault: this.#vault }, call)) !== undefined) return;
     }
   }
 
   /** Removes a policy. Safe to repeat. Throws API server errors. */
   async remove(role: StaticRole, call: Call): Promise<void> {
-    const before = await this.#records.get(call, idOf(role));
+    const before = await this.#records.get(call, idOf(credentialsPath(role), this.#vault));
     if (before !== undefined) await this.#records.forget(before, call);
   }
 }

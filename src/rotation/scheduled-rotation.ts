@@ -11,6 +11,7 @@ import type { RequestContext, StartRequest } from '../engine/operation.ts';
 import type { RecordKind } from '../engine/records.ts';
 import type { StartContext } from '../engine/start.ts';
 import { start } from '../engine/start.ts';
+import { isFullyVisible } from '../ports/cluster.ts';
 import { batchType } from './batch.ts';
 import { hasWritten } from './batch-progress.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
@@ -27,9 +28,11 @@ export type ScheduledOutcome = 'continue' | 'stopped';
 export interface ScheduledRotationOptions
   extends Pick<
     ReminderOptions,
-    'inventory' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'
+    'inventory' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log' | 'instance'
   > {
   readonly hours: DailyHours;
+  /** Set for all but the first mount of a Vault. Every mount sees its static roles, which must be rotated only once. */
+  readonly skipsRoles?: boolean;
   /**
    * Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. After
    * 'stopped', nothing else is rotated that night.
@@ -53,8 +56,13 @@ export const lastScheduledRun: RecordKind<string> = {
 /**
  * Once a night, rotates the due values whose policy allows automatic rotation, in sequence. The leader claims the
  * night first. If it then dies, the remaining values stay due until the next night.
+ *
+ * `later` are the other mounts, in rollout order. A failure in one mount stops the rotations in those after it.
  */
-export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
+export function runScheduledRotations(
+  options: ScheduledRotationOptions,
+  ...later: readonly ScheduledRotationOptions[]
+): Loop {
   const { hours, clock, role } = options;
   const isLeader = (): boolean => role() === 'leader';
   const night = (): string | undefined => {
@@ -69,10 +77,14 @@ export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
     async work(call) {
       const tonight = night();
       if (tonight === undefined) return;
-      const due = Map.groupBy(await claimDueRotations(options, tonight, call), ({ autoBy }) => autoBy ?? '');
-      for (const [by, rotations] of due) {
-        if (night() === undefined || !isLeader()) return;
-        if ((await options.rotate(rotations, by, tonight, call)) === 'stopped') return;
+      // All mounts are claimed first. Otherwise the next check would start the mounts that a failure has stopped.
+      const batches: (() => Promise<ScheduledOutcome>)[] = [];
+      for (const mount of [options, ...later]) {
+        const due = Map.groupBy(await claimDueRotations(mount, tonight, call), ({ autoBy }) => autoBy ?? '');
+        for (const [by, rotations] of due) batches.push(() => mount.rotate(rotations, by, tonight, call));
+      }
+      for (const rotate of batches) {
+        if (night() === undefined || !isLeader() || (await rotate()) === 'stopped') return;
       }
     },
   });
@@ -83,12 +95,13 @@ export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
  * Vault can't be read yet.
  */
 async function claimDueRotations(
-  { records, inventory, cluster, secretSync }: ScheduledRotationOptions,
+  { records, inventory, cluster, secretSync, instance, skipsRoles }: ScheduledRotationOptions,
   night: string,
   call: Call,
 ): Promise<readonly OverdueRotation[]> {
-  if (!cluster.health().ready) return [];
-  const nights = records.of(lastScheduledRun);
+  // Nobody is there to finish a rotation in a cluster that is unavailable.
+  if (!isFullyVisible(cluster)) return [];
+  const nights = records.of({ ...lastScheduledRun, instance });
   const last = await nights.get(call);
   // An unreadable record may be another release's claim on this night.
   if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
@@ -96,7 +109,10 @@ async function claimDueRotations(
   // Vault is sealed or unreachable: try again later.
   if (checked === 0 && unreadable > 0) return [];
   const claimed = await nights.save(last, night, call);
-  return claimed === undefined ? [] : overdue.filter(({ autoBy }) => autoBy !== undefined);
+  if (claimed === undefined) return [];
+  return overdue.filter(
+    ({ autoBy, role }) => autoBy !== undefined && (role === undefined || skipsRoles !== true),
+  );
 }
 
 /** Builds the initial state of the batch for a night's due rotations. */

@@ -4,6 +4,7 @@ import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { PropertyName, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import { MetadataInventory, preferredReader } from '../../src/rotation/inventory.ts';
+import { RolePolicies } from '../../src/rotation/role-policies.ts';
 import { runScheduledRotations, scheduledBatchState } from '../../src/rotation/scheduled-rotation.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
@@ -133,4 +134,45 @@ test('an unreadable role policy is reported and kept, and affects no other role'
     overdue: [{ property: 'mealie' }],
     unreadable: 1,
   });
+});
+
+test('mounts are rotated in order, and a failure stops the later ones for the night', async () => {
+  const records = recordsIn(openHouse().leases);
+  const rotated: string[] = [];
+  let checks = 0;
+  const mount = (instance: string, unseen: string[] = []) =>
+    ({
+      instance,
+      records,
+      inventory: { overdue: async () => ({ checked: 1, unreadable: 0, overdue: [{ autoBy: admin.id }] }) },
+      cluster: { health: () => ({ ready: true, unseen }) },
+      secretSync: { externalSecrets: () => [] },
+      hours: { from: 0, to: 24, zone: 'UTC' },
+      rotate: async () => (rotated.push(instance) === 2 ? 'stopped' : 'continue'),
+      role() {
+        checks += 1;
+        return 'leader';
+      },
+      clock: { ...systemClock, now: () => 0 },
+      log: silentLog,
+      checkIntervalMs: 1,
+    }) as never;
+  const stop = new AbortController();
+  const mounts = [mount('dev'), mount('staging'), mount('production')];
+  const running = runScheduledRotations(mount('unreachable', ['edge']), ...mounts).run(stop.signal);
+  await until(() => checks > 10, 'several checks');
+  stop.abort(new Error('done'));
+  await running;
+  expect(rotated).toEqual(['dev', 'staging']);
+});
+
+test('the policy of a role applies only in its own Vault', async () => {
+  const records = recordsIn(openHouse().leases);
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  const role = { mount: VaultMount.parse('database'), name: RoleName.parse('app') };
+  const [main, staging] = [new RolePolicies(records), new RolePolicies(records, 'staging')];
+  await staging.set({ role, target: 'staging:home/app', days: 7, isAuto: true, by: admin }, call);
+  await main.remove(role, call);
+  expect((await main.list(call))('database/static-creds/app')).toBeUndefined();
+  expect((await staging.list(call))('database/static-creds/app')).toMatchObject({ days: 7 });
 });

@@ -33,6 +33,41 @@
       Vault is available, but some ExternalSecrets can't sync. Their Secrets keep their current values.
       Run `/secret list --failing` in Slack, or `kubectl get externalsecrets -A`, to see which ones are failing.
     runbook_url: failing-secrets.md
+- alert: ChatelaineOtherVaultNotServing
+  expr: max by (vault) (chatelaine_other_vault_serving) == 0
+  for: 1m
+  labels:
+    severity: critical
+  annotations:
+    summary: 'Vault {{ $labels.vault }} is unavailable'
+    description: >-
+      No node of this Vault is active. Running apps keep their current secrets, but pods that need a new Secret can't start.
+      Run `/vault unseal` in Slack to see which nodes are sealed and how to unseal them.
+    runbook_url: sealed-vault.md
+- alert: ChatelaineOtherVaultReplicaSealed
+  expr: >-
+    max by (vault, replica) (chatelaine_other_vault_replica_sealed) == 1
+    and on (vault) max by (vault) (chatelaine_other_vault_serving) == 1
+  for: 5m
+  labels:
+    severity: warning
+  annotations:
+    summary: '{{ $labels.replica }} of Vault {{ $labels.vault }} is sealed'
+    description: >-
+      This Vault is still available, but has less redundancy.
+      Run `/vault unseal` in Slack to see how to unseal the node.
+    runbook_url: sealed-vault.md
+- alert: ChatelaineClusterUnavailable
+  expr: max by (cluster_name) (chatelaine_cluster_available) == 0
+  for: 10m
+  labels:
+    severity: warning
+  annotations:
+    summary: 'Cluster {{ $labels.cluster_name }} is unavailable'
+    description: >-
+      No bot pod can watch this cluster, so changes can't be verified there and its failing ExternalSecrets aren't reported.
+      Run `/vault doctor` in Slack to see why.
+    runbook_url: unavailable-cluster.md
 - alert: ChatelaineSnapshotsMissing
   expr: max(chatelaine_snapshots_missing) == 1
   for: 15m

@@ -1,7 +1,7 @@
 /** Presents the ExternalSecrets of several clusters through one port. */
 
 import { withoutCluster } from '../../core/cluster-names.ts';
-import type { SecretSync, SyncedSecret } from '../../ports/secret-sync.ts';
+import type { SecretSync, Store, SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Member } from './member.ts';
 import { unqualify } from './member.ts';
 import type { Members } from './members.ts';
@@ -27,7 +27,7 @@ export function federateSecretSync(members: Members): SecretSync {
     readersOf: (path) => listIn(members.all, (port) => port.readersOf(path)),
     foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
     readersOfRole: (role) => listIn(members.all, (port) => port.readersOfRole(role)),
-    stores: () => listIn(members.all, (port) => port.stores()),
+    stores: () => collect(members.all, storesOf).flat(),
     definingObjects: (secret) =>
       listIn([members.of(secret.namespace)], (port) => port.definingObjects(unqualify(secret))),
     possibleReadersOf(path, through) {
@@ -63,8 +63,9 @@ export function federateSecretSync(members: Members): SecretSync {
         .of(ticket.name.namespace)
         .request(({ secretSync }) => secretSync.awaitSync({ ...ticket, name: unqualify(ticket.name) }, call)),
     async revalidateStore(store, mark, call) {
-      // A ClusterSecretStore's name doesn't say which cluster it is in, and validating it again is harmless.
+      // If a ClusterSecretStore's cluster is unknown, it is validated in all that have it, which is harmless.
       const isHere = (member: Member): boolean =>
+        (store.cluster ?? member.name) === member.name &&
         listIn([member], (port) => port.stores()).some(
           ({ kind, name }) => kind === store.kind && name === store.name,
         );
@@ -77,6 +78,16 @@ export function federateSecretSync(members: Members): SecretSync {
       );
     },
   };
+}
+
+function storesOf(member: Member): readonly Store[] {
+  return member
+    .read(({ secretSync }) => secretSync.stores())
+    .map((store) =>
+      store.namespace === undefined && !member.isFocus
+        ? { ...store, cluster: member.name }
+        : member.qualify(store),
+    );
 }
 
 /** Returns the same array until an ExternalSecret changes, as the port promises. */

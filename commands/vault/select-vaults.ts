@@ -1,0 +1,112 @@
+/** Selects the Vaults that a `vault` command covers, and combines their cards. */
+
+import { z } from 'zod';
+import type { Card, Text } from '../../src/core/card.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
+import { quote } from '../../src/core/sanitize.ts';
+import type { Context, View } from '../../src/engine/operation.ts';
+import { aboutVault, shownVaultName } from '../../src/incidents/named-vault.ts';
+import type { Permission } from '../../src/permissions/permissions.ts';
+import { otherVaultName, viewOfMount } from '../../src/ports/fleet.ts';
+
+export function vaultArgument(fallback: string) {
+  return z
+    .string()
+    .min(1)
+    .max(63)
+    .optional()
+    .meta({
+      title: 'Vault',
+      description: `Name of a Vault, if several are configured (default: ${fallback})`,
+      isAskedLater: true,
+    });
+}
+
+export interface SelectedVault {
+  /** Undefined if only one Vault is configured. */
+  readonly name: string | undefined;
+  /** The name that its records have. Undefined for the main Vault. */
+  readonly recordName: string | undefined;
+  /** One for each mount that the user has the permission for. */
+  readonly views: readonly [View, ...View[]];
+}
+
+/**
+ * Returns the named Vault, or else all that the user has the permission for, in rollout order. Throws bad-argument,
+ * not-permitted.
+ */
+export function selectVaults(
+  context: Context,
+  permission: Permission,
+  name: string | undefined,
+): readonly SelectedVault[] {
+  const { fleet, actor } = context;
+  if (fleet === undefined) {
+    if (name !== undefined) throw unknownVault(name, []);
+    return [{ name: undefined, recordName: undefined, views: [context] }];
+  }
+  const mounts = fleet.mounts.filter(({ vault }) => name === undefined || vault === name);
+  const [first] = mounts;
+  if (first === undefined)
+    throw unknownVault(name ?? '', [...new Set(fleet.mounts.map(({ vault }) => vault))]);
+  const allowed = mounts.filter((mount) =>
+    fleet.viewOf(viewOfMount(mount)).permissions.allows(actor, permission, {}),
+  );
+  if (allowed.length === 0) fleet.viewOf(viewOfMount(first)).permissions.require(actor, permission, {});
+  return [...Map.groupBy(allowed, ({ vault }) => vault)].map(([vault, own]) => ({
+    name: shownVaultName(fleet, vault),
+    recordName: otherVaultName(fleet, { vault }),
+    views: own.map((mount) => fleet.viewOf(viewOfMount(mount))) as [View, ...View[]],
+  }));
+}
+
+function unknownVault(name: string, known: readonly string[]): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: 'looking up the Vault',
+    wrong: `there is no Vault named ${quote(name)}`,
+    state: 'Nothing changed.',
+    next:
+      known.length === 0
+        ? 'Only one Vault is configured, so leave the name out.'
+        : `Use one of: ${known.join(', ')}.`,
+  });
+}
+
+export interface VaultCard {
+  readonly name: string | undefined;
+  readonly card: Card;
+}
+
+const worstFirst: readonly Card['state'][] = ['failure', 'warning', 'success'];
+
+const maxVaultButtons = 4;
+
+/**
+ * Shows the Vault in the worst state in full, and the title of each other one. `command` shows one Vault, and
+ * `allWell` is the title if none needs attention.
+ */
+export function combineVaultCards(
+  cards: readonly VaultCard[],
+  { command, allWell }: { readonly command: string; readonly allWell: string },
+): Card {
+  const sorted = cards.toSorted(
+    (a, b) => worstFirst.indexOf(a.card.state) - worstFirst.indexOf(b.card.state),
+  );
+  const [first, ...others] = sorted;
+  if (first === undefined) throw new Error('no Vault was selected');
+  const worst = aboutVault(first.name, first.card);
+  if (others.length === 0) return worst;
+  const titleOf = ({ name, card }: VaultCard): Text => aboutVault(name, card).title;
+  const buttons = (some: readonly VaultCard[]) =>
+    some
+      .slice(0, maxVaultButtons)
+      .map(({ name }) => ({ label: `Show ${name}`, command: `${command} --vault ${name}` }));
+  if (worst.state === 'success')
+    return { state: 'success', title: allWell, lines: sorted.map(titleOf), actions: buttons(sorted) };
+  return {
+    ...worst,
+    lines: [...(worst.lines ?? []), ...others.map(titleOf)],
+    actions: [...(worst.actions ?? []), ...buttons(others)],
+  };
+}

@@ -1,0 +1,103 @@
+/** Reads the state of one Vault mount for the home pages, and builds the cards about Vaults and clusters. */
+
+import type { Call } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
+import { inCluster } from '../core/cluster-names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { View } from '../engine/operation.ts';
+import type { DefaultView } from '../engine/views.ts';
+import { unavailableClusters } from '../incidents/cluster-watch.ts';
+import { aboutVault, shownVaultName } from '../incidents/named-vault.ts';
+import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
+import type { SyncFailure } from '../ports/secret-sync.ts';
+import type { Replica } from '../ports/vault.ts';
+import type { ProposalServices } from '../proposals/services.ts';
+import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
+import type { MetadataInventory } from '../rotation/inventory.ts';
+import { mountViews } from './fleet-secrets.ts';
+
+export interface HomeMountOptions extends DefaultView {
+  readonly gitops?: ProposalServices;
+  readonly clock: Clock;
+  readonly inventoryOf: (view: View) => MetadataInventory;
+}
+
+export interface HomeMount {
+  readonly view: View;
+  /** Undefined if only one Vault is configured. */
+  readonly vaultName: string | undefined;
+  readonly rotations: MetadataInventory;
+  readonly replicas: SharedRead<readonly Replica[]>;
+  readonly failures: SharedRead<readonly SyncFailure[]>;
+}
+
+export function homeMounts(options: HomeMountOptions): readonly HomeMount[] {
+  const { fleet, gitops, clock } = options;
+  return mountViews(options).map((view) => ({
+    view,
+    vaultName: shownVaultName(fleet, view.view?.vault ?? ''),
+    rotations: options.inventoryOf(view),
+    replicas: shareRead(clock, (call) => view.vault.replicas(call)),
+    failures: shareRead(clock, async (call) => {
+      const failures = await view.secretSync.failures(call);
+      const awaiting = failures.length === 0 ? [] : [...(await secretsAwaitingValues(gitops, call))];
+      const expected = new Set(awaiting.map((name) => inCluster(fleet?.home, name)));
+      return failures.filter((each) => !expected.has(formatObjectName(each)));
+    }),
+  }));
+}
+
+/** One card for each Vault, or one for all of them if they are all healthy. */
+export async function vaultCards(mounts: readonly HomeMount[]): Promise<readonly Card[]> {
+  const vaults = [...new Map(mounts.map((mount) => [mount.vaultName, mount])).values()];
+  const cards = await Promise.all(
+    vaults.map(async ({ vaultName, replicas }) => aboutVault(vaultName, vaultCard(await replicas()))),
+  );
+  if (cards.length < 2 || cards.some(({ state }) => state !== 'success')) return cards;
+  return [{ state: 'success', title: `All ${cards.length} Vaults are healthy`, actions }];
+}
+
+const actions = [{ label: 'Vault status', command: 'vault status' }];
+
+function vaultCard(replicas: readonly Replica[]): Card {
+  const outage = describeOutage(replicas);
+  if (outage !== undefined)
+    return { state: 'failure', isLoud: true, title: outage, lines: [describeImpact(replicas)], actions };
+  const problem = describeProblem({ replicas });
+  return problem === ''
+    ? { state: 'success', title: 'Vault is healthy', actions }
+    : { state: 'warning', title: problem, lines: ['Vault still serves secrets.'], actions };
+}
+
+/** The reason is left out, because it can change with every attempt to reconnect, and so would the page. */
+export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly Card[] {
+  return [...unavailableClusters(mounts.map(({ view }) => view.cluster)).keys()].map((name) => ({
+    state: 'warning',
+    title: `Cluster ${name} is unavailable`,
+    lines: ['Its secrets may be missing from this page, or out of date.'],
+    actions,
+  }));
+}
+
+export type SharedRead<T> = () => Promise<T>;
+
+const sharedMs = 2_000;
+
+export const homeReadTimeoutMs = 5_000;
+
+/** Caches a read, so that all pages built within two seconds share one result. */
+export function shareRead<T>(clock: Clock, read: (call: Call) => Promise<T>): SharedRead<T> {
+  let last: { readonly startedAt: number; readonly answer: Promise<T> } | undefined;
+  return () => {
+    if (last === undefined || clock.monotonic() - last.startedAt > sharedMs) {
+      const call = { signal: new AbortController().signal, requestId: 'home' };
+      last = {
+        startedAt: clock.monotonic(),
+        answer: within(call, homeReadTimeoutMs, 'loading the Home tab', read),
+      };
+    }
+    return last.answer;
+  };
+}

@@ -1,0 +1,51 @@
+/** The cards for an incident about a cluster that the bot can't watch. */
+
+import type { Action, Card } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+import { duplicateCard, lateLine } from './cards.ts';
+import type { ClusterIncident } from './cluster-incidents.ts';
+
+const doctorAction: Action = { label: 'Run checks', command: 'vault doctor' };
+
+/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+export function clusterCard(incident: ClusterIncident, graceMs: number): Card {
+  const details = [`Cluster incident ${incident.number}.`, ...lateLine(incident, graceMs)];
+  return { ...currentCard(incident), details };
+}
+
+function currentCard({ cluster, why, since, calmSince, removed }: ClusterIncident): Card {
+  if (removed === true) {
+    return {
+      state: 'info',
+      title: `Cluster ${cluster} was removed from the configuration`,
+      lines: ['Chatelaine no longer syncs, restarts or verifies anything there.'],
+    };
+  }
+  if (calmSince === undefined) {
+    return {
+      state: 'warning',
+      title: `Cluster ${cluster} is unavailable`,
+      lines: [
+        ['Chatelaine hasn’t been able to watch it since ', { time: since }, `: ${why}.`],
+        'Until it is back, changes can’t be verified there, its failing ExternalSecrets aren’t reported, and scheduled rotations are paused for the Vault mounts that it uses.',
+      ],
+      actions: [doctorAction],
+    };
+  }
+  const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+  return {
+    state: 'success',
+    title: `Cluster ${cluster} is available again`,
+    lines: [
+      [
+        `It was unavailable for ${took}. If a secret was changed during that time, finish the change with `,
+        { command: '/secret sync NAME' },
+      ],
+    ],
+    actions: [{ label: 'Show recent changes', command: 'secret activity' }],
+  };
+}
+
+export function duplicateClusterCard(incident: ClusterIncident): Card {
+  return duplicateCard(incident, doctorAction);
+}

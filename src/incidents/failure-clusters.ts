@@ -1,0 +1,44 @@
+/** Keeps incidents about failing ExternalSecrets accurate when clusters are added or become unavailable. */
+
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
+import type { ClusterName, Namespace, ResourceName } from '../core/names.ts';
+import type { SyncFailure } from '../ports/secret-sync.ts';
+import type { FailureObservation, FailureState } from './failure-incidents.ts';
+import { hasOtherCause } from './failure-incidents.ts';
+
+/** Names that were stored before a second cluster was configured belong to the bot's own cluster. */
+export function withQualifiedMembers(state: FailureState, home: ClusterName | undefined): FailureState {
+  const incidents = state.incidents.map((incident) => ({
+    ...incident,
+    members: incident.members.map((member) => ({ ...member, name: inCluster(home, member.name) })),
+  }));
+  return { ...state, incidents };
+}
+
+/**
+ * Adds the stored failures of the unseen clusters to an observation. Without them, an ExternalSecret would be reported
+ * as recovered as soon as its cluster became unreachable.
+ */
+export function withUnseenFailures(
+  seen: FailureObservation,
+  { incidents }: FailureState,
+  unseen: readonly ClusterName[],
+): FailureObservation {
+  const isUnseen = (name: string): boolean => unseen.some((cluster) => cluster === clusterOf(name));
+  const stored = (isOtherCause: boolean): readonly SyncFailure[] =>
+    incidents
+      .filter((incident) => incident.endedAt === undefined && hasOtherCause(incident) === isOtherCause)
+      .flatMap(({ members, group, says, fix, noSecret }) =>
+        members
+          .filter(({ name }) => isUnseen(name))
+          .map(({ name: fullName, since }) => {
+            const [namespace, name] = fullName.split('/') as [Namespace, ResourceName];
+            return { namespace, name, since, group, says, fix, noSecret, bySeal: false };
+          }),
+      );
+  return {
+    ...seen,
+    failures: [...seen.failures.filter(({ namespace }) => !isUnseen(namespace)), ...stored(false)],
+    expected: [...(seen.expected ?? []), ...stored(true)],
+  };
+}

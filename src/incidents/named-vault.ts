@@ -1,0 +1,30 @@
+/** Makes a card say which Vault it is about, if several are configured. */
+
+import type { Action, Card } from '../core/card.ts';
+import type { FleetLayout, FleetMount } from '../ports/fleet.ts';
+
+/** The first mount of each Vault, in rollout order. */
+export function firstMounts({ mounts }: FleetLayout): readonly FleetMount[] {
+  return mounts.filter((mount) => mount === mounts.find(({ vault }) => vault === mount.vault));
+}
+
+/** Undefined if there is only one Vault, whose name would mean nothing to users. */
+export function shownVaultName(layout: FleetLayout | undefined, vault: string): string | undefined {
+  return layout !== undefined && layout.mounts.some((each) => each.vault !== vault) ? vault : undefined;
+}
+
+const commandsWithVault = ['vault status', 'vault unseal', 'vault readiness'];
+
+/** Puts the Vault's name in front of the title, and makes the buttons select that Vault. */
+export function aboutVault(name: string | undefined, card: Card): Card {
+  if (name === undefined) return card;
+  const select = (action: Action): Action =>
+    commandsWithVault.includes(action.command)
+      ? { ...action, command: `${action.command} --vault ${name}` }
+      : action;
+  return {
+    ...card,
+    title: typeof card.title === 'string' ? `[${name}] ${card.title}` : [`[${name}] `, ...card.title],
+    ...(card.actions && { actions: card.actions.map(select) }),
+  };
+}

@@ -1,0 +1,181 @@
+/** Creates the watchers that post to the alerts channel: one set for each Vault and each mount. */
+
+import { createHash } from 'node:crypto';
+import type { ClusterName } from './core/names.ts';
+import type { Role } from './engine/leader-election.ts';
+import type { RecordStore } from './engine/records.ts';
+import type { AnnounceOptions } from './freeze/announce.ts';
+import { announceFreezes } from './freeze/announce.ts';
+import type { FreezeStatus } from './freeze/state.ts';
+import { ClusterWatch, unavailableClusters } from './incidents/cluster-watch.ts';
+import type { WatchFailuresOptions } from './incidents/failure-watch.ts';
+import { FailureWatch } from './incidents/failure-watch.ts';
+import { firstMounts, shownVaultName } from './incidents/named-vault.ts';
+import { resyncPortOf } from './incidents/resync-mounts.ts';
+import type { WatchSealsOptions } from './incidents/seal-watch.ts';
+import { SealWatch } from './incidents/seal-watch.ts';
+import type { WatchSnapshotsOptions } from './incidents/snapshot-watch.ts';
+import { SnapshotWatch } from './incidents/snapshot-watch.ts';
+import type { FleetLayout, FleetMount } from './ports/fleet.ts';
+import { otherVaultName } from './ports/fleet.ts';
+import { OverdueCount } from './rotation/overdue-count.ts';
+import type { ReminderOptions } from './rotation/reminder.ts';
+import { remindOfOverdueRotations } from './rotation/reminder.ts';
+import type { ScheduledRotationOptions } from './rotation/scheduled-rotation.ts';
+import { runScheduledRotations } from './rotation/scheduled-rotation.ts';
+import type { Readings, Watcher } from './watcher.ts';
+import { unlessQuiet } from './watcher.ts';
+
+/** The options that differ between mounts. */
+export interface MountOptions
+  extends Pick<WatchSealsOptions, 'vault' | 'cluster'>,
+    Pick<ReminderOptions, 'inventory'>,
+    Pick<WatchFailuresOptions, 'missingProperties' | 'reportsFailure'> {
+  readonly secretSync: WatchSealsOptions['secretSync'] & WatchFailuresOptions['secretSync'];
+  /** The settings for scheduled rotation. Absent if no hours are configured for it. */
+  readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
+}
+
+export interface AlertOptions
+  extends Omit<WatchSealsOptions, keyof MountOptions>,
+    MountOptions,
+    Pick<ReminderOptions, 'weekly'>,
+    Pick<WatchFailuresOptions, 'awaitingValues'>,
+    Pick<AnnounceOptions, 'freezes'> {
+  readonly records: RecordStore;
+  readonly role: () => Role;
+  readonly isQuiet: () => boolean;
+  /** How long an ExternalSecret must fail, or a cluster be unavailable, before it is reported. */
+  readonly failingMs: number;
+  /** Whether to count overdue rotations continuously for metrics, and not only for the weekly reminder. */
+  readonly countsOverdue?: boolean;
+  /** Absent if the configuration names no CronJob for snapshots. */
+  readonly snapshots?: Pick<WatchSnapshotsOptions, 'snapshots' | 'rules' | 'pollMs'>;
+  /** Absent if only one cluster and one mount are configured. */
+  readonly fleet?: (FleetLayout & { optionsOf(mount: FleetMount): MountOptions }) | undefined;
+}
+
+interface WatchedMount extends AlertOptions {
+  readonly vaultName: string;
+  /** Tells this mount's records from those of the others. Undefined for the main mount. */
+  readonly instance?: string | undefined;
+  readonly home?: ClusterName | undefined;
+  readonly skipsRoles?: boolean;
+}
+
+export function watchAlerts(options: AlertOptions): Watcher {
+  const { fleet, role } = options;
+  const mounts = watchedMounts(options);
+  const seals = new Map(
+    [...Map.groupBy(mounts, ({ vaultName }) => vaultName)].map(([name, own]) => [
+      name,
+      sealWatchOf(options, name, own),
+    ]),
+  );
+  const failures = mounts.map(
+    (mount) =>
+      new FailureWatch({
+        ...mount,
+        graceMs: options.failingMs,
+        hasSealIncident: () => seals.get(mount.vaultName)?.explainsFailures() ?? true,
+      }),
+  );
+  const snapshots =
+    options.snapshots === undefined ? [] : [new SnapshotWatch({ ...options, ...options.snapshots })];
+  const overdue = options.countsOverdue === true ? mounts.map((mount) => new OverdueCount(mount)) : [];
+  const [nightly, ...laterNightly] = mounts.flatMap((each) =>
+    each.nightly ? [{ ...each, ...each.nightly }] : [],
+  );
+  const incidents = [...seals.values(), ...failures, ...snapshots, ...clusterWatches(options, mounts)];
+  return {
+    loops: () => [
+      ...incidents.flatMap((each) => each.loops()),
+      ...mounts.map((mount) =>
+        remindOfOverdueRotations({ ...mount, role: unlessQuiet(role, options.isQuiet) }),
+      ),
+      ...(nightly === undefined ? [] : [runScheduledRotations(nightly, ...laterNightly)]),
+      announceFreezes(options),
+      ...overdue.map((each) => each.loop()),
+    ],
+    problems: () => incidents.flatMap((each) => each.problems()),
+    readings: () => ({
+      ...seals.get(fleet?.main.vault ?? '')?.readings(),
+      ...snapshots[0]?.readings(),
+      failing: sumOfKnown(failures.map((each) => each.readings().failing)),
+      overdue: sumOfKnown(overdue.map((each) => each.readings().overdue)),
+      freezes: role() === 'leader' ? countFreezes(options.freezes.known) : undefined,
+      ...(fleet && fleetReadings({ ...fleet, clusters: visibleClusters(fleet, mounts) }, seals, failures)),
+    }),
+    async flush(signal) {
+      await Promise.all(incidents.map((each) => each.flush(signal)));
+    },
+  };
+}
+
+function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
+  const { fleet } = options;
+  if (fleet === undefined) return [{ ...options, vaultName: '' }];
+  return fleet.mounts.map((mount) => {
+    // A mount's path may contain characters that the name of a Lease can't.
+    const hash = createHash('sha256').update(mount.mount).digest('hex').slice(0, 8);
+    const isMain = mount.vault === fleet.main.vault && mount.mount === fleet.main.mount;
+    return {
+      ...options,
+      ...fleet.optionsOf(mount),
+      vaultName: mount.vault,
+      home: fleet.home,
+      skipsRoles: !firstMounts(fleet).includes(mount),
+      instance: isMain ? undefined : `${mount.vault}-${hash}`,
+    };
+  });
+}
+
+function sealWatchOf(options: AlertOptions, name: string, mounts: readonly WatchedMount[]): SealWatch {
+  const { fleet } = options;
+  return new SealWatch({
+    ...options,
+    ...mounts[0],
+    secretSync: resyncPortOf(mounts.map(({ secretSync }) => secretSync)),
+    instance: fleet && otherVaultName(fleet, { vault: name }),
+    shownName: shownVaultName(fleet, name),
+  });
+}
+
+function clusterWatches(options: AlertOptions, mounts: readonly WatchedMount[]): readonly ClusterWatch[] {
+  const clusters = options.fleet?.clusters ?? [];
+  if (clusters.length === 0) return [];
+  const views = mounts.map(({ cluster }) => cluster);
+  return [new ClusterWatch({ ...options, clusters, views, graceMs: options.failingMs })];
+}
+
+function visibleClusters({ clusters }: FleetLayout, mounts: readonly WatchedMount[]): readonly ClusterName[] {
+  const unavailable = unavailableClusters(mounts.map(({ cluster }) => cluster));
+  return clusters.filter((cluster) => !unavailable.has(cluster));
+}
+
+function fleetReadings(
+  { clusters, main }: FleetLayout,
+  seals: ReadonlyMap<string, SealWatch>,
+  failures: readonly FailureWatch[],
+): Readings {
+  return {
+    otherVaults: new Map(
+      [...seals]
+        .filter(([name]) => name !== main.vault)
+        .map(([name, watch]) => [name, watch.readings().replicas]),
+    ),
+    failingByCluster: new Map(
+      clusters.map((cluster) => [cluster, sumOfKnown(failures.map((each) => each.failingIn(cluster)))]),
+    ),
+  };
+}
+
+/** One sealed Vault or unreachable cluster must not remove a metric, and so silence the alerts about the others. */
+function sumOfKnown(values: readonly (number | undefined)[]): number | undefined {
+  const known = values.filter((value) => value !== undefined);
+  return known.length === 0 ? undefined : known.reduce((sum, value) => sum + value, 0);
+}
+
+function countFreezes(status: FreezeStatus | undefined): number | undefined {
+  return status?.unreadable === true ? 1 : status?.freezes.length;
+}

@@ -4,12 +4,13 @@ import { namesOf, showEntry } from '../../playground/text-client.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import type { FleetWorld, FleetWorldOptions } from '../support/fleet-world.ts';
 import { appState, sealVault, startFleetWorld, unsealVault } from '../support/fleet-world.ts';
+import { formText } from './ask.ts';
 
 async function start(shape: FleetWorldOptions['shape']) {
   const alerts = { channel: channels.media, pollSeconds: 1, calmSeconds: 600, failingSeconds: 10 };
   const world = await startFleetWorld({ shape, configuration: { alerts } });
   onTestFinished(() => world.close());
-  await until(world, 'vault status', ({ good }) => good);
+  await until(world, '/vault status', ({ good }) => good);
   const messages = () =>
     world.slack
       .conversation(people.admin, channels.media)
@@ -26,26 +27,32 @@ async function until(world: FleetWorld, command: string, isDone: (reply: { good:
     .toBe(true);
 }
 
+async function homeOf(world: FleetWorld): Promise<string> {
+  world.slack.openHome(people.admin);
+  return formText(world, await world.slack.until(() => world.slack.home(people.admin), 'App Home'));
+}
+
 describe('with a Vault for each cluster', () => {
   test('one sealed Vault is named in its alert and in the vault commands', async () => {
     const { world, messages, alerting } = await start('vault-per-cluster');
-    expect((await world.say('vault status')).text).toContain('All 2 Vaults are up');
+    expect((await world.say('/vault status')).text).toContain('All 2 Vaults are up');
     sealVault(world.staging.vault);
     await alerting('[staging] Vault is sealed');
-    const status = await world.say('vault status');
+    const status = await world.say('/vault status');
     expect(status.text).toMatch(/\[staging\] Vault is sealed[^]*\] Vault is up/);
     expect(status.good).toBe(false);
-    expect((await world.say('vault unseal')).text).toMatch(/\[staging\] .* to be unsealed/);
-    expect((await world.say('vault status nope')).text).toContain('no Vault named');
+    expect((await world.say('/vault unseal')).text).toMatch(/\[staging\] .* to be unsealed/);
+    expect((await world.say('/vault status nope')).text).toContain('no Vault named');
     expect(world.bot.problems()).toEqual([]);
+    expect(await homeOf(world)).toContain('[staging] Vault is sealed');
     unsealVault(world.staging.vault);
     await alerting('[staging] Vault has recovered');
-    expect(messages().filter((each) => each.includes('Vault'))).toHaveLength(1);
+    expect(messages()).toEqual([expect.stringContaining('[staging]')]);
 
-    await world.say('vault confirm age-key');
-    expect((await world.say('vault readiness staging')).text).toContain('confirm age-key --vault staging');
-    await world.say('vault confirm age-key --vault staging');
-    expect((await world.say('vault readiness staging')).text).not.toContain('confirm age-key');
+    await world.say('/vault confirm age-key');
+    expect((await world.say('/vault readiness staging')).text).toContain('confirm age-key --vault staging');
+    await world.say('/vault confirm age-key --vault staging');
+    expect((await world.say('/vault readiness staging')).text).not.toContain('confirm age-key');
   }, 90_000);
 });
 
@@ -55,22 +62,25 @@ describe('with one Vault', () => {
     world.staging.link.cut('refused');
     await alerting('Cluster staging is unavailable');
     expect(world.bot.problems()).toEqual([]);
-    expect((await world.say('vault status')).text).toContain('can’t reach staging');
+    expect((await world.say('/vault status')).text).toContain('can’t reach staging');
+    expect(await homeOf(world)).toContain('Cluster staging is unavailable');
     await world.staging.link.restore();
     await alerting('Cluster staging is available again');
   }, 90_000);
 
   test('a freeze of production blocks only the paths that production reads', async () => {
     const { world } = await start('shared-vault');
-    expect((await world.say('secret freeze prod: --reason test')).text).toContain('no cluster named prod');
-    expect((await world.say('secret freeze production --reason test')).text).toContain('is a cluster');
-    expect((await world.say('secret freeze --cluster production --reason test')).good).toBe(true);
+    expect((await world.say('/secret freeze prod: --reason test')).text).toContain('no cluster named prod');
+    expect((await world.say('/secret freeze production --reason test')).text).toContain('is a cluster');
+    expect((await world.say('/secret freeze --cluster production --reason test')).good).toBe(true);
     const before = appState(world.staging);
-    const shared = await world.say('secret rotate staging:media/jellyfin api-key --yes');
+    const shared = await world.say('/secret rotate staging:media/jellyfin api-key');
     expect(shared.text).toContain('cluster production have been frozen');
     expect(appState(world.staging)).toEqual(before);
-    expect((await world.say('secret sync staging:media/jellyfin')).text).not.toContain('frozen');
-    expect((await world.say('secret rotate staging:media/preview api-key --yes')).text).toContain('Rotated');
-    expect((await world.say('secret thaw production:')).good).toBe(true);
+    expect((await world.say('/secret sync staging:media/jellyfin')).text).toContain(
+      'staging:media/jellyfin Ready',
+    );
+    expect((await world.say('/secret rotate staging:media/preview api-key')).text).toContain('Rotated');
+    expect((await world.say('/secret thaw production:')).good).toBe(true);
   }, 90_000);
 });

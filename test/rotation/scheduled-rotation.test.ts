@@ -114,7 +114,7 @@ test('an unreadable role policy is reported and kept, and affects no other role'
   }
   const policies = await house.leases.list({ key: 'chatelaine.dev/role', value: 'role-policy' });
   const original = policies.find((each) => contentOf(each)['target'] === 'db/linkding')!;
-  const lease = signedInFormat(2, original, 'role-policy', contentOf(original));
+  const lease = signedInFormat(3, original, 'role-policy', contentOf(original));
   house.leases.stored.set(lease.name, lease);
 
   for (const line of [
@@ -160,7 +160,7 @@ test('mounts are rotated in order, and a failure stops the later ones for the ni
   const stop = new AbortController();
   const mounts = [mount('dev'), mount('staging'), mount('production')];
   const running = runScheduledRotations(mount('unreachable', ['edge']), ...mounts).run(stop.signal);
-  await until(() => checks > 10, 'several checks');
+  await until('several checks', () => checks > 10);
   stop.abort(new Error('done'));
   await running;
   expect(rotated).toEqual(['dev', 'staging']);

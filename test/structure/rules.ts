@@ -186,7 +186,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   '@kubernetes/client-node': ['src/clients/kubernetes'],
   'age-encryption': ['src/clients/sops'],
   pino: ['src/core/log.ts'],
-  'prom-client': ['src/metrics.ts'],
+  'prom-client': ['src/metrics.ts', 'src/fleet-metrics.ts'],
   undici: ['src/clients', 'src/slack'],
   ws: ['playground'],
 };
@@ -279,6 +279,7 @@ const greenWithoutVerdict = [
   // Vault's health, and the end of an incident.
   'commands/vault',
   'src/dispatcher/home.ts',
+  'src/dispatcher/home-mounts.ts',
   'src/incidents',
   'src/recovery',
   // Certificates, temporary access, freezes and rotation policies.

@@ -70,9 +70,8 @@ const dropKubernetesModels: Plugin = {
 const requireBuiltins: Plugin = {
   name: 'require built-in modules',
   setup(bundler) {
-    bundler.onResolve(
-      { filter: /^node:(?:https?|crypto|fs|tls|util|buffer|stream|process)$/ },
-      ({ path, kind }) => (kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined),
+    bundler.onResolve({ filter: /^(?:node:)?(?:https?|crypto|fs|tls|net|util)$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
     );
     bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
       contents: `module.exports = require('${path}');`,

@@ -66,8 +66,7 @@ const minColumnWidth = 6;
 function fitColumns(rows: readonly (readonly string[])[]): readonly number[] {
   const widths: number[] = [];
   for (const row of rows) {
-    for (const [index, cell] of row.entries())
-      widths[index] = Math.max(widths[index] ?? 0, Array.from(cell).length);
+    for (const [index, cell] of row.entries()) widths[index] = Math.max(widths[index] ?? 0, widthOf(cell));
   }
   const room = Math.max(maxWidth - gap.length * (widths.length - 1), 0);
   for (let over = sum(widths) - room; over > 0; over -= 1) {
@@ -84,17 +83,21 @@ function sum(numbers: readonly number[]): number {
 
 function alignRow(row: readonly string[], widths: readonly number[]): string {
   const cells = row.map((cell, index) => pad(cell, widths[index] ?? minColumnWidth));
-  return cut(Array.from(cells.join(gap).trimEnd()), maxWidth);
+  return cut(cells.join(gap).trimEnd(), maxWidth);
 }
 
 function pad(cell: string, width: number): string {
-  const characters = Array.from(cell);
-  return cut(characters, width) + ' '.repeat(Math.max(0, width - characters.length));
+  return cut(cell, width) + ' '.repeat(Math.max(0, width - widthOf(cell)));
 }
 
-function cut(characters: readonly string[], width: number): string {
-  if (characters.length <= width) return characters.join('');
-  return [...characters.slice(0, Math.max(0, width - 1)), ellipsis].join('');
+/** Counts code points. Most texts have no surrogate pair, and needn't be split for that. */
+function widthOf(text: string): number {
+  return /[\u{10000}-\u{10ffff}]/u.test(text) ? Array.from(text).length : text.length;
+}
+
+function cut(text: string, width: number): string {
+  if (widthOf(text) <= width) return text;
+  return [...Array.from(text).slice(0, Math.max(0, width - 1)), ellipsis].join('');
 }
 
 function fence(content: string): string {

@@ -3,21 +3,38 @@
 /** Resolves when the caller may start its work. */
 export type WaitForTurn = () => Promise<void>;
 
+/** A burst of requests has ended if none arrives for this long. */
+const quietMs = 2;
+
+/** The most pauses until the queue has been emptied, so that constant traffic can't keep work from starting. */
+const maxPauses = 25;
+
 /**
- * Starts one piece of work per turn of the event loop, so that the work of earlier requests doesn't hold up
- * acknowledgements.
+ * Starts one piece of work per turn of the event loop, and pauses during a burst, so that the work of earlier requests
+ * doesn't hold up acknowledgements. A single request is never paused.
  */
 export function createTurnQueue(): WaitForTurn {
   const waiting: (() => void)[] = [];
+  let isBurst = false;
+  let pauses = 0;
 
   function next(): void {
+    if (isBurst && pauses < maxPauses) {
+      isBurst = false;
+      pauses += 1;
+      // Timers run before I/O, so requests that arrived during the pause are only seen after `setImmediate`.
+      setTimeout(() => setImmediate(next), quietMs);
+      return;
+    }
     waiting.shift()?.();
     if (waiting.length > 0) setImmediate(next);
+    else pauses = 0;
   }
 
   return () =>
     new Promise((resolve) => {
       waiting.push(resolve);
-      if (waiting.length === 1) setImmediate(next);
+      isBurst = waiting.length > 1;
+      if (!isBurst) setImmediate(next);
     });
 }

@@ -8,7 +8,7 @@ import { clusterSeed, vaultSeed } from './seed-rotations.ts';
 import type { BenchOptions } from './with-bot.ts';
 import { withBot } from './with-bot.ts';
 
-const [few, many] = [100, Number(process.env['BENCH_PATHS'] ?? 1_000)];
+const [few, many] = [100, 1_000];
 
 export async function measureLeak(bundle: string): Promise<readonly Row[]> {
   const [small, large] = [await replaceAll(bundle, few), await replaceAll(bundle, many)];

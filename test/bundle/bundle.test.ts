@@ -90,6 +90,13 @@ describe('the bundle', () => {
     expect(err).toMatch(message);
   });
 
+  test('doesn’t load Node’s own copy of undici', async () => {
+    const preload = `data:text/javascript,process.on('exit',()=>console.error(process.moduleLoadList.join()))`;
+    const { err } = await run(['--import', preload, 'chatelaine.js', 'secret', '--help'], alone);
+    expect(err).toContain('NativeModule http');
+    expect(err).not.toContain('undici');
+  });
+
   test('is ASCII, so that it is kept at one byte a character', () => {
     expect(readFileSync(join(alone, 'main.js')).every((byte) => byte < 0x80)).toBe(true);
   });

@@ -135,8 +135,10 @@ class OperationRun {
 
   /** Throws config-invalid if the view is no longer configured. */
   #enter(name: ViewName | undefined): void {
-    const view = openStoredView(this.#options, name);
     const { touches } = this.#operation;
+    const view = openStoredView(this.#options, name, () =>
+      touches === 'no secret' ? [] : touches(this.#state),
+    );
     this.#gate =
       touches === 'no secret'
         ? openGate

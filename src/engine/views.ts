@@ -1,8 +1,10 @@
 /** Ties stored work to the view in which it was requested (ports/fleet.ts). */
 
-import { inCluster } from '../core/cluster-names.ts';
-import { ChatelaineError } from '../core/errors.ts';
+import { clusterOf, inCluster } from '../core/cluster-names.ts';
+import { amendError, ChatelaineError } from '../core/errors.ts';
 import type { Actor, ClusterName } from '../core/names.ts';
+import { plural } from '../core/text.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { ViewName } from '../ports/fleet.ts';
 import { defaultView, viewOfMount } from '../ports/fleet.ts';
@@ -13,12 +15,29 @@ export type DefaultView = View & { readonly fleet?: Fleet | undefined };
 
 /**
  * Opens the view that a record names. A record without one belongs to the default view. Throws config-invalid if the
- * view is no longer configured.
+ * view is no longer configured. The error names the clusters of `touched`, the objects that the work changes.
  */
-export function openStoredView(home: DefaultView, name: ViewName | undefined): View {
+export function openStoredView(
+  home: DefaultView,
+  name: ViewName | undefined,
+  touched: () => Touched = () => [],
+): View {
   if (name === undefined) return home;
-  if (home.fleet === undefined) throw viewNotConfigured(name, name.focus ?? name.only);
+  if (home.fleet === undefined) throw fleetNotConfigured(name, touched());
   return home.fleet.viewOf(name);
+}
+
+/** The configuration no longer says which of the clusters is the bot's own, so the error names all of them. */
+function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineError {
+  const clusters = [...new Set([name.focus, name.only, ...touched.map(clusterOf)])].filter(
+    (each) => each !== undefined,
+  );
+  const error = viewNotConfigured(name);
+  if (clusters.length === 0) return error;
+  const involved = `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}`;
+  return amendError(error, {
+    wrong: `it involves ${involved}, but the configuration no longer lists several clusters`,
+  });
 }
 
 export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterName): ChatelaineError {
@@ -28,7 +47,7 @@ export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterN
     doing: `working on ${where}`,
     wrong:
       cluster === undefined
-        ? `the clusters or Vaults in the configuration have changed since this work began in ${where}`
+        ? `the configuration of ${where} has changed since this work began`
         : `cluster ${cluster} is no longer configured for ${where}`,
     state: 'The work was not continued. Completed steps were not undone.',
     next: 'Check the secret’s status, and sync it if it is incomplete.',

@@ -5,10 +5,10 @@ import type { InformerContext, InformerState } from '../clients/kubernetes/infor
 import { SupervisedInformer } from '../clients/kubernetes/informer.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
-import { ChatelaineError } from '../core/errors.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import type { ClusterHealth } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
+import { cacheNotReady } from './cache-not-ready.ts';
 import type { ClusterUsability } from './cluster-usability.ts';
 import type { StoreRef } from './external-secrets/external-secret.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
@@ -205,16 +205,7 @@ export class ClusterCache {
     const missing = this.#states().filter((state) => kinds.includes(state.kind) && !isUsable(state));
     if (missing.length === 0) return;
     if (missing.some(({ kind }) => secretKinds.includes(kind))) this.#support.assertSupported();
-    const reasons = missing.map(
-      ({ kind, problem }) => `${resources[kind].plural}: ${problem ?? 'not listed yet'}`,
-    );
-    throw new ChatelaineError({
-      code: 'cache-not-ready',
-      doing: 'reading the cluster state',
-      wrong: `the bot is still loading the cluster state (${reasons.join('; ')})`,
-      state: 'Nothing changed.',
-      next: 'Try again in a moment.',
-    });
+    throw cacheNotReady(missing);
   }
 
   #states(): readonly InformerState[] {

@@ -226,9 +226,9 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
-      expect(card.text).toContain('The bot is still loading the cluster state');
+      expect(card.text).toContain('The bot can’t load the cluster state: the API server');
       expect(card.text).toContain('Nothing changed.');
-      expect(card.text).toContain('Try again in a moment');
+      expect(card.text).toContain('/vault doctor');
       assertReadable(card);
     }
     expect((await ask(early, '/vault status')).text).toContain('Vault is up');

@@ -95,7 +95,7 @@ describe.concurrent('the exit code and the words', () => {
       run('vault status', { over }),
     ]);
     expect(list.code).toBe(1);
-    expect(list.err).toContain('The bot is still loading the cluster state');
+    expect(list.err).toMatch(/The bot (?:is still loading|can’t load) the cluster state/);
     expect(status.out).toContain('be watched right now');
   });
 });

@@ -1,0 +1,25 @@
+/** Explains why a cluster's cache can't answer: it is still loading, or loading has failed. */
+
+import type { InformerState } from '../clients/kubernetes/informer.ts';
+import { resources } from '../clients/kubernetes/resources.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
+
+/** Only the first failure is reported, because the other kinds usually fail for the same reason. */
+export function cacheNotReady(missing: readonly InformerState[]): ChatelaineError {
+  const failure = missing.find(({ isStarting }) => !isStarting)?.problem;
+  const kinds = missing.map(({ kind }) => resources[kind].plural).join(', ');
+  return new ChatelaineError({
+    code: 'cache-not-ready',
+    doing: 'reading the cluster state',
+    wrong:
+      failure === undefined
+        ? `the bot is still loading the cluster state (${kinds})`
+        : `the bot can’t load the cluster state: ${failure}`,
+    state: 'Nothing changed.',
+    next:
+      failure === undefined
+        ? 'Try again in a moment.'
+        : say`The bot keeps trying. If the problem persists, run ${suggest('/vault doctor')}.`,
+  });
+}

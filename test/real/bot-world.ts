@@ -190,23 +190,34 @@ export async function expireLeases({ adminApi }: RealCluster, namespace: string)
 
 /** An app as people have them: its secret in Vault, its ExternalSecret, and a Deployment that reads it at its start. */
 export async function addApp(
-  { adminApi, vault }: RealCluster,
+  cluster: RealCluster,
   name: string,
   data: Readonly<Record<string, string>>,
 ): Promise<void> {
+  const { vault } = cluster;
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', `kv/data/media/${name}`, { options: { cas: 0 }, data });
   const locations = { 'chatelaine-locations': 'api-key=vault-only' };
   await asRoot('POST', `kv/metadata/media/${name}`, { custom_metadata: locations });
+  await addReader(cluster, name, Object.keys(data));
+}
+
+/** The ExternalSecret and the Deployment of `addApp`, for a path that already exists. */
+export async function addReader(
+  { adminApi }: RealCluster,
+  name: string,
+  properties: readonly string[],
+  store = 'vault',
+): Promise<void> {
   await adminApi.need('POST', '/apis/external-secrets.io/v1/namespaces/media/externalsecrets', {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
     metadata: { name },
     spec: {
       refreshInterval: '1h',
-      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      secretStoreRef: { kind: 'ClusterSecretStore', name: store },
       target: { name },
-      data: Object.keys(data).map((property) => ({
+      data: properties.map((property) => ({
         secretKey: property,
         remoteRef: { key: `kv/data/media/${name}`, property },
       })),

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { type Bundle, buildBundle } from '../../support/bundle.ts';
+import { frozenShapes, sampleClusters } from '../support/clusters-scenario.ts';
 import { eventually, Installation } from '../support/installation.ts';
 import { isObject, type JsonSchema } from '../support/json-schema.ts';
 import { roleOf } from '../support/leases.ts';
@@ -10,6 +11,7 @@ import { describeMetrics } from '../support/metrics.ts';
 import { locksByOperation, namesWritten, recordLeases } from '../support/observations.ts';
 import { collectRecordFormats, listOperations, version } from '../support/product.ts';
 import {
+  type ClustersSample,
   type McpTool,
   newestRelease,
   readProjectFile,
@@ -53,6 +55,7 @@ const bundle = await buildBundle();
 try {
   freezeFiles();
   await freezeStoredData(bundle);
+  await freezeClusters();
   await freezeTerminal(bundle);
   cpSync(draft, target, { recursive: true });
   console.log(`Wrote ${target}`);
@@ -130,6 +133,12 @@ async function freezeStoredData(program: Bundle): Promise<void> {
     stop();
     await installation.close();
   }
+}
+
+async function freezeClusters(): Promise<void> {
+  const samples: Record<string, ClustersSample> = {};
+  for (const shape of frozenShapes) samples[shape] = await sampleClusters(keys, shape);
+  save('stored/clusters', samples);
 }
 
 async function freezeTerminal(program: Bundle): Promise<void> {

@@ -1,5 +1,11 @@
 /* Runs the current bot on the mock servers, with the configuration and signing keys of a release. */
 import { parse } from 'yaml';
+import {
+  type ClustersWorld,
+  type FleetShape,
+  startClustersWorld,
+} from '../../../playground/clusters/world.ts';
+import { signing } from '../../../playground/configuration.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { Entry } from '../../../playground/slack/shapes.ts';
@@ -10,7 +16,7 @@ import { hastyClock } from '../../support/hasty-clock.ts';
 import { addDatabaseApps } from './apps.ts';
 import { fillConfiguration, type Ports, reservePorts } from './configuration.ts';
 import { increased } from './metrics.ts';
-import type { Release } from './releases.ts';
+import type { Release, SigningKeys } from './releases.ts';
 
 /** Ada is an admin, Robin may change `media` and `home`, and Sam may only read. */
 export const [ada, robin, sam] = ['U0ADA0001', 'U0ROBIN01', 'U0SAM0001'];
@@ -23,15 +29,20 @@ export interface CommandResult {
   readonly errorCode: string | undefined;
 }
 
-export class Installation {
+const quickServers = {
+  rateLimits: false,
+  timing: { reconcileMs: 20, spreadMs: 10, rolloutMs: 100, reloaderMs: 20 },
+};
+
+export class Installation<Servers extends World = World> {
   /** The mock servers, with the release's configuration and environment. */
-  readonly world: World;
+  readonly world: Servers;
   readonly ports: Ports;
   /** Every request that the mock servers received. */
   readonly requests: readonly Received[];
   #bot: { close(): Promise<void> } | undefined;
 
-  private constructor(world: World, ports: Ports, requests: readonly Received[]) {
+  private constructor(world: Servers, ports: Ports, requests: readonly Received[]) {
     this.world = world;
     this.ports = ports;
     this.requests = requests;
@@ -41,8 +52,7 @@ export class Installation {
   static async open(release: Release): Promise<Installation> {
     const requests: Received[] = [];
     const world = await startWorld({
-      rateLimits: false,
-      timing: { reconcileMs: 20, spreadMs: 10, rolloutMs: 100, reloaderMs: 20 },
+      ...quickServers,
       record: (request) => void requests.push(request),
     });
     await addDatabaseApps(world);
@@ -56,6 +66,23 @@ export class Installation {
       WEBHOOK_SECRET: 'a-throw-away-webhook-secret',
     };
     return new Installation({ ...world, configuration, env }, ports, requests);
+  }
+
+  /** Starts the mock servers of two clusters, but not the bot. */
+  static async openClusters(keys: SigningKeys, shape: FleetShape): Promise<Installation<ClustersWorld>> {
+    const requests: Received[] = [];
+    const ports = await reservePorts();
+    const world = await startClustersWorld({
+      ...quickServers,
+      shape,
+      record: (request) => void requests.push(request),
+      configuration: {
+        signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },
+        web: { port: ports.health, metrics: { port: ports.metrics } },
+        alerts: undefined,
+      },
+    });
+    return new Installation({ ...world, env: { ...world.env, ...keys } }, ports, requests);
   }
 
   /** With `skipLongWaits`, tasks that run once a minute or once an hour run twice a second. */

@@ -28,7 +28,8 @@ export function hasRecord({ metadata }: KubeObject): boolean {
 }
 
 export function recordOf({ metadata }: KubeObject): unknown {
-  const text = metadata.annotations?.[recordAnnotation] ?? '';
+  // Formats after the first have a prefix.
+  const text = (metadata.annotations?.[recordAnnotation] ?? '').replace(/^v\d+:/, '');
   const packed = /^gzip:(.*)/.exec(text)?.[1];
   return JSON.parse(packed === undefined ? text : gunzipSync(Buffer.from(packed, 'base64')).toString());
 }

@@ -1,5 +1,5 @@
 /* Reads the frozen samples in ../releases, which has one directory for each release. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { Block } from '../../../playground/slack/shapes.ts';
@@ -53,6 +53,16 @@ export interface McpTool {
 /** Sorted lists of names, by category. A list may grow, but must not lose an entry. */
 export type NameLists = Readonly<Record<string, readonly string[]>>;
 
+/** What an installation with two clusters stored. */
+export interface ClustersSample {
+  readonly frozenAt: string;
+  /** Each operation, at each step that it saved, in order. */
+  readonly journals: Readonly<Record<string, KubeObject>>;
+  /** The other records. */
+  readonly leases: Readonly<Record<string, KubeObject>>;
+  readonly locks: NameLists;
+}
+
 /** The JSON files of a release, by path without the extension. */
 export interface Samples {
   about: { readonly version: string; readonly frozenAt: string; readonly keys: SigningKeys };
@@ -83,12 +93,15 @@ export interface Samples {
   'stored/messages': readonly MessageSample[];
   /** The path of a one-time link that has not been used. */
   'stored/link': string;
+  /** By the way in which the clusters use Vault. Releases that support only one cluster don't have this file. */
+  'stored/clusters': Readonly<Record<string, ClustersSample>>;
 }
 
 export interface Release {
   readonly name: string;
   readonly directory: string;
   read<Name extends keyof Samples>(name: Name): Samples[Name];
+  has(name: keyof Samples): boolean;
   text(path: string): string;
 }
 
@@ -98,7 +111,8 @@ export const releasesDirectory = join(import.meta.dirname, '..', 'releases');
 
 export function openRelease(name: string, directory = join(releasesDirectory, name)): Release {
   const text = (path: string): string => readFileSync(join(directory, path), 'utf8');
-  return { name, directory, text, read: (sample) => JSON.parse(text(`${sample}.json`)) as never };
+  const has = (sample: string): boolean => existsSync(join(directory, `${sample}.json`));
+  return { name, directory, has, text, read: (sample) => JSON.parse(text(`${sample}.json`)) as never };
 }
 
 /** Oldest first. */

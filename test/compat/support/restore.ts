@@ -12,10 +12,10 @@ export class Restorer {
   readonly #ids = new Map<string, string>();
 
   /** Timestamps are moved so that the release seems to have stopped `ageMs` ago. */
-  constructor(world: World, release: Release, ageMs = 0) {
+  constructor(world: World, release: Release, ageMs = 0, frozenAt = release.read('about').frozenAt) {
     this.#world = world;
     this.#release = release;
-    const elapsedMs = Date.now() - Date.parse(release.read('about').frozenAt);
+    const elapsedMs = Date.now() - Date.parse(frozenAt);
     this.#shiftMs = Math.floor((elapsedMs - ageMs) / 1_000) * 1_000;
   }
 

@@ -95,7 +95,7 @@ export async function finishWork(installation: Installation): Promise<void> {
   await mergeAndApply(installation, pullRequests.encrypted);
 }
 
-async function runOrThrow(installation: Installation, line: string, user: string): Promise<void> {
+export async function runOrThrow(installation: Installation, line: string, user: string): Promise<void> {
   const { outcome, errorCode } = await installation.run(line, user);
   if (outcome === 'failure') throw new Error(`${line} failed with the error code ${errorCode}`);
 }

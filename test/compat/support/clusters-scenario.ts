@@ -1,0 +1,49 @@
+/*
+ * Uses each record that an installation with several clusters stores differently. Freezing a release stores what this
+ * leaves behind. Only add to it: the samples of earlier releases depend on these names.
+ */
+import type { FleetShape } from '../../../playground/clusters/world.ts';
+import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import { ada, Installation } from './installation.ts';
+import { hasRecord, journalOf, roleOf } from './leases.ts';
+import { locksByOperation, recordLeases } from './observations.ts';
+import type { ClustersSample, SigningKeys } from './releases.ts';
+import { runOrThrow } from './scenario.ts';
+
+export const frozenShapes: readonly FleetShape[] = ['shared-vault', 'vault-per-cluster'];
+
+/** Runs the scenario on the current code, and returns what it stored. */
+export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Promise<ClustersSample> {
+  const installation = await Installation.openClusters(keys, shape);
+  try {
+    const versions = recordLeases(installation);
+    await installation.startBot();
+    const run = (line: string): Promise<void> => runOrThrow(installation, line, ada);
+    await run('/secret rotate media/jellyfin api-key --kind hex --length 40');
+    await run('/secret rotate staging:media/preview api-key');
+    await run('/secret sync staging:media/jellyfin');
+    await run('/secret sync media/jellyfin');
+    await run('/secret freeze staging:media/radarr --reason staging-is-moving');
+    const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
+    return {
+      frozenAt: new Date().toISOString(),
+      journals: firstOfEachStep(versions),
+      leases: Object.fromEntries(records.map((lease) => [lease.metadata.name, lease])),
+      locks: locksByOperation(versions),
+    };
+  } finally {
+    await installation.close();
+  }
+}
+
+/** Names the samples by the number of their operation, and by its kind, phase and step: `1 rotate working 0`. */
+function firstOfEachStep(versions: readonly KubeObject[]): ClustersSample['journals'] {
+  const journals = versions.filter((lease) => roleOf(lease) === 'journal');
+  const operations = [...new Set(journals.map(({ metadata }) => metadata.name))];
+  const samples: Record<string, KubeObject> = {};
+  for (const lease of journals) {
+    const { kind, phase, step } = journalOf(lease);
+    samples[`${operations.indexOf(lease.metadata.name) + 1} ${kind} ${phase} ${step}`] ??= lease;
+  }
+  return samples;
+}

@@ -156,7 +156,11 @@ function reportingMount(fleet: Fleet, failure: SyncFailure): FleetMount | undefi
   const cluster = clusterOf(failure.namespace);
   const used = fleet.mounts.filter(({ clusters }) => cluster === undefined || clusters.includes(cluster));
   if (used.length < 2) return used[0];
-  return used.find((mount) => fleet.viewOf(viewOfMount(mount)).secretSync.externalSecret(failure)) ?? used[0];
+  return (
+    used.find((mount) => fleet.viewOf(viewOfMount(mount)).secretSync.externalSecret(failure)) ??
+    used.find((mount) => mount === fleet.main) ??
+    used[0]
+  );
 }
 
 interface DueRotations {
@@ -222,7 +226,7 @@ const requestPollMs = 1_000;
 
 function proposalOptions(
   { loaded, clock, log }: StartOptions,
-  { gitops, gitHost, operations, vault, kubernetes, freezes }: WatchParts,
+  { gitops, gitHost, operations, vault, kubernetes, freezes, home }: WatchParts,
   surface: ThreadedSurface,
 ): WatchOptions['proposals'] {
   const { git, limits } = loaded.configuration;
@@ -237,6 +241,7 @@ function proposalOptions(
     secretSync: kubernetes.secretSync,
     deployer: kubernetes.deployer,
     freezes,
+    changeView: home,
     conflictMs,
     pollMs: git.pollSeconds * 1000,
     ...(git.webhook === undefined ? {} : { requestPollMs }),

@@ -7,6 +7,8 @@ import type { Operations } from '../engine/operation.ts';
 import type { BlockingFreeze } from '../freeze/state.ts';
 import { findBlockingFreeze } from '../freeze/state.ts';
 import type { Freezes } from '../freeze/store.ts';
+import type { ChangeView } from '../freeze/touched-clusters.ts';
+import { touchedInClusters } from '../freeze/touched-clusters.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
@@ -27,6 +29,8 @@ export interface ProposalWatchOptions {
   readonly secretSync: Pick<SecretSync, 'externalSecret' | 'definingObjects'>;
   readonly deployer: Deployer;
   readonly freezes: Pick<Freezes, 'readRecent'>;
+  /** Tells which clusters a proposal affects. Without it, the freeze of any cluster applies. */
+  readonly changeView?: ChangeView | undefined;
   readonly role: () => Role;
   /** Whether it is quiet hours now. */
   readonly isQuiet?: () => boolean;
@@ -49,10 +53,12 @@ export const proposalCheckTimeoutMs = 60_000;
 
 /** Returns the freeze that blocks a proposal. Throws if the freezes can't be read, so that nothing is started. */
 export async function freezeBlocking(
-  { freezes }: Pick<ProposalWatchOptions, 'freezes'>,
+  { freezes, changeView }: Pick<ProposalWatchOptions, 'freezes' | 'changeView'>,
   record: ProposalRecord,
 ): Promise<BlockingFreeze | undefined> {
-  return findBlockingFreeze(await freezes.readRecent(), () => touchedByProposal(record));
+  return findBlockingFreeze(await freezes.readRecent(), () =>
+    touchedInClusters(touchedByProposal(record), changeView),
+  );
 }
 
 /** Expiry notifies the requester, so it is postponed during quiet hours. */

@@ -2,13 +2,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import type { FleetWorld, FleetWorldOptions } from '../support/fleet-world.ts';
+import type { FleetWorld, FleetWorldOptions, MockCluster } from '../support/fleet-world.ts';
 import { appState, sealVault, startFleetWorld, unsealVault } from '../support/fleet-world.ts';
 import { formText } from './ask.ts';
 
-async function start(shape: FleetWorldOptions['shape']) {
+async function start(shape: FleetWorldOptions['shape'], configuration: object = {}) {
   const alerts = { channel: channels.media, pollSeconds: 1, calmSeconds: 600, failingSeconds: 10 };
-  const world = await startFleetWorld({ shape, configuration: { alerts } });
+  const world = await startFleetWorld({ shape, configuration: { alerts, ...configuration } });
   onTestFinished(() => world.close());
   await until(world, '/vault status', ({ good }) => good);
   const messages = () =>
@@ -17,7 +17,7 @@ async function start(shape: FleetWorldOptions['shape']) {
       .filter(({ fromApp, threadTs }) => fromApp && threadTs === undefined)
       .map((entry) => showEntry(entry, namesOf(world.slack)));
   const alerting = (text: string) =>
-    waitFor(() => messages().some((each) => each.includes(text)), `an alert that says ${text}`, 30_000);
+    expect.poll(() => messages().join('\n'), { timeout: 30_000 }).toContain(text);
   return { world, messages, alerting };
 }
 
@@ -25,6 +25,19 @@ async function until(world: FleetWorld, command: string, isDone: (reply: { good:
   await expect
     .poll(async () => isDone(await world.say(command)), { timeout: 30_000, interval: 300 })
     .toBe(true);
+}
+
+/** A failed store is only checked again after five minutes, so nothing recovers without the bot's resync. */
+async function failSync({ kubernetes }: MockCluster): Promise<void> {
+  for (const [kind, namespace, name] of [
+    ['ClusterSecretStore', undefined, 'vault'],
+    ['ExternalSecret', 'media', 'jellyfin'],
+  ] as const) {
+    const current = () => kubernetes.object(kind, namespace, name)!;
+    const { metadata } = current();
+    kubernetes.put({ ...current(), metadata: { ...metadata, annotations: { 'force-sync': 'by hand' } } });
+    await waitFor(() => JSON.stringify(current().status).includes('"status":"False"'), 'a failure', 10_000);
+  }
 }
 
 async function homeOf(world: FleetWorld): Promise<string> {
@@ -45,9 +58,13 @@ describe('with a Vault for each cluster', () => {
     expect((await world.say('/vault status nope')).text).toContain('no Vault named');
     expect(world.bot.problems()).toEqual([]);
     expect(await homeOf(world)).toContain('[staging] Vault is sealed');
+    await failSync(world.staging);
     unsealVault(world.staging.vault);
     await alerting('[staging] Vault has recovered');
-    expect(messages()).toEqual([expect.stringContaining('[staging]')]);
+    await alerting('1 of 1 ExternalSecret Ready');
+    expect(messages().filter((each) => each.includes('Incident '))).toEqual([
+      expect.stringContaining('[staging]'),
+    ]);
 
     await world.say('/vault confirm age-key');
     expect((await world.say('/vault readiness staging')).text).toContain('confirm age-key --vault staging');
@@ -84,3 +101,34 @@ describe('with one Vault', () => {
     expect((await world.say('/secret thaw production:')).good).toBe(true);
   }, 90_000);
 });
+
+test('a grant for staging covers only the values that production is known not to read', async () => {
+  const team = { to: [people.requester], may: ['read', 'rotate'], namespaces: ['media'], paths: ['**'] };
+  const admins = { to: [people.admin], may: ['read', 'rotate', 'freeze'], namespaces: ['*'] };
+  const grants = [
+    { ...team, clusters: ['production'] },
+    { ...team, to: [people.viewer], clusters: ['staging'] },
+    { ...admins, clusters: ['*'] },
+  ];
+  const { world, alerting } = await start('shared-vault', { grants });
+  const rotate = async (target: string, user: string) =>
+    (await world.say(`/secret rotate ${target} api-key`, user)).text;
+  expect(await rotate('staging:media/jellyfin', people.viewer)).toContain('may also be read in production');
+  expect(await rotate('media/preview', people.viewer)).toContain('Rotated');
+  world.staging.link.cut('refused');
+  await alerting('Cluster staging is unavailable');
+  expect(await rotate('production:media/sonarr', people.requester)).toContain('cluster staging');
+  await world.say('/secret freeze staging: --reason test');
+  expect(await rotate('production:media/sonarr', people.admin)).toContain('can’t rule out');
+}, 90_000);
+
+test('with a mount for each cluster, each failing ExternalSecret is reported once, with its cluster', async () => {
+  const { world, messages, alerting } = await start('mount-per-cluster');
+  const { apiVersion, kind, spec } = world.staging.kubernetes.object('ExternalSecret', 'media', 'preview')!;
+  const secretStoreRef = { kind: 'ClusterSecretStore', name: 'missing' };
+  const metadata = { namespace: 'media', name: 'orphan' };
+  world.staging.kubernetes.put({ apiVersion, kind, metadata, spec: { ...spec, secretStoreRef, target: {} } });
+  await alerting('staging:media/orphan can’t be synced');
+  await alerting('production:');
+  expect(messages().filter((each) => each.includes('orphan'))).toHaveLength(1);
+}, 120_000);

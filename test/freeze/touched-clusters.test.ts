@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { createGates } from '../../src/freeze/gate.ts';
 import { findBlockingFreeze, recentThaws } from '../../src/freeze/state.ts';
 import { Freezes } from '../../src/freeze/store.ts';
 import { touchedInClusters } from '../../src/freeze/touched-clusters.ts';
@@ -111,4 +112,24 @@ test('the record has format 2 only while a cluster is frozen', async () => {
   const state = JSON.parse(await stored());
   expect(state.thawed).toEqual([]);
   expect(recentThaws(state)).toMatchObject([{ freeze: { scope: 'production:**' } }]);
+});
+
+test('the gate checks the clusters of its view, and waits for one that is still loading', async () => {
+  const freezes = new Freezes({ records: recordsIn(new FakeLeases()), clock: systemClock });
+  await freezes.freeze(freezeOf('production:'), call);
+  const permissions = { whoMay: () => ({ text: '' }) };
+  const clock = { ...systemClock, sleep: async () => undefined };
+  const pass = (loadsAfter: number) => {
+    let checks = 0;
+    const health = () => ({ unseen: ++checks > loadsAfter ? [] : ['production'] });
+    const view = { view: {}, cluster: { health }, secretSync: { possibleReadersOf: () => [] } };
+    const createGate = createGates({ freezes, permissions: permissions as never, clock });
+    return createGate(
+      () => [...staging, 'own'],
+      () => undefined,
+      view as never,
+    ).pass(call);
+  };
+  await expect(pass(3)).resolves.toBeUndefined();
+  await expect(pass(Number.POSITIVE_INFINITY)).rejects.toMatchObject({ code: 'frozen' });
 });

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { openSecretCreator } from './clients/kubernetes/create-secret.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema-fields.ts';
@@ -14,14 +15,14 @@ import { SecretValue } from './core/secret-value.ts';
 import { decodeText } from './core/yaml.ts';
 import { noAnswers, readAnswers } from './init/answers.ts';
 import type { Checkout } from './init/checkout.ts';
-import { readCheckout, readRemote } from './init/checkout.ts';
+import { readCheckout, readHeadCommit, readRemote } from './init/checkout.ts';
 import { parseGitRemote } from './init/configuration.ts';
 import type { InitPorts } from './init/init.ts';
 import { initialise } from './init/init.ts';
 import type { Prompt, PromptOptions } from './init/prompt.ts';
 import { openPrompt } from './init/prompt.ts';
-import { readRelease } from './init/release.ts';
 import { setUpVault } from './init/vault.ts';
+import { findVaultTarget } from './init/vault-target.ts';
 import type { CheckOptions } from './install-checks.ts';
 import { createChecks } from './install-checks.ts';
 import type { Surveyor } from './integrations/survey.ts';
@@ -42,6 +43,9 @@ export interface InstallOptions extends CheckOptions {
   readonly script: string;
 }
 
+/** The directory that this CLI is installed in, which may be a clone of Chatelaine. */
+const ownFolder = join(import.meta.dirname, '..');
+
 /** Runs `chatelaine init` and returns its exit code. */
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
   const read = parseInitArguments(words);
@@ -59,12 +63,13 @@ export async function runInit(options: InstallOptions, words: readonly string[])
     survey: async (call) => (await cluster()).survey(call),
     vaultPods: async (address, call) => (await cluster()).vaultPods(address, call),
     isRunning: async (deployment, call) => (await cluster()).isRunning(deployment, call),
+    secrets: openSecretCreator(async (request, call) => (await cluster()).send(request, call)),
     checks: createChecks(options),
     encrypter: createEncrypter({ random: randomBytes, clock }),
     signingKey: () => new SecretValue(randomBytes(32).toString('hex')),
   };
   try {
-    const chart = { url: publishedChart(), version };
+    const chart = { url: publishedChart(), version, commit: readHeadCommit(ownFolder) };
     const command = commandLine(options, read);
     const isDone = await initialise({ checkout, prompt, ports, chart, command, call });
     return isDone ? exitCodes.done : exitCodes.failed;
@@ -112,12 +117,10 @@ interface Session {
 
 async function runVaultSetup(options: InstallOptions, session: Session): Promise<number> {
   const { checkout, prompt, call } = session;
-  const { namespace, configuration } = readRelease(checkout);
-  const { vault } = configuration;
-  const settings = openVaultSettings(options, vault.namespace);
-  const login = 'kubernetes' in vault.auth ? vault.auth.kubernetes.mount : 'kubernetes';
-  const target = { mount: vault.mount, login, namespace, address: vault.address };
+  let settings: ReturnType<typeof openVaultSettings>;
   try {
+    const target = await findVaultTarget(prompt, checkout);
+    settings = openVaultSettings(options, target.vaultNamespace);
     const isDone = await setUpVault({ prompt, settings, target, call });
     return isDone ? exitCodes.done : exitCodes.failed;
   } finally {
@@ -214,7 +217,7 @@ function findKubeconfig(options: InstallOptions): string {
  * a container image, which has no clone.
  */
 function publishedChart(): string | undefined {
-  const place = parseGitRemote(readRemote(join(import.meta.dirname, '..')) ?? '');
+  const place = parseGitRemote(readRemote(ownFolder) ?? '');
   const owner = place?.address === 'https://github.com' ? place.repository.split('/')[0] : undefined;
   return owner && `oci://ghcr.io/${owner.toLowerCase()}/charts/chatelaine`;
 }

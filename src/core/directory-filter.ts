@@ -25,7 +25,8 @@ export function matchesSegments(pattern: string, path: string): boolean {
   );
 }
 
-function matchesGlob(pattern: string, path: string): boolean {
+/** Here `*` also matches slashes, and `{a,b}` lists alternatives. */
+export function matchesGlob(pattern: string, path: string): boolean {
   return expandBraces(pattern).some((each) => matchesWildcards(each, path));
 }
 

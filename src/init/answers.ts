@@ -26,6 +26,8 @@ const AnswerValues = z
     store: typedText(),
     vault: typedText(),
     namespace: typedText(),
+    location: typedText(),
+    createSecret: typedText(),
     botToken: secret,
     appToken: secret,
     administrators: typedText(),
@@ -39,6 +41,7 @@ const AnswerValues = z
     gitAccounts: typedText(),
     chart: typedText(),
     image: typedText(),
+    chartRevision: typedText(),
     write: typedText(),
     vaultWrite: typedText(),
   })

@@ -1,5 +1,7 @@
-/** Builds the Flux source from which the Helm chart is installed. */
+/** Describes where the Helm chart comes from, and the values that it is installed with. */
 
+import type { PlainMap } from '../proposals/manifests/yaml.ts';
+import { compactStyle } from './compact-yaml.ts';
 import { releaseName } from './release.ts';
 
 export interface Chart {
@@ -8,25 +10,42 @@ export interface Chart {
   readonly version: string;
   /** For a chart from Git, the image that the user has built: `registry.example.org/chatelaine:0.1.0`. */
   readonly image?: string | undefined;
+  /** For a chart from Git, the commit or tag that the image was built from. Absent if the user didn't name one. */
+  readonly revision?: string | undefined;
+}
+
+/** The chart's directory in Chatelaine's own repository. */
+export const chartPath = 'manifests/chart';
+
+export function isPublished({ url }: Pick<Chart, 'url'>): boolean {
+  return url.startsWith('oci://');
+}
+
+export function isCommit(revision: string): boolean {
+  return /^[0-9a-f]{40}$/.test(revision);
+}
+
+function gitReference({ revision }: Chart): object {
+  if (revision === undefined) return { branch: 'main' };
+  return isCommit(revision) ? { commit: revision } : { tag: revision };
 }
 
 /** Returns the Flux source for the chart, and the HelmRelease fields that reference it. */
 export function chartSource(chart: Chart, interval: unknown) {
   const { url, version } = chart;
-  const isPublished = url.startsWith('oci://');
-  const kind = isPublished ? 'OCIRepository' : 'GitRepository';
+  const kind = isPublished(chart) ? 'OCIRepository' : 'GitRepository';
   const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
   const verification = signatureVerification(chart);
-  const spec = isPublished
+  const spec = isPublished(chart)
     ? {
         layerSelector: { mediaType, operation: 'copy' },
         ref: { tag: version },
         url,
         ...verification,
       }
-    : { ignore: '/*\n!/manifests\n', ref: { branch: 'main' }, url };
+    : { ignore: '/*\n!/manifests\n', ref: gitReference(chart), url };
   const fromFolder = {
-    chart: './manifests/chart',
+    chart: `./${chartPath}`,
     reconcileStrategy: 'Revision',
     sourceRef: { kind, name: releaseName },
   };
@@ -42,12 +61,24 @@ export function chartSource(chart: Chart, interval: unknown) {
       metadata: { name: releaseName },
       spec: { interval, ...spec },
     },
-    reference: isPublished ? { chartRef: { kind, name: releaseName } } : { chart: { spec: fromFolder } },
+    reference: isPublished(chart)
+      ? { chartRef: { kind, name: releaseName } }
+      : { chart: { spec: fromFolder } },
   };
 }
 
+export function chartValues({
+  chart,
+  configuration,
+}: {
+  readonly chart: Chart;
+  readonly configuration: PlainMap;
+}) {
+  return { config: compactStyle(configuration), ...imageValue(chart) };
+}
+
 /** A published chart already specifies its image, so only a chart from Git needs this value. */
-export function imageValue({ image }: Chart): object {
+function imageValue({ image }: Chart): object {
   const colon = image?.lastIndexOf(':') ?? -1;
   return image === undefined
     ? {}

@@ -20,6 +20,8 @@ export interface Checkout {
   /** The remote URL from the Git configuration. Absent if the clone has no remote. */
   readonly remote?: string;
   readonly branch?: string;
+  /** The default branch of `origin`, if the clone has recorded it. */
+  readonly defaultBranch?: string;
   /** Every YAML file, including `.sops.yaml`, keyed by its path from the root. */
   readonly files: ReadonlyMap<string, string>;
 }
@@ -37,6 +39,9 @@ export function readCheckout(start: string): Checkout {
     folder,
     remote: readRemote(folder),
     branch: /^ref: refs\/heads\/(\S+)/.exec(readText(join(git, 'HEAD')))?.[1],
+    defaultBranch: /^ref: refs\/remotes\/origin\/(\S+)/.exec(
+      readText(join(commonFolder(git), 'refs/remotes/origin/HEAD')),
+    )?.[1],
     files: new Map(yamlFiles(folder, '')),
   };
 }
@@ -55,13 +60,27 @@ export function readRemote(folder: string): string | undefined {
     : undefined;
 }
 
+/** Returns the commit that a clone has checked out, or undefined if the directory isn't a clone. */
+export function readHeadCommit(folder: string): string | undefined {
+  if (!existsSync(join(folder, '.git'))) return undefined;
+  const git = gitFolder(folder);
+  const head = readText(join(git, 'HEAD')).trim();
+  const ref = /^ref: (refs\/\S+)$/.exec(head)?.[1];
+  const packed = readText(join(commonFolder(git), 'packed-refs')).split('\n');
+  const text =
+    ref === undefined
+      ? head
+      : readText(join(commonFolder(git), ref)) || packed.find((line) => line.endsWith(` ${ref}`));
+  return /^[0-9a-f]{40}\b/.exec(text ?? '')?.[0];
+}
+
 function noCheckout(start: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `looking for your cluster’s repository in ${start}`,
     wrong: 'this directory isn’t in a Git repository',
     state: 'Nothing was written.',
-    next: 'Run init in a clone of the repository that Flux deploys, or pass its path with --repository DIRECTORY.',
+    next: 'Run init in a clone of the repository that your cluster is deployed from, or pass its path with --repository DIRECTORY.',
   });
 }
 
@@ -113,7 +132,7 @@ function* yamlFiles(root: string, folder: string): Generator<[string, string]> {
     const path = folder === '' ? name : `${folder}/${name}`;
     const found = lstatSync(join(root, path));
     if (found.isDirectory() && !name.startsWith('.') && name !== 'node_modules') yield* yamlFiles(root, path);
-    if (found.isFile() && /\.ya?ml$/.test(name) && found.size <= maxBytes)
+    if (found.isFile() && /\.ya?ml$|^Kustomization$/.test(name) && found.size <= maxBytes)
       yield [path, readText(join(root, path))];
   }
 }

@@ -8,7 +8,6 @@ import { isGithubCloud, webHostname } from '../core/repository-url.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { permissionNames } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
-import type { AppLayout } from './layout.ts';
 import { mostCommon } from './layout.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
@@ -45,7 +44,10 @@ export interface Facts {
   /** The Vault URL, from the secret store or else from the user. */
   readonly vaultAddress: string;
   readonly replicas: readonly VaultPod[];
-  readonly layout: AppLayout;
+  /** The directory pattern for an app's manifests, if it could be inferred. */
+  readonly appDirectory?: string | undefined;
+  /** The paths of the existing files that define ExternalSecrets. */
+  readonly secretFiles: readonly string[];
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
   readonly git?:
@@ -174,12 +176,12 @@ function gitSection({ git, administrators }: Facts) {
 }
 
 function gitopsSection(facts: Facts) {
-  const { layout, survey } = facts;
+  const { appDirectory, secretFiles, survey } = facts;
   const store = storeOf(facts);
-  const paths = newFilePaths(layout);
+  const paths = appDirectory === undefined ? undefined : newFilePaths(appDirectory, secretFiles);
   const issuer = productionIssuer(survey.issuers);
   return withoutEmpty({
-    paths: paths.application === defaultFiles.application ? undefined : paths,
+    paths: paths?.application === defaultFiles.application ? undefined : paths,
     secretPath: unlessDefault(inferSecretPath(store.paths, survey.namespaces), defaultSecretPath),
     store:
       store.name === defaultStore.name && store.kind === defaultStore.kind
@@ -193,10 +195,14 @@ function gitopsSection(facts: Facts) {
 const defaultFiles = { application: 'kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml' };
 
 /** Returns the path templates for new ExternalSecrets, encrypted Secrets and Certificates. */
-function newFilePaths({ root, each, hasAppFolders, files }: AppLayout) {
-  const folder = join(root, '{namespace}', hasAppFolders ? '{app}' : '', each?.folder ?? '');
-  const names = files.filter(({ kind }) => kind === 'ExternalSecret').map(({ path }) => basename(path));
-  const usual = mostCommon(names) ?? 'externalsecret.yaml';
+function newFilePaths(folder: string, secretFiles: readonly string[]) {
+  const hasAppFolders = folder.includes('{app}');
+  const usual =
+    mostCommon(
+      secretFiles
+        .map((path) => basename(path))
+        .filter((name) => /^(?:es|(?:external-?)?secrets?)\.ya?ml$/i.test(name)),
+    ) ?? 'externalsecret.yaml';
   const pathFor = (name: string): string =>
     hasAppFolders ? join(folder, name) : join(folder, `{app}-${name}`);
   const externalSecret = pathFor(hasAppFolders ? usual : 'externalsecret.yaml');
@@ -237,6 +243,6 @@ export function completeConfiguration(configuration: Readonly<Record<string, unk
     doing: 'building the bot’s configuration',
     wrong: keys.join('; '),
     state: 'Nothing was written.',
-    next: 'Fix these keys in the HelmRelease or in your answers. See docs/configuration.md for all keys.',
+    next: 'Fix these keys in the chart’s values or in your answers. See docs/configuration.md for all keys.',
   });
 }

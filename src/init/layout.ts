@@ -1,12 +1,13 @@
-/** Infers how a repository organises its apps from the manifests already in it. */
+/** Infers how a Flux repository organises its apps from the manifests already in it. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { trimSlashes } from '../core/text.ts';
-import type { Deployments, DeployUnit } from '../ports/deployer.ts';
+import type { DeployUnit } from '../ports/deployer.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { kustomizationNames, localEntries } from '../proposals/manifests/kustomization.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
 import { isRecord, plainDocuments, textOf } from '../proposals/manifests/yaml.ts';
+import { isUnder } from './applied.ts';
 import type { Checkout } from './checkout.ts';
 
 /**
@@ -47,32 +48,18 @@ export interface AppFile extends TextFile {
 
 const defaultRoot = 'kubernetes/apps';
 
-export interface Source {
-  readonly url: string;
-  readonly branch: string;
-}
-
-/** Several clusters can share a repository, so only the files that Flux applies in this cluster are considered. */
-export function readLayout(
-  { files }: Pick<Checkout, 'files'>,
-  deployments: Deployments | undefined,
-  source: Source | undefined,
-): AppLayout {
-  const applied = (source && deployments?.unitsFollowing(source)) ?? [];
+/** Several clusters can share a repository, so only the files that Flux applies in this cluster are read. */
+export function readAppFiles(files: Checkout['files'], applied: readonly DeployUnit[]): readonly AppFile[] {
   const isOwn = (path: string): boolean =>
     applied.length === 0 || applied.some((each) => isUnder(path, each.path));
   const bases = findBases(files, isOwn);
-  const manifests = [...files].flatMap(([path, text]) => {
+  return [...files].flatMap(([path, text]) => {
     const base = isOwn(path)
       ? { folder: '', equivalentFolder: '' }
       : bases.find(({ folder }) => isUnder(path, folder));
     if (base === undefined) return [];
     return readManifests({ path, text }, join(base.equivalentFolder, relative(base.folder, path)));
   });
-  const each = mostCommon(manifests.flatMap(perAppPattern));
-  const layout =
-    each === undefined ? sharedLayout(manifests, applied) : perAppLayout(manifests, applied, each);
-  return { ...layout, files: manifests.map((file) => withNamesFromPath(file, layout.root)) };
 }
 
 interface Base {
@@ -108,48 +95,44 @@ function unitApplying(applied: readonly DeployUnit[], folder: string): DeployUni
     .toSorted((a, b) => b.path.length - a.path.length)[0];
 }
 
-function perAppLayout(
+/** Returns undefined unless apps have their own Flux Kustomization, two directories under a common root. */
+export function perAppLayout(
   manifests: readonly AppFile[],
   applied: readonly DeployUnit[],
-  place: string,
-): Omit<AppLayout, 'files'> {
-  const [root = '', file = '', folder = ''] = place.split('|');
+): AppLayout | undefined {
+  const pattern = mostCommon(manifests.flatMap(perAppPattern));
+  if (pattern === undefined) return undefined;
+  const [root = '', file = '', folder = ''] = pattern.split('|');
   const siblings = applied.filter(({ path }) => path.endsWith(`/${folder}`));
   const decrypting = siblings.filter(({ decrypts }) => decrypts === true);
   return {
     root,
     each: { file, folder },
     hasAppFolders: true,
+    files: manifests.map((each) => withNamesFromPath(each, root)),
     covering: unitApplying(applied, root),
     decryption: decrypting.length > siblings.length / 2 ? 'inherited' : manifests.flatMap(decryptionIn)[0],
   };
 }
 
-function sharedLayout(
-  manifests: readonly AppFile[],
-  applied: readonly DeployUnit[],
-): Omit<AppLayout, 'files'> {
-  const apps = manifests.filter(({ kind }) => appKinds.has(kind)).map(({ place }) => dirname(place));
-  const root =
-    mostCommon(apps.flatMap((folder) => unitApplying(applied, folder)?.path ?? [])) ??
-    rootWithoutApps(applied);
-  const depths = apps
-    .filter((folder) => isUnder(folder, root))
-    .map((folder) => String(depthBelow(folder, root)));
-  const covering = unitApplying(applied, root);
-  const isDecrypted = covering === undefined || covering.decrypts === true;
+/** The layout of a directory whose apps are all applied by one Flux Kustomization. */
+export function sharedLayout(manifests: readonly AppFile[], covering: DeployUnit | undefined): AppLayout {
+  const root = covering?.path ?? defaultRoot;
+  const depths = manifests
+    .filter(({ kind, place }) => appKinds.has(kind) && isUnder(place, root))
+    .map(({ place }) => String(depthBelow(dirname(place), root)));
   return {
     root,
     covering,
     hasAppFolders: Number(mostCommon(depths) ?? 2) >= 2,
-    decryption: isDecrypted ? 'inherited' : undefined,
+    files: manifests.map((each) => withNamesFromPath(each, root)),
+    decryption: covering === undefined || covering.decrypts === true ? 'inherited' : undefined,
   };
 }
 
-/** Chooses the root for a repository that has no apps yet. */
-function rootWithoutApps(applied: readonly DeployUnit[]): string {
-  const isUsual = applied.length === 0 || applied.some(({ path }) => isUnder(defaultRoot, path));
-  return isUsual ? defaultRoot : (applied[0]?.path ?? defaultRoot);
+/** Returns the directory pattern for an app's manifests: `kubernetes/apps/{namespace}/{app}/app`. */
+export function appDirectoryOf({ root, each, hasAppFolders }: AppLayout): string {
+  return join(root, '{namespace}', hasAppFolders ? '{app}' : '', each?.folder ?? '');
 }
 
 function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
@@ -158,10 +141,6 @@ function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
 }
 
 const appKinds = new Set(['HelmRelease', 'ExternalSecret', 'Deployment', 'StatefulSet']);
-
-export function isUnder(path: string, folder: string): boolean {
-  return folder === '' || path === folder || path.startsWith(`${folder}/`);
-}
 
 function depthBelow(path: string, folder: string): number {
   return path.slice(folder.length).split('/').filter(Boolean).length;

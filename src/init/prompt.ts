@@ -20,6 +20,8 @@ export interface Question<Answer> {
   readonly hint: string;
   /** The answer used for an empty line. Without a default, an answer is required. */
   readonly default?: string | undefined;
+  /** Why an answer is needed, for the error that `--yes` causes if there is no default. */
+  readonly required?: string;
   readonly read: (typed: string) => Checked<Answer> | Promise<Checked<Answer>>;
 }
 
@@ -40,6 +42,8 @@ export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'key' | '
 export interface Prompt {
   readonly say: (...lines: readonly string[]) => void;
   ask<Answer>(question: Question<Answer>): Promise<Answer>;
+  /** Whether the answers file has this key. */
+  hasAnswer(key: TextKey): boolean;
   /** Returns undefined if the user skipped the question. */
   askSecret<Answer>(question: SecretQuestion<Answer>): Promise<CheckedSecret<Answer> | undefined>;
   confirm(
@@ -81,15 +85,17 @@ export function openPrompt(options: PromptOptions): Prompt {
   const prepared = ({
     key,
     default: fallback,
-  }: Pick<Question<unknown>, 'key' | 'default'>): string | undefined => {
+    required = 'this question has no default',
+  }: Pick<Question<unknown>, 'key' | 'default' | 'required'>): string | undefined => {
     const answer = answers.values[key];
     if (answer !== undefined || !yes) return answer;
     if (fallback !== undefined) return fallback;
-    throw answers.invalid(key, 'an answer is required with --yes, because this question has no default');
+    throw answers.invalid(key, `an answer is required with --yes, because ${required}`);
   };
 
   return {
     say,
+    hasAnswer: (key) => answers.values[key] !== undefined,
     async ask(question) {
       const given = prepared(question);
       if (given !== undefined) {

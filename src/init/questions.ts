@@ -16,7 +16,7 @@ import { quote } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import { describeGitPermissions } from '../ports/git-permissions.ts';
-import type { VaultStore } from '../ports/survey.ts';
+import { isCommit } from './chart-source.ts';
 import type { GitRemote } from './configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';
 
@@ -55,26 +55,6 @@ export interface GitApp {
 type Values = ReadonlyMap<PropertyName, SecretValue>;
 
 const secretKey = (name: string): PropertyName => name as PropertyName;
-
-export async function askStore(
-  prompt: Prompt,
-  stores: readonly VaultStore[],
-): Promise<VaultStore | undefined> {
-  const [first, ...others] = stores;
-  if (first === undefined || others.length === 0) return first;
-  const nameOf = ({ namespace, name }: VaultStore): string =>
-    namespace === undefined ? name : `${namespace}/${name}`;
-  return prompt.ask({
-    key: 'store',
-    ask: 'Which secret store should Chatelaine manage?',
-    hint: `${stores.map((store) => `${nameOf(store)}: ${store.server}, ${store.paths.length} paths`).join('; ')}. Each installation manages one KV mount.`,
-    default: nameOf(first),
-    read: (typed) => {
-      const found = stores.find((store) => nameOf(store) === typed);
-      return found === undefined ? { wrong: `there is no store ${quote(typed)}` } : { answer: found };
-    },
-  });
-}
 
 export function askVaultAddress(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
@@ -319,11 +299,10 @@ export function askLogins(
   });
 }
 
-/** Asks where Flux should get the Helm chart. */
-export function askChart(prompt: Prompt, known: string | undefined): Promise<string> {
+export function askChart(prompt: Prompt, deployer: string, known: string | undefined): Promise<string> {
   return prompt.ask<string>({
     key: 'chart',
-    ask: 'Where should Flux get the Helm chart? (GitHub owner, oci:// URL or Git URL)',
+    ask: `Where should ${deployer} get the ${deployer === 'Helm' ? '' : 'Helm '}chart? (GitHub owner, oci:// URL or Git URL)`,
     hint: 'Enter the GitHub owner of the Chatelaine repository that you use: the OWNER in github.com/OWNER/chatelaine. If it has no published releases, enter the repository’s https:// URL.',
     default: known,
     read: (typed) => {
@@ -346,5 +325,21 @@ export function askImage(prompt: Prompt): Promise<string> {
       /^[a-z0-9][a-z0-9.:/_-]{0,200}:[\w][\w.-]{0,127}$/.test(typed)
         ? { answer: typed }
         : { wrong: 'enter an image name with a tag' },
+  });
+}
+
+/** A chart that follows a branch would be upgraded without its image, so only a commit or a release tag is accepted. */
+export function askChartRevision(prompt: Prompt, known: string | undefined): Promise<string | undefined> {
+  return prompt.ask<string | undefined>({
+    key: 'chartRevision',
+    ask: 'Which commit or tag did you build the image from?',
+    hint: 'The chart is pinned to it, so it must exist in that repository. To get the commit, run `git rev-parse HEAD` in your clone of Chatelaine.',
+    default: known ?? '',
+    read: (typed) => {
+      if (typed === '') return { answer: undefined };
+      return isCommit(typed) || /^v?\d+\.\d+[\w.+-]{0,60}$/.test(typed)
+        ? { answer: typed }
+        : { wrong: 'enter a full commit SHA, or a release tag such as v1.2.3' };
+    },
   });
 }

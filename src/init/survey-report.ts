@@ -2,8 +2,6 @@
 
 import { count, plural } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
-import type { AppLayout, Source } from './layout.ts';
-import type { Prompt } from './prompt.ts';
 
 /** The survey used when the cluster is unreachable. */
 export const emptySurvey: ClusterSurvey = {
@@ -19,33 +17,42 @@ export function isClusterReachable({ server }: ClusterSurvey): boolean {
   return server !== '';
 }
 
-export function reportRepository(
-  prompt: Prompt,
-  { root, covering }: AppLayout,
-  seen: {
-    readonly survey: ClusterSurvey;
-    readonly source: Source | undefined;
-    readonly remote: string | undefined;
-  },
-): void {
-  const { survey, source, remote } = seen;
-  const { say } = prompt;
-  if (remote === undefined)
-    say(
-      '  ▲ this clone has no remote, so the bot can’t open pull requests until you add `git` to its configuration',
-    );
-  if (!isClusterReachable(survey)) return;
-  if (survey.deployments === undefined) {
-    say(
-      '  ✗ Flux was not found in the cluster. The generated manifests require it: https://fluxcd.io/flux/installation',
-    );
-  } else if (covering === undefined) {
-    say(
-      `  ▲ no Flux Kustomization applies ${root} from ${remote ?? 'this repository'}. Add one, or the bot won’t be deployed`,
-    );
-  } else {
-    say(`  ✓ Flux applies ${root} from the branch ${source?.branch}`);
-  }
+/** Lists what must change in the cluster before the bot can manage secrets there. */
+export function findClusterBlockers(survey: ClusterSurvey, store: VaultStore | undefined): readonly string[] {
+  const { unsupportedSync, hasAdmissionPolicies } = survey;
+  const hasSeenStores = isClusterReachable(survey) && survey.unseen.length === 0;
+  const blockers = [
+    unsupportedSync !== undefined &&
+      `${unsupportedSync.next} Until then, the bot only reports Vault’s status and sends seal alerts.`,
+    unsupportedSync === undefined &&
+      hasSeenStores &&
+      store === undefined &&
+      'Create an External Secrets store that reads from Vault. See manifests/external-secrets for a sample.',
+    !hasAdmissionPolicies &&
+      'Upgrade Kubernetes to 1.30 or later, so that the bot can restart workloads and force syncs.',
+    store?.version === 'v1' && 'Enable versioning on the KV mount. The bot requires KV v2.',
+  ];
+  return blockers.filter((each) => each !== false);
+}
+
+/** Describes the cluster in general. Stores, Vault and the deployer are described separately. */
+export function describeCluster(survey: ClusterSurvey): readonly string[] {
+  const { server, namespaces, unseen, unsupportedSync, hasAdmissionPolicies } = survey;
+  return [
+    `  ✓ connected to the cluster at ${server}: ${count(namespaces.length, 'namespace')}`,
+    ...unseen.map((each) => `  ▲ ${each}`),
+    ...(unsupportedSync === undefined ? [] : [`  ✗ ${unsupportedSync.wrong}: ${unsupportedSync.evidence}`]),
+    ...(unsupportedSync === undefined && survey.hasVaultSecretsOperator === true
+      ? [
+          '  ▲ Vault Secrets Operator is not supported for delivering secrets. The bot only manages secrets that External Secrets syncs',
+        ]
+      : []),
+    ...(hasAdmissionPolicies
+      ? []
+      : [
+          '  ✗ this cluster doesn’t support ValidatingAdmissionPolicy (Kubernetes 1.30 or later), so the bot won’t restart workloads or force syncs',
+        ]),
+  ];
 }
 
 export function describeStore({
@@ -55,10 +62,16 @@ export function describeStore({
   server,
   mount = 'kv',
   version,
+  login,
   hasOwnAuthority,
 }: VaultStore): readonly string[] {
   return [
     `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} from ${server}, mount ${mount}`,
+    ...(login === undefined
+      ? [
+          '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable it, and the store stays as it is',
+        ]
+      : []),
     ...(version === 'v1'
       ? [
           '  ✗ that mount is KV v1, but the bot requires KV v2. Enable versioning on the mount, or use another one',

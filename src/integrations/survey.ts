@@ -17,10 +17,12 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names.ts';
 import type { ClusterSurvey, VaultPod } from '../ports/survey.ts';
+import { surveyArgoCd } from './argo-cd/survey.ts';
+import { findUnsupportedSync, hasVaultSecretsOperator } from './external-secrets/api-support.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
 import { listStores, withPaths } from './external-secrets/survey.ts';
 import { fluxDeployments } from './flux/deployments.ts';
-import { readGitSource, readKustomization } from './flux/objects.ts';
+import { readFluxStatus } from './flux/status.ts';
 import { readSnapshotJob } from './snapshots/survey.ts';
 import { findVaultPods } from './vault/pods.ts';
 import { isRunning } from './workloads/availability.ts';
@@ -32,8 +34,10 @@ export interface SurveyOptions {
   readonly log: Log;
 }
 
-/** Only reads, and never reads a Secret. */
+/** Its methods only read, and never read a Secret. */
 export interface Surveyor {
+  /** Sends any request with the user's credentials. */
+  readonly send: Send;
   /** Throws kubernetes-unreachable or kubernetes-denied if nothing at all can be read. */
   survey(call: Call): Promise<ClusterSurvey>;
   /**
@@ -54,6 +58,7 @@ export function openSurveyor({ access, version, clock, log }: SurveyOptions): Su
   const send = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });
   const api = createApi(send);
   return {
+    send,
     survey: (call) => survey({ api, send, server: connection.server }, call),
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),
@@ -84,33 +89,42 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
     kind: Parameters<typeof listIfInstalled>[1],
     read: (object: unknown) => Item | undefined,
   ) => listIfInstalled(send, kind, read, call);
-  const [namespaces, secrets, stores, kustomizations, sources, issuers, cronJobs, admission] =
-    await Promise.all([
-      orUnseen('Namespaces', list('Namespace', nameOf), []),
-      orUnseen(
-        'ExternalSecrets',
-        list('ExternalSecret', (object) => readExternalSecret(object)),
-        [],
-      ),
-      orUnseen('External Secrets stores', listStores(send, call), []),
-      orUnseen('Flux Kustomizations', list('Kustomization', readKustomization), []),
-      orUnseen('Flux sources', list('GitRepository', readGitSource), []),
-      orUnseen('Certificate issuers', list('ClusterIssuer', nameOf), []),
-      orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),
-      orUnseen(
-        'Admission policies',
-        undefinedIfMissing(api.discover('admissionregistration.k8s.io/v1', call)),
-        undefined,
-      ),
-    ]);
+  const [namespaces, secrets, stores, issuers, cronJobs, admission] = await Promise.all([
+    orUnseen('Namespaces', list('Namespace', nameOf), []),
+    orUnseen(
+      'ExternalSecrets',
+      list('ExternalSecret', (object) => readExternalSecret(object)),
+      [],
+    ),
+    orUnseen('External Secrets stores', listStores(send, call), []),
+    orUnseen('Certificate issuers', list('ClusterIssuer', nameOf), []),
+    orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),
+    orUnseen(
+      'Admission policies',
+      undefinedIfMissing(api.discover('admissionregistration.k8s.io/v1', call)),
+      undefined,
+    ),
+  ]);
+  const [unsupportedSync, hasOperator] = await Promise.all([
+    orUnseen('External Secrets API versions', findUnsupportedSync(api, call), undefined),
+    orUnseen('Vault Secrets Operator API versions', hasVaultSecretsOperator(api, call), false),
+  ]);
+  const unseenBefore = unseen.length;
+  const [flux, argoCd] = await Promise.all([
+    orUnseen('Flux Kustomizations and sources', readFluxStatus({ send }, call), undefined),
+    orUnseen('Argo CD Applications', surveyArgoCd({ send, api }, call), undefined),
+  ]);
   return {
     server,
+    unsupportedSync,
+    hasVaultSecretsOperator: hasOperator,
+    argoCd,
+    isDeployerUnknown: unseen.length > unseenBefore,
     namespaces: namespaces ?? [],
     stores: stores
       .map((store) => withPaths(store, secrets ?? []))
       .toSorted((one, other) => other.paths.length - one.paths.length),
-    deployments:
-      kustomizations && fluxDeployments({ state: 'installed', kustomizations, sources: sources ?? [] }),
+    deployments: flux?.state === 'installed' ? fluxDeployments(flux) : undefined,
     issuers: issuers ?? [],
     hasAdmissionPolicies: (Served.safeParse(admission).data?.resources ?? []).some(
       ({ name }) => name === 'validatingadmissionpolicies',

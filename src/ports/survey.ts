@@ -1,6 +1,9 @@
-/** The facts that `init` collects about a cluster. */
+/** The port through which `init` reaches a cluster with the user's own kubeconfig. */
 
-import type { Namespace, ObjectName, VaultPath } from '../core/names.ts';
+import type { Call } from '../core/call.ts';
+import type { Namespace, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
+import type { SecretValue } from '../core/secret-value.ts';
+import type { UnsupportedSync } from './cluster.ts';
 import type { Deployments } from './deployer.ts';
 import type { Replica } from './vault.ts';
 
@@ -11,8 +14,15 @@ export interface ClusterSurvey {
   readonly namespaces: readonly string[];
   /** The External Secrets stores that read from Vault or OpenBao, most used first. */
   readonly stores: readonly VaultStore[];
-  /** Absent if no deployer is installed. */
+  /** Set if the cluster has no External Secrets that the bot can use. */
+  readonly unsupportedSync?: UnsupportedSync | undefined;
+  readonly hasVaultSecretsOperator?: boolean;
+  /** What Flux deploys. Absent if Flux is not installed. */
   readonly deployments?: Deployments;
+  /** Absent if Argo CD is not installed. */
+  readonly argoCd?: ArgoCdSurvey | undefined;
+  /** Whether a deployer's objects couldn't be listed, so that it may be installed although it is absent here. */
+  readonly isDeployerUnknown?: boolean;
   /** The names of cert-manager's ClusterIssuers. */
   readonly issuers: readonly string[];
   /**
@@ -52,4 +62,57 @@ export interface VaultStore {
 export interface VaultPod extends Replica {
   /** The Kubernetes node that the pod runs on. */
   readonly node?: string;
+}
+
+export interface ArgoCdSurvey {
+  readonly deployments: Deployments;
+  /** Only the Applications that deploy to this cluster. */
+  readonly applications: readonly ArgoApplication[];
+  readonly generators: readonly DirectoryGenerator[];
+  /** Empty if they can't be listed. */
+  readonly projects: readonly ArgoProject[];
+}
+
+export interface ArgoApplication extends ObjectName {
+  readonly project: string;
+  readonly isAutomated: boolean;
+  /** The name of the ApplicationSet that generated it. */
+  readonly generatedBy?: string | undefined;
+  /** The names of the Applications and ApplicationSets that it manages. */
+  readonly children: readonly string[];
+}
+
+/** One directory pattern of an ApplicationSet's Git generator, with the settings of the set's template. */
+export interface DirectoryGenerator {
+  readonly set: ObjectName;
+  readonly pattern: string;
+  readonly project: string;
+  readonly isAutomated: boolean;
+  /** Whether the set also generates Applications for other clusters. */
+  readonly deploysElsewhere: boolean;
+}
+
+/** What an AppProject allows, as glob patterns. A pattern that starts with `!` denies what it matches. */
+export interface ArgoProject {
+  readonly namespace: string;
+  readonly name: string;
+  readonly sources: readonly string[];
+  /** The destination namespaces in this cluster. */
+  readonly namespaces: readonly string[];
+  /** The cluster-scoped kinds, as `GROUP/KIND`. */
+  readonly clusterKinds: readonly string[];
+}
+
+/** Creates the bot's own Secret. It never reads or replaces one. */
+export interface SecretCreator {
+  /** Uses a dry run to find out whether the Secret could be created. Throws only if the call was aborted. */
+  probe(secret: ObjectName, call: Call): Promise<'free' | 'exists' | 'denied' | 'unknown'>;
+  /** Also creates the namespace if it is missing. Throws kubernetes-conflict if the Secret exists. */
+  create(secret: SecretToCreate, call: Call): Promise<void>;
+}
+
+export interface SecretToCreate extends ObjectName {
+  readonly values: ReadonlyMap<PropertyName, SecretValue>;
+  /** Only used if the namespace has to be created. */
+  readonly namespaceLabels: Readonly<Record<string, string>>;
 }

@@ -75,9 +75,9 @@ const initFlags: readonly FlagSpec[] = [
 
 export const initSpec: CommandSpec = {
   name: 'init',
-  summary: 'Generate the Flux manifests that install the bot',
+  summary: 'Generate the manifests that install the bot',
   details: [
-    'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm. Run it in a clone of the repository that Flux applies, then run `chatelaine init vault`.',
+    'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm. Run it in a clone of the repository that Flux or Argo CD applies, then run `chatelaine init vault`. Exits with 1 if the installation is incomplete.',
   ],
   flags: initFlags,
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],

@@ -327,28 +327,17 @@ test('whoever stops at any question finds the repository as it was', async () =>
 });
 
 describe('what can’t be seen is told in one line, and the rest goes on', () => {
-  test.each<[string, { readonly env?: Record<string, string>; readonly files?: string }, string]>([
-    [
-      'no kubeconfig',
-      { env: { KUBECONFIG: '/nowhere' } },
-      'no kubeconfig was found. Pass one with --kubeconfig',
-    ],
-    ['no .sops.yaml', { files: '.sops.yaml' }, 'it has no .sops.yaml. Add one'],
-  ])('%s', async (_what, { env = {}, files: without }, line) => {
-    const all = Object.entries(homelabFiles({ recipient })).filter(([path]) => path !== without);
-    const laptop = await open({ files: Object.fromEntries(all) });
-    const { code, text } = await laptop.init(
-      { ...replies(), 'the admins': without ? people.admin : 'ada' },
-      { env },
-    );
-    expect(text).toContain(line);
-    expect(code).toBe(0);
+  test('no kubeconfig', async () => {
+    const laptop = await open();
+    const { code, text } = await laptop.init(replies(), { env: { KUBECONFIG: '/nowhere' } });
+    expect(text).toContain('no kubeconfig was found. Pass one with --kubeconfig');
+    expect(text).toContain(`incomplete. Left to do:\n  1. Check that Flux applies ${folder}/app.`);
+    expect(code).toBe(1);
     const files = await laptop.files();
     expect(configurationIn(files.get(`${folder}/app/helmrelease.yaml`)).vault.address).toBe(
-      without ? 'http://vault-active.security.svc:8200' : 'http://vault.security.svc:8200',
+      'http://vault.security.svc:8200',
     );
-    expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(without === undefined);
-    expect(text.includes('the tokens for the Secret chatelaine-tokens')).toBe(without !== undefined);
+    expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(true);
   });
 
   test('no rights in the cluster', async () => {
@@ -359,7 +348,8 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(text).toContain(
       'External Secrets stores couldn’t be listed: this kubeconfig doesn’t have permission to list them',
     );
-    expect(code).toBe(0);
+    expect(text).toContain('Check that Flux applies');
+    expect(code).toBe(1);
   });
 
   test('no pod of Vault: what to write, and where', async () => {
@@ -390,7 +380,9 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
 
   test('a wrong token is asked for again, and Slack may be left for later', async () => {
     const laptop = await open();
-    const { text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
+    const { code, text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
+    expect(code).toBe(1);
+    expect(text).toContain('name at least one admin');
     expect(text).toContain('✗ Slack rejected the bot token (Slack returned invalid_auth)');
     expect(text).toContain('the tokens for the Secret chatelaine-tokens');
     expect(text).not.toContain('xoxb-wrong');

@@ -1,18 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { buildFolder } from '../../playground/kubernetes/flux/build.ts';
-import type { Namespace } from '../../src/core/names.ts';
-import type { Checkout } from '../../src/init/checkout.ts';
-import type { AppLayout } from '../../src/init/layout.ts';
-import { readLayout } from '../../src/init/layout.ts';
-import { planFiles } from '../../src/init/plan.ts';
-import { chooseLocation } from '../../src/init/release.ts';
-import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
 import type { FluxStatus } from '../../src/integrations/flux/status.ts';
+import type { PlanInput } from './plan-site.ts';
+import { planSite, source } from './plan-site.ts';
 
-/* Repositories in miniature, in the shapes that homelabs have. The tree is built afterwards as Flux would. */
-
-const source = { url: 'https://github.com/homelab/cluster', branch: 'main' };
+/* Miniature Flux repositories. After `init` has planned its files, the simulated Flux builds the result. */
 
 const list = (resources: readonly string[], more = ''): string =>
   `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n${more}resources:\n${resources.map((each) => `  - ${each}\n`).join('')}`;
@@ -36,14 +29,14 @@ spec:
   sourceRef: { kind: GitRepository, name: home }
 `;
 
-/** Flux as it applies these folders from the repository, with or without the age key. */
+/** Flux as it applies these folders from the repository, with or without the age key. An entry is PATH or NAME=PATH. */
 function fluxOf(paths: readonly string[], decrypts = true): FluxStatus {
   const at = { namespace: 'flux-system', name: 'home' };
   const ready = { status: 'True', reason: '', message: '' };
-  const kustomizations = paths.map((path) => ({
+  const kustomizations = paths.map((entry) => ({
     ...at,
-    name: path.replaceAll('/', '-'),
-    path,
+    name: entry.split('=').at(-2) ?? entry.replaceAll('/', '-'),
+    path: entry.split('=').at(-1),
     source: { kind: 'GitRepository', ...at },
     inventory: [],
     components: [],
@@ -57,24 +50,19 @@ function fluxOf(paths: readonly string[], decrypts = true): FluxStatus {
   } as unknown as FluxStatus;
 }
 
-/** What a plan for a new release changes, and the repository with it. */
-function plan(files: Readonly<Record<string, string>>, flux: FluxStatus, name = 'chatelaine') {
-  const checkout: Checkout = { folder: '/clone', files: new Map(Object.entries(files)) };
-  const layout: AppLayout = readLayout(checkout, fluxDeployments(flux), source);
-  const changes = planFiles({
-    checkout,
-    layout,
-    location: chooseLocation(checkout, layout, name as Namespace),
-    chart: { url: 'oci://registry.example.org/chatelaine', version: '1.2.3' },
-    configuration: { vault: { address: 'http://vault.security.svc:8200' } },
-  });
-  const after = new Map([...checkout.files, ...changes.map(({ path, text }) => [path, text] as const)]);
+async function plan(
+  files: Readonly<Record<string, string>>,
+  flux: FluxStatus,
+  name = 'chatelaine',
+  more: Partial<PlanInput> = {},
+) {
+  const planned = await planSite({ files, flux, ...more, answers: { namespace: name, ...more.answers } });
   const build = (folder: string): readonly string[] =>
-    buildFolder({ commit: 'a'.repeat(40), files: after }, folder)
+    buildFolder({ commit: 'a'.repeat(40), files: planned.after }, folder)
       .filter(({ metadata }) => metadata.name === 'chatelaine')
       .map(({ kind, metadata }) => `${kind} ${metadata.namespace ?? ''}`.trim())
       .toSorted();
-  return { layout, build, after, changed: changes.map(({ path }) => path).toSorted() };
+  return { ...planned, build };
 }
 
 describe('where all apps of a namespace share a folder', () => {
@@ -89,8 +77,8 @@ describe('where all apps of a namespace share a folder', () => {
     'apps/media/sonarr.yaml': release('sonarr'),
   };
 
-  test('a new namespace gets a folder like the others, and the list above names it', () => {
-    const { changed, build, after } = plan(files, fluxOf(['apps']));
+  test('a new namespace gets a folder like the others, and the list above names it', async () => {
+    const { changed, build, after } = await plan(files, fluxOf(['apps']));
     expect(changed).toEqual([
       'apps/chatelaine/helmrelease.yaml',
       'apps/chatelaine/kustomization.yaml',
@@ -103,8 +91,8 @@ describe('where all apps of a namespace share a folder', () => {
     expect(after.get('apps/chatelaine/helmrelease.yaml')).toContain('interval: 30m');
   });
 
-  test('in one that is there it has a folder below, so that no name is taken twice', () => {
-    const { changed, build } = plan(files, fluxOf(['apps']), 'media');
+  test('in one that is there it has a folder below, so that no name is taken twice', async () => {
+    const { changed, build } = await plan(files, fluxOf(['apps']), 'media');
     expect(changed).toEqual([
       'apps/media/chatelaine/helmrelease.yaml',
       'apps/media/chatelaine/kustomization.yaml',
@@ -114,8 +102,9 @@ describe('where all apps of a namespace share a folder', () => {
     expect(build('apps')).toEqual(['HelmRelease media', 'OCIRepository media']);
   });
 
-  test('without the age key nothing encrypted may go there', () => {
-    expect(plan(files, fluxOf(['apps'], false)).layout.decryption).toBeUndefined();
+  test('without the age key nothing encrypted may go there', async () => {
+    expect((await plan(files, fluxOf(['apps'], false))).site.sopsFolder).toBeUndefined();
+    expect((await plan(files, fluxOf(['apps']))).site.sopsFolder).toBe('apps/chatelaine');
   });
 });
 
@@ -140,12 +129,9 @@ describe('where several clusters share a repository', () => {
     'components/namespace/namespace.yaml': namespace('replaced'),
   };
 
-  test('the files go to this one, and are written as its others are', () => {
-    const { changed, after, layout } = plan(files, fluxOf(['clusters/home/apps']));
-    expect(layout).toMatchObject({
-      root: 'clusters/home/apps',
-      each: { file: 'flux.yaml', folder: 'deploy' },
-    });
+  test('the files go to this one, and are written as its others are', async () => {
+    const { changed, after, site } = await plan(files, fluxOf(['clusters/home/apps']));
+    expect(site.appDirectory).toBe('clusters/home/apps/{namespace}/{app}/deploy');
     expect(changed).toEqual([
       'clusters/home/apps/chatelaine/chatelaine/deploy/helmrelease.yaml',
       'clusters/home/apps/chatelaine/chatelaine/deploy/kustomization.yaml',
@@ -176,9 +162,9 @@ describe('where each cluster refers to a base that they share', () => {
     'apps/home/kustomization.yaml': list(['../base/media']),
   };
 
-  test('the files go to this cluster’s own apps, and none to the base', () => {
-    const { changed, build, after, layout } = plan(files, fluxOf(['clusters/home', 'apps/home']));
-    expect(layout.hasAppFolders).toBe(false);
+  test('the files go to this cluster’s own apps, and none to the base', async () => {
+    const { changed, build, after, site } = await plan(files, fluxOf(['clusters/home', 'apps/home']));
+    expect(site.appDirectory).toBe('apps/home/{namespace}');
     expect(changed).toEqual([
       'apps/home/chatelaine/helmrelease.yaml',
       'apps/home/chatelaine/kustomization.yaml',
@@ -191,13 +177,13 @@ describe('where each cluster refers to a base that they share', () => {
     expect(after.get('apps/home/chatelaine/helmrelease.yaml')).toContain('interval: 30m');
   });
 
-  test('a namespace that the base makes isn’t made again', () => {
-    const { changed, build } = plan(files, fluxOf(['clusters/home', 'apps/home']), 'media');
+  test('a namespace that the base makes isn’t made again', async () => {
+    const { changed, build } = await plan(files, fluxOf(['clusters/home', 'apps/home']), 'media');
     expect(changed).not.toContain('apps/home/media/namespace.yaml');
     expect(build('apps/home')).toEqual(['HelmRelease media', 'OCIRepository media']);
   });
 
-  test('a base that has a folder for each app is followed, too', () => {
+  test('a base that has a folder for each app is followed, too', async () => {
     const deep = {
       ...files,
       'apps/base/kustomization.yaml': list(['media/jellyfin']),
@@ -206,37 +192,30 @@ describe('where each cluster refers to a base that they share', () => {
       'apps/home/kustomization.yaml': list(['../base']),
     };
     const all = Object.entries(deep).filter(([path]) => !(path in base));
-    const { layout, changed } = plan(Object.fromEntries(all), fluxOf(['clusters/home', 'apps/home']));
-    expect(layout).toMatchObject({ root: 'apps/home', hasAppFolders: true });
+    const { site, changed } = await plan(Object.fromEntries(all), fluxOf(['clusters/home', 'apps/home']));
+    expect(site.appDirectory).toBe('apps/home/{namespace}/{app}');
     expect(changed).toContain('apps/home/chatelaine/chatelaine/helmrelease.yaml');
   });
 });
 
-test('as long as nothing is published, the chart comes from Git and the image from who built it', () => {
-  const checkout: Checkout = { folder: '/clone', files: new Map() };
-  const layout = readLayout(checkout, undefined, source);
-  const image = 'registry.example.org:5000/chatelaine:0.1.0';
-  const changes = planFiles({
-    checkout,
-    layout,
-    location: chooseLocation(checkout, layout, 'chatelaine' as Namespace),
-    chart: { url: 'https://git.example.org/me/chatelaine', version: '0.1.0', image },
-    configuration: {},
-  });
-  const manifests = changes.map(
-    ({ text }) => parse(text) as { readonly kind: string; readonly spec: object },
-  );
+test.each([
+  ['f'.repeat(40), { commit: 'f'.repeat(40) }],
+  ['v0.1.0', { tag: 'v0.1.0' }],
+])('a chart from Git is pinned to the revision of the image: %s', async (revision, ref) => {
+  const url = 'https://git.example.org/me/chatelaine';
+  const chart = { url, version: '0.1.0', image: 'registry.example.org:5000/chatelaine:0.1.0', revision };
+  const { after } = await plan({}, fluxOf(['apps']), 'chatelaine', { chart });
+  const manifests = [...after.values()].map((text) => parse(text));
   expect(manifests.find(({ kind }) => kind === 'HelmRelease')?.spec).toMatchObject({
     chart: { spec: { chart: './manifests/chart', sourceRef: { kind: 'GitRepository', name: 'chatelaine' } } },
     values: { image: { repository: 'registry.example.org:5000/chatelaine', tag: '0.1.0' } },
   });
-  expect(manifests.find(({ kind }) => kind === 'GitRepository')?.spec).toMatchObject({
-    url: 'https://git.example.org/me/chatelaine',
-  });
+  const { spec } = manifests.find(({ kind }) => kind === 'GitRepository');
+  expect([spec.url, spec.ref]).toEqual([url, ref]);
 });
 
-test('in a new repository it follows the usual layout of Flux’ bootstrap', () => {
-  const { changed, build } = plan(
+test('in a new repository it follows the usual layout of Flux’ bootstrap', async () => {
+  const { changed, build } = await plan(
     { 'clusters/home/flux-system/kustomization.yaml': list([]) },
     fluxOf(['clusters/home']),
   );
@@ -247,4 +226,140 @@ test('in a new repository it follows the usual layout of Flux’ bootstrap', () 
     'clusters/home/chatelaine/chatelaine/ocirepository.yaml',
   ]);
   expect(build('clusters/home')).toEqual(['HelmRelease chatelaine', 'Namespace', 'OCIRepository chatelaine']);
+});
+
+const withOverlays = (app: string, at: string): Record<string, string> => ({
+  [`apps/${app}/base/kustomization.yaml`]: list(['release.yaml']),
+  [`apps/${app}/base/release.yaml`]: release(app),
+  [`apps/${app}/overlays/home/kustomization.yaml`]: list(['../../base'], `namespace: ${at}\n`),
+  [`clusters/home/${app}.yaml`]: fluxKustomization(app, `apps/${app}/overlays/home`, at),
+});
+
+describe('where each app has a base and an overlay for each cluster', () => {
+  const files = {
+    ...withOverlays('sonarr', 'media'),
+    ...withOverlays('wiki', 'docs'),
+    'clusters/home/kustomization.yaml': list(['sonarr.yaml', 'wiki.yaml']),
+  };
+  const units = [
+    'flux-system=clusters/home',
+    'sonarr=apps/sonarr/overlays/home',
+    'wiki=apps/wiki/overlays/home',
+  ];
+
+  test('the bot gets its own directory and Flux Kustomization', async () => {
+    const { changed, build, after, site } = await plan(files, fluxOf(units));
+    expect(changed).toEqual([
+      ...['helmrelease', 'kustomization', 'namespace', 'ocirepository'].map(
+        (name) => `apps/chatelaine/overlays/home/${name}.yaml`,
+      ),
+      'clusters/home/chatelaine.yaml',
+      'clusters/home/kustomization.yaml',
+    ]);
+    expect(build('clusters/home')).toEqual(['Kustomization flux-system']);
+    expect(parse(after.get('clusters/home/chatelaine.yaml') ?? '').spec).toEqual({
+      interval: '45m',
+      path: './apps/chatelaine/overlays/home',
+      prune: true,
+      sourceRef: { kind: 'GitRepository', name: 'home' },
+    });
+    expect(build(site.path)).toEqual(['HelmRelease chatelaine', 'Namespace', 'OCIRepository chatelaine']);
+    expect(site.appDirectory).toBe('apps/{app}/overlays/home');
+  });
+
+  test('a second run finds the installation and its namespace before it is pushed', async () => {
+    const { after } = await plan(files, fluxOf(units), 'keys');
+    const again = await plan(Object.fromEntries(after), fluxOf(units));
+    expect(again).toMatchObject({ changed: [], installation: { namespace: 'keys' } });
+  });
+
+  test('another cluster’s installation is left alone', async () => {
+    const away = { 'apps/chatelaine/overlays/away/release.yaml': `${release('chatelaine')}  chartRef: {}\n` };
+    const { installation, site } = await plan({ ...files, ...away }, fluxOf(units));
+    expect([installation, site.path]).toEqual([undefined, 'apps/chatelaine/overlays/home']);
+  });
+
+  test('if only the apps’ own directories are applied, nothing is planned', async () => {
+    await expect(plan(files, fluxOf(units.slice(1)))).rejects.toThrow(/belongs to another app/);
+  });
+});
+
+describe('where the repository has clusters, infrastructure and apps', () => {
+  const files = {
+    'clusters/home/apps.yaml': fluxKustomization('apps', 'apps/home', 'media'),
+    'clusters/home/infrastructure.yaml': fluxKustomization(
+      'infra',
+      'infrastructure/controllers',
+      'kube-system',
+    ),
+    ...Object.fromEntries(
+      ['cert-manager', 'traefik', 'vault'].map((name) => [
+        `infrastructure/controllers/${name}.yaml`,
+        release(name),
+      ]),
+    ),
+    'apps/base/podinfo/kustomization.yaml': list(['release.yaml'], 'namespace: podinfo\n'),
+    'apps/base/podinfo/release.yaml': release('podinfo'),
+    'apps/home/kustomization.yaml': list(['../base/podinfo']),
+  };
+  const flux = fluxOf(['flux-system=clusters/home', 'apps=apps/home', 'infra=infrastructure/controllers']);
+
+  test('the bot goes with the apps, even if there is more infrastructure', async () => {
+    expect((await plan(files, flux)).site.path).toBe('apps/home/chatelaine');
+  });
+
+  test.each([
+    [
+      'moves everything to one namespace',
+      { 'apps/home/kustomization.yaml': list(['../base/podinfo'], 'namespace: podinfo\n') },
+    ],
+    [
+      'renames everything',
+      { 'apps/home/kustomization.yaml': list(['../base/podinfo'], 'namePrefix: home-\n') },
+    ],
+    ['is applied by another cluster too', { 'clusters/away/apps.yaml': files['clusters/home/apps.yaml'] }],
+    [
+      'is applied with a tenant’s permissions',
+      { 'clusters/home/apps.yaml': `${files['clusters/home/apps.yaml']}  serviceAccountName: team\n` },
+    ],
+  ])('if the apps directory %s, the bot goes in the cluster’s own directory', async (_what, changes) => {
+    const { site, build } = await plan({ ...files, ...changes }, flux);
+    expect(site.path).toMatch(/^clusters\/home\/chatelaine/);
+    expect(build('clusters/home')).toEqual([
+      'HelmRelease chatelaine',
+      'Namespace',
+      'OCIRepository chatelaine',
+    ]);
+  });
+
+  test('the location answer overrides the choice, but must be a place that works', async () => {
+    const at = (location: string) => plan(files, flux, 'chatelaine', { answers: { location } });
+    expect((await at('./infrastructure/controllers/chatelaine/')).site.unit?.id.name).toBe('infra');
+    await expect(at('apps/base/podinfo')).rejects.toThrow(/enter one of: apps\/home\/chatelaine, /);
+  });
+});
+
+test('if two directories are equally likely, the user has to choose', async () => {
+  const files = { 'apps/wiki.yaml': release('wiki'), 'services/mail.yaml': release('mail') };
+  const flux = fluxOf(['apps', 'services']);
+  await expect(plan(files, flux)).rejects.toThrow(
+    /location: .* the location is unclear. Choose one of: apps\/chatelaine, services\/chatelaine/,
+  );
+  expect((await plan(files, flux, 'chatelaine', { answers: { location: '2' } })).site.path).toBe(
+    'services/chatelaine',
+  );
+});
+
+test('a namespace that is named like an app doesn’t put the bot in that app’s directory', async () => {
+  const files = {
+    'apps/kustomization.yaml': list(['vault/ks.yaml', 'wiki']),
+    'apps/vault/ks.yaml': fluxKustomization('vault', 'apps/vault/app', 'vault'),
+    'apps/vault/app/release.yaml': release('vault'),
+    'apps/wiki/release.yaml': release('wiki'),
+  };
+  const flux = fluxOf(['apps', 'vault=apps/vault/app']);
+  const { changed } = await plan(files, flux, 'vault');
+  expect(changed.filter((path) => path.startsWith('apps/vault/'))).toEqual([]);
+  const location = 'apps/vault/chatelaine';
+  await expect(plan(files, flux, 'vault', { answers: { location } })).rejects.toThrow(/enter one of/);
 });

@@ -85,7 +85,7 @@ describe.concurrent.each([
 
   test('init writes the manifests for a cluster', async () => {
     const world = await startWorld();
-    // Without .sops.yaml, init asks for no tokens, so it contacts only the mock cluster.
+    // Without .sops.yaml or createSecret, init asks for no tokens, so it contacts only the mock cluster.
     const { '.sops.yaml': _rules, ...files } = homelabFiles();
     const laptop = await openLaptop(world, {
       files,
@@ -97,7 +97,10 @@ describe.concurrent.each([
         `{ administrators: [${people.admin}], gitHost: gitea, chart: example }`,
       );
       const args = ['init', '--yes', '--answers', '../answers.yaml', '--kubeconfig', laptop.kubeconfig];
-      await run(join(folder, name, 'bin', 'chatelaine'), args, laptop.clone);
+      await expect(run(join(folder, name, 'bin', 'chatelaine'), args, laptop.clone)).rejects.toMatchObject({
+        code: 1,
+        stdout: expect.stringContaining('provide the tokens'),
+      });
       expect([...(await laptop.files()).keys()]).toContainEqual(
         expect.stringMatching(/chatelaine\/app\/helmrelease\.yaml$/),
       );

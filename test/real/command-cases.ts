@@ -12,6 +12,8 @@ export interface CommandCase {
   readonly runBy?: string;
 }
 
+const rehearsal = 'test/real/rehearsal-layouts.test.ts';
+
 const noNode = /does not have a host assigned/;
 
 /*
@@ -22,6 +24,20 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl get namespaces': {},
   'helm get manifest chatelaine -n ${} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -':
     { fill: [['chatelaine']] },
+  'helm upgrade --install chatelaine CHART --namespace ${} --create-namespace --values ${}': {
+    runBy: rehearsal,
+  },
+  'helm install ${} ${} --version ${} ${}': {
+    fill: [['trial', 'manifests/chart', '0.1.0', '--namespace trial --create-namespace --dry-run=client']],
+  },
+  'helm install ${} ${}/${} ${}': { runBy: rehearsal },
+  "git clone '${}' ${} && git -C ${} checkout ${}": { runBy: rehearsal },
+  'git rev-parse HEAD': { runBy: rehearsal },
+  'kubectl apply -f ${}': { fill: [['manifests/flux/namespace.yaml']] },
+  'kubectl delete secret ${} -n ${}': { runBy: rehearsal },
+  'bao auth enable -path=${} kubernetes': { fill: [['second']] },
+  'bao write ${} kubernetes_host=${}': { fill: [['auth/second/config', 'https://127.0.0.1:6443']] },
+  'bao write ${} ${} disable_local_ca_jwt=true': { runBy: rehearsal },
   'kubectl get rolebindings -n ${} -o wide': { fill: [['chatelaine']] },
   'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine': {},
   'kubectl describe quota -n ${}': { fill: [['vault-snapshots']] },

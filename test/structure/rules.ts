@@ -208,16 +208,21 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
   return [...misplaced, ...outside].map((each) => `${path} may not import ${each}`);
 };
 
-const writersOfValues = ['src/clients/vault/write.ts', 'src/clients/sops/write-secret.ts'];
+/** Creates the bot's own Secret with a user's kubeconfig. The running bot must have no way to reach it. */
+const secretCreator = 'src/clients/kubernetes/create-secret.ts';
+
+const writersOfValues = ['src/clients/vault/write.ts', 'src/clients/sops/write-secret.ts', secretCreator];
 
 /**
- * Only the two writers may open a `SecretValue`. The playground is exempt, because the next rule keeps that type out
+ * Only the writers may open a `SecretValue`. The playground is exempt, because the next rule keeps that type out
  * of it.
  */
-export const opensValues: Rule = ({ path, code }) => {
+export const opensValues: Rule = ({ path, code, imports }) => {
+  if (imports.includes(secretCreator) && path !== 'src/install.ts')
+    return [`${path} may not import ${secretCreator}`];
   if (writersOfValues.includes(path) || isIn(path, 'playground')) return [];
   const opens = /\.\s*open\s*\(|\[\s*['"`]open['"`]\s*\]/.test(code);
-  return opens ? [`${path} opens something: values are opened by their two writers only`] : [];
+  return opens ? [`${path} opens something: values are opened by their writers only`] : [];
 };
 
 /** Mock servers only see protocol data, so they must not import `SecretValue`. */

@@ -99,6 +99,12 @@ describe('the rules find what they are for', () => {
     ['part of a library', importsPackagesInTheirPlace, 'commands/x.ts', "import '@slack/web-api/dist/x';"],
     ['a value opened', opensValues, 'src/slack/x.ts', 'const text = value.open();'],
     ['a value opened by a name', opensValues, 'src/slack/x.ts', "const text = value['open']();"],
+    [
+      'the Secret writer outside init',
+      opensValues,
+      'src/app.ts',
+      "import './clients/kubernetes/create-secret.ts';",
+    ],
     ['a value opened beside its writer', opensValues, 'src/clients/vault/x.ts', 'log(value?.open());'],
     [
       'a stand-in with a value',

@@ -42,7 +42,8 @@ export const resources = {
     base: '/apis/secrets.hashicorp.com/v1beta1',
     plural: 'vaultdynamicsecrets',
   },
-  // This is read only with the user's own kubeconfig, before the bot is installed.
+  // These two are used only with the user's own kubeconfig, before the bot is installed.
+  AppProject: { base: '/apis/argoproj.io/v1alpha1', plural: 'appprojects' },
   Namespace: { base: '/api/v1', plural: 'namespaces' },
   // Reviews of the caller's own account, which anybody may create and which are not stored.
   SelfSubjectReview: { base: '/apis/authentication.k8s.io/v1', plural: 'selfsubjectreviews' },

@@ -43,8 +43,12 @@ export async function findUnsupportedSync(
   };
 }
 
+export async function hasVaultSecretsOperator(api: KubernetesApi, call: Call): Promise<boolean> {
+  return (await undefinedIfMissing(api.discover('secrets.hashicorp.com', call))) !== undefined;
+}
+
 async function explainAbsence(api: KubernetesApi, call: Call): Promise<UnsupportedSync> {
-  if ((await undefinedIfMissing(api.discover('secrets.hashicorp.com', call))) === undefined) {
+  if (!(await hasVaultSecretsOperator(api, call))) {
     const evidence = `the API server doesn’t serve ${externalSecretsGroup}`;
     return { wrong: 'External Secrets is not installed', evidence, next: install };
   }

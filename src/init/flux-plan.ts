@@ -1,56 +1,49 @@
 /** Plans the files that `init` writes to install Chatelaine with Flux. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
-import { isMap } from 'yaml';
+import type { Namespace } from '../core/names.ts';
 import type { Formatting } from '../proposals/manifests/formatting.ts';
-import { inferFormatting, writeManifest, writeYaml } from '../proposals/manifests/formatting.ts';
+import { inferFormatting, writeManifest } from '../proposals/manifests/formatting.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { addResource, kustomizationNames } from '../proposals/manifests/kustomization.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
-import {
-  applyEdits,
-  insertPair,
-  isRecord,
-  nodeAt,
-  readDocuments,
-  textOf,
-} from '../proposals/manifests/yaml.ts';
-import type { Chart } from './chart-source.ts';
-import { chartSource, imageValue } from './chart-source.ts';
+import { isRecord, textOf } from '../proposals/manifests/yaml.ts';
+import { isUnder, kustomizationAt, kustomizationsAbove, valueAt } from './applied.ts';
+import { chartSource, chartValues } from './chart-source.ts';
 import type { Checkout, NewFile } from './checkout.ts';
-import { compactStyle } from './compact-yaml.ts';
 import type { AppFile, AppLayout } from './layout.ts';
-import { commonManifest, isUnder } from './layout.ts';
-import type { ReleaseLocation } from './release.ts';
-import { releaseName, valueAt } from './release.ts';
+import { commonManifest } from './layout.ts';
+import { namespaceLabels, releaseName } from './release.ts';
+import type { PlannedChange, Release } from './site.ts';
 
-export interface PlanOptions {
+export interface PlanOptions extends Release {
   readonly checkout: Checkout;
   readonly layout: AppLayout;
-  readonly location: ReleaseLocation;
-  readonly chart: Chart;
-  readonly configuration: PlainMap;
-  /** The encrypted Secret, if one needs to be written. */
-  readonly secret?: NewFile | undefined;
+  readonly location: { readonly namespace: Namespace; readonly folder: string };
+  /** Whether something else already provides the namespace, so that it must not be defined again. */
+  readonly hasNamespace: boolean;
 }
 
-/** A file to write, with a one-line reason to show the user. */
-export interface PlannedChange extends NewFile {
-  readonly why: string;
-}
-
-/** Returns every file that must be written. Existing files are only extended with their missing parts. */
+/** Returns every file for a new installation that follows the layout. */
 export function planFiles(options: PlanOptions): readonly PlannedChange[] {
-  const { location, checkout, secret } = options;
-  const inFolder = [...releaseFiles(options), ...(secret === undefined ? [] : [secretChange(secret)])];
-  const names = inFolder.map(({ path }) => basename(path));
-  const planned = [...inFolder, ...ownKustomization(options, names), ...fluxChanges(options)];
-  const { release } = location;
-  if (release !== undefined) planned.push(...extendRelease(options, release));
-  return planned.filter(({ path, text }) => checkout.files.get(path) !== text);
+  const hasOwnNamespace = options.layout.each === undefined && needsNamespace(options);
+  return [...planFolder(options, hasOwnNamespace), ...fluxChanges(options)];
 }
 
-function secretChange(secret: NewFile): PlannedChange {
+/** Returns the files in the bot's own directory. */
+export function planFolder(options: PlanOptions, withNamespace: boolean): readonly PlannedChange[] {
+  const { layout, location, secret } = options;
+  const inFolder = [
+    ...releaseFiles(options),
+    ...(secret === undefined ? [] : [secretChange(secret)]),
+    ...(withNamespace ? [namespaceManifest(layout, location, location.folder)] : []),
+  ];
+  const names = inFolder.map(({ path }) => basename(path));
+  const namespace = layout.each === undefined ? location.namespace : undefined;
+  return [...inFolder, newKustomization(layout, location.folder, { namespace, names })];
+}
+
+export function secretChange(secret: NewFile): PlannedChange {
   return { ...secret, why: 'tokens and signing keys, encrypted according to your .sops.yaml' };
 }
 
@@ -64,7 +57,6 @@ function isFluxKustomization({ manifest }: AppFile): boolean {
 }
 
 function releaseFiles({ layout, location, chart, configuration }: PlanOptions): readonly PlannedChange[] {
-  if (location.release !== undefined) return [];
   const names = { namespace: location.namespace, app: releaseName };
   const neighbours = (kind: string): PlainMap =>
     commonManifest(
@@ -94,7 +86,7 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
         ...source.reference,
         interval: valueAt(usual, 'interval') ?? '1h',
         ...Object.fromEntries(inherited),
-        values: { config: compactStyle(configuration), ...imageValue(chart) },
+        values: chartValues({ chart, configuration }),
       },
     },
     styleOf(layout, 'HelmRelease'),
@@ -113,37 +105,27 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
   ];
 }
 
-/** Creates or updates the kustomization file in Chatelaine's own directory. */
-function ownKustomization(options: PlanOptions, names: readonly string[]): readonly PlannedChange[] {
-  const { checkout, layout, location } = options;
-  const known = kustomizationIn(checkout, location.folder);
-  if (known !== undefined) {
-    const text = names.reduce((file, name) => ({ ...file, text: addResource(file, name) }), known).text;
-    return [{ path: known.path, text, why: 'adds the new files' }];
-  }
-  // If an existing directory has no kustomization file, Flux already builds every file in it.
-  if (location.release !== undefined) return [];
-  const isSharedLayout = layout.each === undefined;
-  const resources = [...names, ...(isSharedLayout && needsNamespace(options) ? ['namespace.yaml'] : [])];
+export function newKustomization(
+  layout: Pick<AppLayout, 'files'>,
+  folder: string,
+  { namespace, names }: { readonly namespace?: Namespace | undefined; readonly names: readonly string[] },
+): PlannedChange {
   const manifest = {
     apiVersion: 'kustomize.config.k8s.io/v1beta1',
     kind: 'Kustomization',
-    ...(isSharedLayout ? { namespace: location.namespace } : {}),
-    resources: resources.map((name) => `./${name}`).toSorted(),
+    ...(namespace !== undefined && { namespace }),
+    resources: names.map((name) => `./${name}`).toSorted(),
   };
-  const path = join(location.folder, 'kustomization.yaml');
-  return [
-    { path, text: writeManifest(manifest, kustomizationStyle(layout)), why: 'lists the bot’s manifests' },
-  ];
+  const path = join(folder, 'kustomization.yaml');
+  return {
+    path,
+    text: writeManifest(manifest, kustomizationStyle(layout)),
+    why: 'lists the bot’s manifests',
+  };
 }
 
-function kustomizationStyle({ files }: AppLayout): Formatting {
+function kustomizationStyle({ files }: Pick<AppLayout, 'files'>): Formatting {
   return inferFormatting(files.filter((file) => file.kind === 'Kustomization' && !isFluxKustomization(file)));
-}
-
-function kustomizationIn({ files }: Checkout, folder: string): TextFile | undefined {
-  const path = kustomizationNames.map((name) => join(folder, name)).find((each) => files.has(each));
-  return path === undefined ? undefined : { path, text: files.get(path) ?? '' };
 }
 
 /**
@@ -152,55 +134,37 @@ function kustomizationIn({ files }: Checkout, folder: string): TextFile | undefi
  */
 function fluxChanges(options: PlanOptions): readonly PlannedChange[] {
   const { checkout, layout, location } = options;
-  if (location.release !== undefined) return [];
   const namespaceFolder = join(layout.root, location.namespace);
-  const list = kustomizationIn(checkout, namespaceFolder);
+  const top = layout.covering?.path ?? layout.root;
   const { each } = layout;
-  if (each === undefined) {
-    return list === undefined
-      ? newNamespace(options, location.folder)
-      : [addToKustomization(list, location.folder)];
-  }
+  if (each === undefined) return listAbove(checkout, location.folder, top);
+  const list = kustomizationAt(checkout.files, namespaceFolder);
   const own = fluxKustomization(options, join(namespaceFolder, releaseName, each.file));
   if (list !== undefined) return [own, addToKustomization(list, own.path)];
   // Don't add a kustomization file to an existing directory. Flux builds every file there now, and would then build
   // only the listed ones.
   const folderExists = [...checkout.files.keys()].some((path) => isUnder(path, namespaceFolder));
-  return folderExists
-    ? [own]
-    : [own, namespaceKustomization(options, own.path), ...newNamespace(options, namespaceFolder)];
-}
-
-/** Returns the Namespace manifest, and the entry for its directory in the parent kustomization file. */
-function newNamespace(options: PlanOptions, folder: string): readonly PlannedChange[] {
-  const { checkout, layout, location } = options;
-  const above = kustomizationAbove(checkout, layout, folder);
+  if (folderExists) return [own];
   return [
-    ...(needsNamespace(options) ? [namespaceManifest(layout, location, folder)] : []),
-    ...(above === undefined ? [] : [addToKustomization(above, folder)]),
+    own,
+    namespaceKustomization(options, own.path),
+    ...(needsNamespace(options) ? [namespaceManifest(layout, location, namespaceFolder)] : []),
+    ...listAbove(checkout, namespaceFolder, top),
   ];
 }
 
-function addToKustomization(list: TextFile, entry: string): PlannedChange {
+export function addToKustomization(list: TextFile, entry: string): PlannedChange {
   return {
     path: list.path,
     text: addResource(list, relative(dirname(list.path), entry)),
-    why: 'adds the new directory',
+    why: 'adds the bot',
   };
 }
 
-/** Finds the nearest kustomization file above a directory. Without one, Flux builds every directory that it finds. */
-function kustomizationAbove(
-  checkout: Checkout,
-  { root, covering }: AppLayout,
-  folder: string,
-): TextFile | undefined {
-  const top = covering?.path ?? root;
-  for (let at = dirname(folder); isUnder(at, top) && at !== '.'; at = dirname(at)) {
-    const found = kustomizationIn(checkout, at);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+/** Adds a file or directory to the nearest kustomization file above it, if there is one under `top`. */
+export function listAbove({ files }: Checkout, entry: string, top: string): readonly PlannedChange[] {
+  const [nearest] = kustomizationsAbove(files, entry, top);
+  return nearest === undefined ? [] : [addToKustomization(nearest, entry)];
 }
 
 /** Kustomization fields that are specific to one app, and so are never copied from neighbours. */
@@ -282,7 +246,8 @@ function namespaceKustomizations({ files, root }: AppLayout): readonly AppFile[]
  * Whether a Namespace manifest must be written. Some repositories create every namespace with a component, and a base
  * may already define this one.
  */
-function needsNamespace({ checkout, layout, location: { namespace } }: PlanOptions): boolean {
+function needsNamespace({ checkout, layout, location: { namespace }, hasNamespace }: PlanOptions): boolean {
+  if (hasNamespace) return false;
   if (layout.files.some((file) => file.kind === 'Namespace' && file.namespace === namespace)) return false;
   const own = join(layout.root, namespace);
   const namespaceFiles = [...checkout.files]
@@ -299,8 +264,8 @@ function needsNamespace({ checkout, layout, location: { namespace } }: PlanOptio
  * the key there.
  */
 export function needsAgeKey({ checkout, layout, location }: PlanOptions): boolean {
-  const isNew = kustomizationIn(checkout, join(layout.root, location.namespace)) === undefined;
-  if (layout.each === undefined || location.release !== undefined || !isNew) return false;
+  const isNew = kustomizationAt(checkout.files, join(layout.root, location.namespace)) === undefined;
+  if (layout.each === undefined || !isNew) return false;
   const common = commonManifest(namespaceKustomizations(layout), {
     namespace: location.namespace,
     app: releaseName,
@@ -308,7 +273,11 @@ export function needsAgeKey({ checkout, layout, location }: PlanOptions): boolea
   return 'namespace' in common && !('components' in common);
 }
 
-function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, folder: string): PlannedChange {
+function namespaceManifest(
+  layout: AppLayout,
+  { namespace }: PlanOptions['location'],
+  folder: string,
+): PlannedChange {
   const others = layout.files.filter(({ kind }) => kind === 'Namespace');
   const metadata = valueAt(commonManifest(others, { namespace, app: releaseName }), 'metadata');
   const manifest = {
@@ -317,7 +286,7 @@ function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, fo
     metadata: {
       ...(isRecord(metadata) ? metadata : {}),
       name: namespace,
-      labels: { 'pod-security.kubernetes.io/enforce': 'restricted' },
+      labels: namespaceLabels,
     },
   };
   return {
@@ -325,24 +294,4 @@ function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, fo
     text: writeManifest(manifest, inferFormatting(others)),
     why: 'a dedicated namespace, because anyone who can write Leases there can disrupt the bot',
   };
-}
-
-/** Adds the missing configuration sections to an existing HelmRelease, leaving every other byte unchanged. */
-function extendRelease(
-  { configuration }: PlanOptions,
-  { path, text, configuration: known }: NonNullable<ReleaseLocation['release']>,
-): readonly PlannedChange[] {
-  const missing = Object.entries(configuration).filter(([key]) => !(key in known));
-  if (missing.length === 0) return [];
-  const map = nodeAt(readDocuments(text)?.[0]?.contents, 'spec', 'values', 'config');
-  if (!isMap(map) || map.flow === true || map.items.length === 0) return [];
-  const lines = writeYaml(compactStyle(Object.fromEntries(missing)), inferFormatting([{ path, text }]));
-  const extended = applyEdits(text, [insertPair(text, map, lines)]);
-  return [
-    {
-      path,
-      text: extended,
-      why: `adds ${missing.map(([key]) => key).join(', ')}, and keeps your existing settings`,
-    },
-  ];
 }

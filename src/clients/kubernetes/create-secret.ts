@@ -1,0 +1,88 @@
+/**
+ * Creates the bot's own Secret with the user's kubeconfig, for `chatelaine init`.
+ *
+ * This is the only file in the Kubernetes client that opens secret values, and only `init` may import it. It can't
+ * read or replace a Secret. The API server's response repeats the values, so it is discarded.
+ */
+
+import type { Call } from '../../core/call.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import type { Namespace, ObjectName } from '../../core/names.ts';
+import type { SecretCreator } from '../../ports/survey.ts';
+import type { Send } from './request.ts';
+import { pathOf } from './resources.ts';
+
+export function openSecretCreator(send: Send): SecretCreator {
+  return {
+    async probe(secret, call) {
+      try {
+        await postSecret(send, { ...secret, data: {}, isDryRun: true }, call).catch(
+          async (error: unknown) => {
+            if (!isKnownError(error, 'kubernetes-missing')) throw error;
+            await postNamespace(send, { name: secret.namespace, labels: {}, isDryRun: true }, call);
+          },
+        );
+        return 'free';
+      } catch (error) {
+        if (!isRecoverable(error, call)) throw error;
+        if (error.code === 'kubernetes-conflict') return 'exists';
+        return error.code === 'kubernetes-denied' ? 'denied' : 'unknown';
+      }
+    },
+    async create({ namespace, name, values, namespaceLabels: labels }, call) {
+      const entries = [...values].map(([key, value]) => [key, Buffer.from(value.open()).toString('base64')]);
+      const post = () => postSecret(send, { namespace, name, data: Object.fromEntries(entries) }, call);
+      try {
+        await post().catch(async (error: unknown) => {
+          if (!isKnownError(error, 'kubernetes-missing')) throw error;
+          await postNamespace(send, { name: namespace, labels }, call);
+          await post();
+        });
+      } catch (error) {
+        throw isRecoverable(error, call) ? rewordForUser(error) : error;
+      }
+    },
+  };
+}
+
+interface SecretRequest extends ObjectName {
+  readonly data: Readonly<Record<string, string>>;
+  readonly isDryRun?: true;
+}
+
+async function postSecret(send: Send, { namespace, name, data, isDryRun }: SecretRequest, call: Call) {
+  // Secret is deliberately not among the client's kinds, so errors and logs name the namespace.
+  const where = { kind: 'Namespace', name: namespace } as const;
+  const body = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, type: 'Opaque', data };
+  const path = `${pathOf(where)}/secrets`;
+  await send({ ...creation(isDryRun), where, path, body, doing: `creating the Secret ${name}` }, call);
+}
+
+interface NamespaceRequest {
+  readonly name: Namespace;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly isDryRun?: true;
+}
+
+async function postNamespace(send: Send, { name, labels, isDryRun }: NamespaceRequest, call: Call) {
+  const where = { kind: 'Namespace' } as const;
+  const body = { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
+  const doing = `creating the namespace ${name}`;
+  await send({ ...creation(isDryRun), where, path: pathOf(where), body, doing }, call);
+}
+
+function creation(isDryRun: true | undefined) {
+  const query = { fieldManager: 'chatelaine', ...(isDryRun && { dryRun: 'All' }) };
+  return { method: 'POST', verb: 'create', query, isReadOnly: isDryRun } as const;
+}
+
+const reasons: Readonly<Record<string, string>> = {
+  'kubernetes-conflict': 'it was created in the meantime, and was not overwritten',
+  'kubernetes-denied': 'this kubeconfig doesn’t have permission',
+};
+
+/** The client's own errors are worded for the bot's ServiceAccount. */
+function rewordForUser({ code, doing, wrong, state }: ChatelaineError): ChatelaineError {
+  return new ChatelaineError({ code, doing, wrong: reasons[code] ?? wrong, state, next: 'Run init again.' });
+}

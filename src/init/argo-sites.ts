@@ -1,0 +1,296 @@
+/** Finds the places from which Argo CD would install the bot. */
+
+import { basename, join } from 'node:path/posix';
+import { matchesSegments } from '../core/directory-filter.ts';
+import type { Namespace, ObjectName } from '../core/names.ts';
+import type { DeployUnit } from '../ports/deployer.ts';
+import { deployerOf } from '../ports/deployer.ts';
+import type { ArgoApplication, DirectoryGenerator } from '../ports/survey.ts';
+import { inferFormatting, writeManifest } from '../proposals/manifests/formatting.ts';
+import { escapeForHelm } from '../proposals/manifests/helm-chart.ts';
+import type { TextFile } from '../proposals/manifests/kustomization.ts';
+import { textOf } from '../proposals/manifests/yaml.ts';
+import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile, valueAt } from './applied.ts';
+import type { ApplicationSettings } from './argo-application.ts';
+import {
+  applicationManifest,
+  applicationSource,
+  applicationValuesKeys,
+  argoDeploySteps,
+  canBeDependency,
+  wrapperChart,
+} from './argo-application.ts';
+import { projectBlockers } from './argo-project.ts';
+import { listAbove, newKustomization } from './flux-plan.ts';
+import { mostCommon } from './layout.ts';
+import { appDirectoryPattern, declarationPattern, fillPattern } from './path-patterns.ts';
+import { isSharedNamespace, releaseName } from './release.ts';
+import type { Release, Site, SiteContext, SitePlan } from './site.ts';
+import { ranks } from './site.ts';
+import type { ClassifiedUnit } from './unit-roles.ts';
+import { isInfrastructure } from './unit-roles.ts';
+
+interface Search extends SiteContext {
+  readonly namespace: Namespace;
+  readonly applications: readonly ArgoApplication[];
+}
+
+function startSearch(context: SiteContext, namespace: Namespace): Search {
+  const units = context.units.filter(({ unit }) => deployerOf(unit.id) === 'Argo CD');
+  return { ...context, units, namespace, applications: context.survey.argoCd?.applications ?? [] };
+}
+
+/** The sites haven't been verified yet. */
+export function findArgoSites(context: SiteContext, namespace: Namespace): readonly Site[] {
+  const search = startSearch(context, namespace);
+  const hosts = search.units.filter(({ role, tool }) => role !== 'app' && tool !== 'plugin');
+  return [
+    ...hosts.map((host) => parentSite(search, host)),
+    ...(context.survey.argoCd?.generators ?? []).flatMap(
+      (generator) => generatedSite(search, generator) ?? [],
+    ),
+  ];
+}
+
+/** Where nothing applies new Applications from Git, the file goes next to the others, to be applied with kubectl. */
+export function manualArgoSite(context: SiteContext, namespace: Namespace): Site {
+  const search = startSearch(context, namespace);
+  const others = [...context.checkout.files].flatMap(([path, text]) =>
+    objectsInFile({ path, text }).filter(isApplication),
+  );
+  const patterns = others
+    .map((each) => declarationPattern(each, undefined))
+    .filter(
+      (pattern) =>
+        !/(?:^|\/)templates\//.test(pattern) &&
+        !context.units.some(
+          ({ home, unit }) => (home ?? unit.path) !== '' && isUnder(pattern, home ?? unit.path),
+        ),
+    );
+  const pattern = mostCommon(patterns);
+  const isTypical = patterns.filter((each) => each === pattern).length > 1;
+  const path = fillPattern(pattern !== undefined && isTypical ? pattern : '{app}.yaml', namespace);
+  return {
+    ...siteAt(search, path),
+    isManual: true,
+    plan(release) {
+      const { isAutomated, ...plan } = planApplication(search, release, {
+        path,
+        siblings: search.applications,
+      });
+      return { ...plan, deploySteps: argoDeploySteps({ manualPath: path, isAutomated }) };
+    },
+  };
+}
+
+function siteAt({ namespace, units }: Search, path: string) {
+  const appDirectory = appDirectoryPattern(units);
+  return { deployer: 'Argo CD', path, namespace, rank: ranks.doubtful, apps: 0, appDirectory } as const;
+}
+
+function applicationNamed(
+  { applications }: Search,
+  { namespace, name }: ObjectName,
+): ArgoApplication | undefined {
+  return applications.find((each) => each.namespace === namespace && each.name === name);
+}
+
+/** An app of apps: an existing Application applies the bot's Application. */
+function parentSite(search: Search, host: ClassifiedUnit): Site {
+  const { checkout, applications } = search;
+  const parent = applicationNamed(search, host.unit.id);
+  const children = applications.filter((each) => each !== parent && parent?.children.includes(each.name));
+  const path = fillPattern(applicationPattern(host), search.namespace);
+  const neighbours = host.objects
+    .filter(isApplication)
+    .map((each) => ({ path: each.path, text: checkout.files.get(each.path) ?? '' }));
+  const isForApps = children.length > 0 && !host.objects.some(isWorkload);
+  return {
+    ...siteAt(search, path),
+    unit: host.unit,
+    apps: children.length,
+    rank: isForApps && !isInfrastructure(path) ? ranks.withApps : ranks.doubtful,
+    plan(release) {
+      const siblings = children.length > 0 ? children : [parent].filter((each) => each !== undefined);
+      const { changes, isAutomated, ...plan } = planApplication(search, release, {
+        path,
+        siblings,
+        neighbours,
+      });
+      return {
+        ...plan,
+        changes:
+          host.tool === 'helm'
+            ? changes.map((change) => ({ ...change, text: escapeForHelm(change.text) }))
+            : [...changes, ...(host.tool === 'kustomize' ? listAbove(checkout, path, host.unit.path) : [])],
+        deploySteps: argoDeploySteps({ isAutomated: isAutomated && parent?.isAutomated === true }),
+      };
+    },
+  };
+}
+
+/** Applications in a base that other clusters share aren't followed: the new file stays under the parent's own path. */
+function applicationPattern({ unit, tool, objects }: ClassifiedUnit): string {
+  const patterns = objects
+    .filter((each) => isApplication(each) && each.name !== unit.id.name)
+    .map((each) => declarationPattern(each, textOf(valueAt(each.plain, 'spec', 'destination', 'namespace'))))
+    .filter((pattern) => isUnder(pattern, unit.path));
+  return mostCommon(patterns) ?? join(unit.path, tool === 'helm' ? 'templates' : '', '{app}.yaml');
+}
+
+interface NewApplication {
+  readonly path: string;
+  readonly name?: string;
+  /** The Applications whose namespace, project and sync policy the new one follows. */
+  readonly siblings: readonly Pick<ArgoApplication, 'namespace' | 'project' | 'isAutomated'>[];
+  readonly neighbours?: readonly TextFile[];
+}
+
+function planApplication(
+  { survey, namespace }: Search,
+  release: Release,
+  { path, name = releaseName, siblings, neighbours = [] }: NewApplication,
+): Omit<SitePlan, 'deploySteps'> & Pick<ApplicationSettings, 'isAutomated'> {
+  const projects = survey.argoCd?.projects ?? [];
+  const needs = { url: applicationSource(release.chart).repoURL, namespace, installsChart: true };
+  const used = siblings.map((each) => each.project).filter((each) => !each.includes('{{'));
+  const permitting = used.filter((each) => projectBlockers(projects, each, needs).length === 0);
+  const namespaces = [...siblings, ...projects.slice(0, 1)].map((each) => each.namespace);
+  const settings: ApplicationSettings = {
+    name,
+    argoNamespace: mostCommon(namespaces) ?? 'argocd',
+    project: mostCommon(permitting.length > 0 ? permitting : used) ?? 'default',
+    isAutomated: siblings.filter((each) => each.isAutomated).length >= siblings.length / 2,
+    namespace,
+    isNamespaceShared: isSharedNamespace(survey, namespace),
+  };
+  const text = writeManifest(applicationManifest(release, settings), inferFormatting(neighbours));
+  return {
+    changes: [{ path, text, why: 'the Application with the bot’s configuration' }],
+    values: { path, keys: applicationValuesKeys },
+    blockers: projectBlockers(projects, settings.project, needs),
+    isAutomated: settings.isAutomated,
+  };
+}
+
+/** A directory for which an ApplicationSet generates an Application. */
+function generatedSite(search: Search, generator: DirectoryGenerator): Site | undefined {
+  const { set, deploysElsewhere } = generator;
+  const siblings = search.units.filter(
+    ({ unit }) => applicationNamed(search, unit.id)?.generatedBy === set.name,
+  );
+  const folder = generatedFolder(search, generator, siblings);
+  const unit = predictUnit(search, generator, folder, siblings);
+  if (unit === undefined || unit.tool === 'plugin') return undefined;
+  return {
+    ...siteAt(search, unit.path),
+    unit,
+    apps: siblings.length,
+    rank: deploysElsewhere || isInfrastructure(unit.path) ? ranks.doubtful : ranks.withApps,
+    plan: (release) => planGenerated(search, release, { generator, unit }),
+  };
+}
+
+/** The last wildcard stands for the app. An earlier one stands for the namespace, or else for what other apps have there. */
+function generatedFolder(
+  { namespace }: Search,
+  { pattern }: DirectoryGenerator,
+  siblings: readonly ClassifiedUnit[],
+): string {
+  const segments = pattern.split('/');
+  const last = segments.findLastIndex((segment) => segment.includes('*'));
+  const filled = segments.map((segment, index) => {
+    if (index === last) return segment.replace(/\*+/, releaseName);
+    if (!segment.includes('*')) return segment;
+    const seen = siblings.map(({ unit }) => {
+      const name = unit.path.split('/')[index] ?? '';
+      return name === unit.defaultNamespace ? namespace : name;
+    });
+    return mostCommon(seen) ?? namespace;
+  });
+  return filled.join('/');
+}
+
+/** The template may build a subdirectory of the generated one, such as an overlay. */
+function predictUnit(
+  { survey, source }: Search,
+  { set, pattern }: DirectoryGenerator,
+  folder: string,
+  siblings: readonly ClassifiedUnit[],
+): DeployUnit | undefined {
+  const suffixes = siblings.flatMap(({ unit: { path } }) => {
+    const generated = [path, ...foldersAbove(path)].find((each) => matchesSegments(pattern, each));
+    return generated === undefined ? [] : path.slice(generated.length);
+  });
+  const path = `${folder}${mostCommon(suffixes) ?? ''}`;
+  if (source === undefined || !folder.includes(releaseName)) return undefined;
+  const coverage = survey.argoCd?.deployments.coverageOf({ ...source, path: join(path, 'Chart.yaml') });
+  if (coverage?.state !== 'covered') return undefined;
+  const { id, path: built } = coverage.unit;
+  return id.kind === 'ApplicationSet' && id.name === set.name && built === path ? coverage.unit : undefined;
+}
+
+/**
+ * Writes a chart if the generated Application can install it in the bot's namespace. Otherwise the directory gets an
+ * Application of its own, whose name must differ from the generated one.
+ */
+function planGenerated(
+  search: Search,
+  release: Release,
+  { generator, unit }: { readonly generator: DirectoryGenerator; readonly unit: DeployUnit },
+): SitePlan {
+  const { namespace, survey } = search;
+  const { set, project, isAutomated } = generator;
+  const projects = survey.argoCd?.projects ?? [];
+  const deploySteps = argoDeploySteps({ isAutomated });
+  const buildsChart = unit.tool === 'auto' || unit.tool === 'helm';
+  if (buildsChart && canBeDependency(release.chart) && unit.defaultNamespace === namespace) {
+    return {
+      changes: [...wrapperChart(unit.path, release, namespace), ...emptyValueFiles(search, unit)],
+      values: { path: join(unit.path, 'values.yaml'), keys: [releaseName, 'config'] },
+      deploySteps,
+      blockers: projectBlockers(projects, project, { namespace, installsChart: true }),
+    };
+  }
+  const path = join(unit.path, unit.tool === 'helm' ? 'templates' : '', 'application.yaml');
+  const siblings = [{ namespace: set.namespace, project, isAutomated }];
+  const {
+    changes,
+    values,
+    blockers = [],
+  } = planApplication(search, release, { path, name: `${releaseName}-bot`, siblings });
+  return {
+    changes: [...changes, ...buildFiles(search, unit, basename(path))],
+    values,
+    deploySteps,
+    blockers: [
+      ...blockers,
+      ...projectBlockers(projects, project, { namespace: set.namespace, installsChart: false }),
+    ],
+  };
+}
+
+/** Returns the files that the template's build tool requires, for a directory with a single manifest. */
+function buildFiles(search: Search, unit: DeployUnit, name: string): SitePlan['changes'] {
+  if (unit.tool === 'kustomize') return [newKustomization({ files: [] }, unit.path, { names: [name] })];
+  if (unit.tool !== 'helm') return [];
+  const text = `apiVersion: v2\nname: ${releaseName}\nversion: 1.0.0\n`;
+  const chart = { path: join(unit.path, 'Chart.yaml'), text, why: 'the ApplicationSet expects a chart' };
+  return [chart, ...emptyValueFiles(search, unit, true)];
+}
+
+/** Helm fails if a value file that the template names is missing. */
+function emptyValueFiles(
+  { checkout }: Search,
+  { path, valueFiles = [] }: DeployUnit,
+  withDefault = false,
+): SitePlan['changes'] {
+  return valueFiles
+    .filter(
+      (file) =>
+        !checkout.files.has(file) &&
+        !file.includes('{{') &&
+        (withDefault || file !== join(path, 'values.yaml')),
+    )
+    .map((file) => ({ path: file, text: '{}\n', why: 'the ApplicationSet expects this value file' }));
+}

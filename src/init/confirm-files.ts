@@ -1,0 +1,56 @@
+/** Shows the planned files, and writes them after confirmation. */
+
+import { count } from '../core/text.ts';
+import type { Checkout } from './checkout.ts';
+import { writeFiles } from './checkout.ts';
+import type { Prompt } from './prompt.ts';
+import type { PlannedChange } from './site.ts';
+
+/**
+ * Shows the planned changes, and writes them if the user confirms. Returns whether the repository is now up to date.
+ */
+export async function confirmAndWrite(
+  prompt: Prompt,
+  checkout: Checkout,
+  changes: readonly PlannedChange[],
+): Promise<boolean> {
+  if (changes.length === 0) {
+    prompt.say('', '✓ All files are up to date.');
+    return true;
+  }
+  prompt.say('', `Files to write in ${checkout.folder}:`);
+  for (const { path, text, why } of changes) {
+    const before = checkout.files.get(path);
+    prompt.say(`  ${before === undefined ? 'new' : 'changed'}  ${path}: ${why}`);
+    if (before !== undefined) prompt.say(...describeDifference(before, text).map((line) => `      ${line}`));
+  }
+  const isWanted = await prompt.confirm({
+    key: 'write',
+    ask: 'Write these files?',
+    hint: 'Nothing is committed or pushed, so you can review the changes with Git first.',
+    default: true,
+  });
+  if (!isWanted) {
+    prompt.say('', 'Nothing was written.');
+    return false;
+  }
+  writeFiles(checkout, changes);
+  prompt.say('', `✓ Wrote ${count(changes.length, 'file')}.`);
+  return true;
+}
+
+/**
+ * Returns a minimal diff with + and - markers. It only trims the common start and end, which is enough because `init`
+ * changes one region of each file.
+ */
+function describeDifference(before: string, after: string): readonly string[] {
+  const [old, now] = [before.split('\n'), after.split('\n')];
+  let start = 0;
+  while (start < Math.min(old.length, now.length) && old[start] === now[start]) start += 1;
+  let end = 0;
+  while (end < Math.min(old.length, now.length) - start && old.at(-1 - end) === now.at(-1 - end)) end += 1;
+  return [
+    ...old.slice(start, old.length - end).map((line) => `- ${line}`),
+    ...now.slice(start, now.length - end).map((line) => `+ ${line}`),
+  ];
+}

@@ -1,0 +1,84 @@
+/** Tells the user what is left to do after `init`. */
+
+import type { Configuration } from '../config/schema.ts';
+import type { Chart } from './chart-source.ts';
+import type { Prompt } from './prompt.ts';
+import { tokensSecretName } from './release.ts';
+import type { SitePlan } from './site.ts';
+
+export interface Outcome {
+  readonly plan: SitePlan;
+  /** Undefined if the installation keeps its values where `init` can't read them. */
+  readonly configuration: Configuration | undefined;
+  readonly chart: Chart;
+  /** The problems that were found along the way, each with its fix. */
+  readonly blockers: readonly string[];
+  readonly hasTokens: boolean;
+  /** Whether a new Secret was stored without the Git credentials that the configuration refers to. */
+  readonly lacksGitToken: boolean;
+  readonly hasOwnAuthority: boolean;
+  readonly isRunning: boolean;
+  /** The command that runs `init` again. */
+  readonly command: string;
+}
+
+/** Returns whether the installation is complete, apart from the steps that every installation ends with. */
+export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
+  const { values } = outcome.plan;
+  const blockers = [...outcome.blockers, ...(outcome.plan.blockers ?? []), ...missingSettings(outcome)];
+  const steps = [...blockers, ...missingReplicas(outcome), ...usualSteps(outcome)];
+  prompt.say(
+    '',
+    blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Left to do:',
+    ...steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`),
+    '',
+    `The bot’s configuration is under \`config\` in ${values.path}. See docs/configuration.md for all keys.`,
+  );
+  return blockers.length === 0;
+}
+
+function missingSettings(outcome: Outcome): readonly string[] {
+  const { configuration, chart, hasTokens, lacksGitToken, hasOwnAuthority, plan } = outcome;
+  const isUnpinned = chart.image !== undefined && chart.revision === undefined;
+  const missing = [
+    !hasTokens &&
+      `Run init again and provide the tokens for the Secret ${tokensSecretName}. The bot can’t start without it. Without SOPS, let init create it in the cluster (createSecret: true in an answers file).`,
+    lacksGitToken &&
+      `Add the Git credentials to the Secret ${tokensSecretName}, or remove \`git\` from the configuration.`,
+    configuration?.grants.length === 0 &&
+      'Run init again and name at least one admin. Until then, no one can use the bot.',
+    hasOwnAuthority &&
+      configuration !== undefined &&
+      configuration.vault.caFile === undefined &&
+      `Mount Vault’s CA certificate with the chart’s volumes and volumeMounts, and set vault.caFile in ${plan.values.path}.`,
+    isUnpinned &&
+      'Pin the chart to the commit that you built the image from. It now follows main, so it would be upgraded without its image. See docs/upgrading.md.',
+  ];
+  return missing.filter((each) => each !== false);
+}
+
+/** A Service URL reaches one node at a time, so the bot needs each node's own URL to find a sealed one. */
+function missingReplicas({ configuration, plan: { values } }: Outcome): readonly string[] {
+  if (configuration === undefined || configuration.vault.replicas.length > 0) return [];
+  return [
+    [
+      `List your Vault nodes, so that the bot can detect a sealed one. In ${values.path}, under ${values.keys.join('.')}.vault, add:`,
+      'replicas:',
+      `  - { name: vault, address: ${configuration.vault.address} }`,
+      'This example is for a single node. If you have several, list each with its own URL, such as http://vault-0.vault-internal.security.svc:8200.',
+    ].join('\n'),
+  ];
+}
+
+/** If the bot is already running, the doctor reports any missing Vault setup instead. */
+function usualSteps({ command, isRunning, plan, configuration }: Outcome): readonly string[] {
+  return [
+    ...(isRunning
+      ? []
+      : [
+          `Create the bot’s Vault policy and role. This command shows the changes, and applies them if you confirm:\n${command} vault`,
+        ]),
+    ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
+    `In Slack, run /invite @chatelaine in ${configuration?.alerts === undefined ? 'a' : 'the alerts'} channel, then run /vault doctor.`,
+  ];
+}

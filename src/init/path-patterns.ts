@@ -1,0 +1,37 @@
+/** Generalises the paths of existing apps, so that new files can follow them. */
+
+import { basename, dirname, join } from 'node:path/posix';
+import type { Namespace } from '../core/names.ts';
+import type { BuiltObject } from './applied.ts';
+import { mostCommon } from './layout.ts';
+import { releaseName } from './release.ts';
+import type { ClassifiedUnit } from './unit-roles.ts';
+import { isInfrastructure } from './unit-roles.ts';
+
+/** Returns the bot's path for a pattern such as `apps/{namespace}/{app}`. */
+export function fillPattern(pattern: string, namespace: Namespace): string {
+  return pattern.replaceAll('{namespace}', namespace).replaceAll('{app}', releaseName);
+}
+
+/**
+ * Returns the path pattern of a file that declares an app's unit: `clusters/home/{app}.yaml` or `apps/{app}/ks.yaml`.
+ * If the file isn't named after the app, the pattern is for a new file next to it.
+ */
+export function declarationPattern({ path, name }: BuiltObject, namespace: string | undefined): string {
+  const folders = dirname(path).split('/');
+  const at = folders.lastIndexOf(name);
+  const folder = folders
+    .map((segment, index) => (index === at ? '{app}' : segment === namespace ? '{namespace}' : segment))
+    .join('/');
+  const file = basename(path);
+  if (file.includes(name)) return join(folder, file.replace(name, '{app}'));
+  return join(folder, at < 0 ? '{app}.yaml' : file);
+}
+
+/** Returns the directory pattern for an app's manifests, if most apps have a unit of their own. */
+export function appDirectoryPattern(units: readonly ClassifiedUnit[]): string | undefined {
+  const patterns = units.flatMap(({ pattern, tool }) =>
+    pattern === undefined ? [] : join(pattern, tool === 'helm' ? 'templates' : ''),
+  );
+  return mostCommon(patterns.filter((each) => !isInfrastructure(each))) ?? mostCommon(patterns);
+}

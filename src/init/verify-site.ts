@@ -1,0 +1,116 @@
+/** Checks that the deployer would apply the bot's files, by building the repository with the planned changes. */
+
+import { basename, dirname } from 'node:path/posix';
+import { formatObjectName, Namespace } from '../core/names.ts';
+import type { DeployUnit } from '../ports/deployer.ts';
+import { deployerOf, unitKindOf } from '../ports/deployer.ts';
+import { kustomizationNames } from '../proposals/manifests/kustomization.ts';
+import { plainDocuments } from '../proposals/manifests/yaml.ts';
+import type { BuiltObject, BuiltUnit, Files } from './applied.ts';
+import {
+  buildUnits,
+  declaredPath,
+  isFluxUnit,
+  isUnder,
+  kustomizationsAbove,
+  objectsInFile,
+  valueAt,
+} from './applied.ts';
+import type { NewFile } from './checkout.ts';
+import { releaseName } from './release.ts';
+import type { Site, SiteContext, SitePlan } from './site.ts';
+
+export function describeUnit({ id }: DeployUnit): string {
+  return `the ${deployerOf(id)} ${unitKindOf(id)} ${formatObjectName(id)}`;
+}
+
+/** Returns the reason why the plan wouldn't install the bot, as a sentence without its full stop. */
+export async function findSiteProblem(
+  context: SiteContext,
+  site: Site,
+  { changes, values }: SitePlan,
+): Promise<string | undefined> {
+  const { files: before } = context.checkout;
+  const added = changes.filter(({ path }) => !before.has(path));
+  const intruding = findIntrusion(context, added);
+  if (intruding !== undefined || site.isManual) return intruding;
+  if (site.unit === undefined) return `nothing in this cluster is known to apply ${site.path}`;
+  const files = new Map([...before, ...changes.map(({ path, text }) => [path, text] as const)]);
+  if (values.keys[0] === releaseName)
+    return site.unit.path === dirname(values.path) ? undefined : `nothing builds ${site.path} as a chart`;
+  const built = await buildWithDeclared(files, site.unit);
+  const paths = [values.path, ...added.filter(({ text }) => /^kind:/m.test(text)).map(({ path }) => path)];
+  const problems = paths
+    .filter((path) => !kustomizationNames.includes(basename(path)))
+    .map((path) => findFileProblem(files, built, { path, site }));
+  return problems.find((each) => each !== undefined) ?? findDropped(context, built);
+}
+
+/** Builds a unit, and the bot's own Flux Kustomization if that unit declares it. */
+export async function buildWithDeclared(files: Files, unit: DeployUnit): Promise<readonly BuiltUnit[]> {
+  const built = await buildUnits(files, [unit]);
+  const declared = built
+    .flatMap(({ objects }) => objects)
+    .filter(
+      (object) => isFluxUnit(object) && object.name === releaseName && declaredPath(object) !== unit.path,
+    );
+  return [
+    ...built,
+    ...(await buildUnits(
+      files,
+      declared.map((object) => declaredUnit(object, unit)),
+    )),
+  ];
+}
+
+function declaredUnit(object: BuiltObject, { id }: DeployUnit): DeployUnit {
+  const spec = valueAt(object.plain, 'spec');
+  return {
+    id: { namespace: Namespace.safeParse(object.namespace).data ?? id.namespace, name: releaseName },
+    path: declaredPath(object),
+    targetNamespace: Namespace.safeParse(valueAt(spec, 'targetNamespace')).data,
+    decrypts: valueAt(spec, 'decryption', 'provider') === 'sops',
+  };
+}
+
+function findIntrusion({ units }: SiteContext, added: readonly NewFile[]): string | undefined {
+  // A unit that builds the repository root doesn't own every directory.
+  const owner = units.find(
+    ({ home = '', unit }) =>
+      home !== '' && unit.id.name !== releaseName && added.some(({ path }) => isUnder(path, home)),
+  );
+  return owner && `${owner.home} belongs to ${describeUnit(owner.unit)}`;
+}
+
+function findFileProblem(
+  files: Files,
+  built: readonly BuiltUnit[],
+  { path, site }: { readonly path: string; readonly site: Site },
+): string | undefined {
+  const builder = built.findLast((each) => each.files.some((file) => file.path === path));
+  if (builder === undefined) return `${describeUnit(site.unit as DeployUnit)} doesn’t pick up ${path}`;
+  const renaming = kustomizationsAbove(files, path, builder.unit.path).find(({ text }) =>
+    ['namePrefix', 'nameSuffix'].some((key) => valueAt(plainDocuments(text)?.[0], key) !== undefined),
+  );
+  if (renaming !== undefined) return `${renaming.path} renames its resources`;
+  const forced = builder.files.find((file) => file.path === path)?.namespace;
+  const [object] = objectsInFile({ path, text: files.get(path) ?? '' });
+  const wanted = requiredNamespace(object, site);
+  return forced === undefined || wanted === undefined || forced === wanted
+    ? undefined
+    : `${describeUnit(builder.unit)} moves ${path} to the namespace ${forced}`;
+}
+
+/** A Flux Kustomization works in any namespace. An Application must stay in the namespace that Argo CD watches. */
+function requiredNamespace(object: BuiltObject | undefined, site: Site): string | undefined {
+  if (object !== undefined && isFluxUnit(object)) return undefined;
+  return object?.kind === 'Application' ? object.namespace : site.namespace;
+}
+
+/** Threat: a new kustomization file hides manifests that were built without one, and the deployer prunes them. */
+function findDropped({ units }: SiteContext, [after]: readonly BuiltUnit[]): string | undefined {
+  const before = units.find(({ unit }) => unit === after?.unit);
+  const kept = new Set(after?.files.map(({ path }) => path));
+  const dropped = before?.files.find(({ path }) => !kept.has(path));
+  return dropped && `${dropped.path} would no longer be applied`;
+}

@@ -1,0 +1,148 @@
+/** `init` outside the reference setup: without SOPS, with other stores, and in clusters that lack something. */
+
+import { writeFile } from 'node:fs/promises';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { homelabFiles } from '../../playground/git-host/seed.ts';
+import { app } from '../../playground/slack/seed.ts';
+import { startWorld, type World } from '../../playground/world.ts';
+import { addVaultPods, openLaptop } from './run-init.ts';
+
+let world: World;
+beforeAll(async () => {
+  world = await startWorld({ rateLimits: false });
+  addVaultPods(world);
+});
+afterAll(() => world.close());
+afterEach(() => {
+  if (storedTokens() !== undefined) world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
+  world.kubernetes.faults.missingGroups.clear();
+  world.kubernetes.faults.oldExternalSecrets = false;
+});
+
+const release = 'kubernetes/apps/keys/chatelaine/app/helmrelease.yaml';
+
+function storedTokens(): Record<string, string> | undefined {
+  const data = world.kubernetes.object('Secret', 'keys', 'chatelaine-tokens')?.data;
+  return data && Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]));
+}
+
+async function withoutSops() {
+  const { '.sops.yaml': _rules, ...files } = homelabFiles();
+  const laptop = await openLaptop(world, { files });
+  onTestFinished(() => laptop.remove());
+  const env = { BOT: app.botToken, APP: app.appToken, GIT: world.gitHost.botToken };
+  const tokens = { botToken: { env: 'BOT' }, appToken: { env: 'APP' }, gitToken: { env: 'GIT' } };
+  const usual = { ...tokens, namespace: 'keys', chart: 'somebody' };
+  const run = (answers: object = {}) =>
+    laptop.answer({ ...usual, administrators: 'ada', createSecret: true, ...answers }, { env });
+  return { laptop, run };
+}
+
+describe('without SOPS', () => {
+  test('the Secret is created in the cluster with its namespace, and no token is shown or written', async () => {
+    const { laptop, run } = await withoutSops();
+    const { code, text } = await run();
+    expect(text).toContain('✓ Created the Secret keys/chatelaine-tokens');
+    expect(code).toBe(0);
+    expect(storedTokens()).toEqual({
+      'bot-token': app.botToken,
+      'app-token': app.appToken,
+      'git-token': world.gitHost.botToken,
+      'signing-keys': expect.stringMatching(/^[0-9a-f]{64}$/),
+      'terminal-keys': expect.stringMatching(/^[0-9a-f]{64}$/),
+    });
+    expect(world.kubernetes.object('Namespace', undefined, 'keys')?.metadata.labels).toMatchObject({
+      'pod-security.kubernetes.io/enforce': 'restricted',
+    });
+    const seen = [text, ...(await laptop.files()).values()].join('\n');
+    for (const value of Object.values(storedTokens() ?? {})) {
+      expect(seen).not.toContain(value);
+      expect(seen).not.toContain(btoa(value));
+    }
+  });
+
+  test('an existing Secret is kept, and a deleted one comes back with the Git token', async () => {
+    const { run } = await withoutSops();
+    await run();
+    const first = storedTokens();
+    expect(await run()).toMatchObject({ code: 0, text: expect.stringContaining('already exists') });
+    expect(storedTokens()).toEqual(first);
+    world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
+    expect((await run()).code).toBe(0);
+    expect(storedTokens()).toHaveProperty('git-token');
+  });
+
+  test.each([
+    ['--yes alone', { createSecret: undefined, administrators: 'U0123' }, 'provide the tokens'],
+    ['declining the files', { write: false }, 'Nothing was written.'],
+  ])('%s leaves the cluster unchanged, and exits with 1', async (_what, answers, line) => {
+    const { run } = await withoutSops();
+    expect(await run(answers)).toMatchObject({ code: 1, text: expect.stringContaining(line) });
+    expect(storedTokens()).toBeUndefined();
+  });
+
+  test('a kubeconfig that can’t create the Secret is noticed before any token is asked for', async () => {
+    const { laptop } = await withoutSops();
+    const { kubernetes } = world;
+    await writeFile(laptop.kubeconfig, kubernetes.kubeconfig(kubernetes.issueToken('default', 'default')));
+    const { code, text, asked } = await laptop.init({ 'Where should': 'somebody' });
+    expect(text).toContain('can’t be created in the cluster either: this kubeconfig doesn’t have permission');
+    expect([code, asked.filter((question) => question.includes('token'))]).toEqual([1, []]);
+  });
+});
+
+test.each([
+  ['External Secrets is too old', () => Object.assign(world.kubernetes.faults, { oldExternalSecrets: true })],
+  [
+    'Vault Secrets Operator is not supported',
+    () => world.kubernetes.faults.missingGroups.add('external-secrets.io'),
+  ],
+])('%s: the bot is installed for seal alerts only', async (reason, breakCluster) => {
+  const { laptop, run } = await withoutSops();
+  breakCluster();
+  const { code, text } = await run();
+  expect(text).toContain(`✗ ${reason}`);
+  expect(text).toContain('the bot only reports Vault’s status and sends seal alerts');
+  expect([code, (await laptop.files()).has(release)]).toEqual([1, true]);
+});
+
+test('a chart from Git is pinned to a commit, never to a branch', async () => {
+  const chart = { chart: 'https://git.example.org/me/chatelaine', image: 'registry.example.org/c:1' };
+  const unpinned = await (await withoutSops()).run({ ...chart, chartRevision: '' });
+  expect(unpinned).toMatchObject({ code: 1, text: expect.stringContaining('Pin the chart') });
+  world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
+  const { laptop, run } = await withoutSops();
+  expect((await run({ ...chart, chartRevision: 'main' })).text).toContain('enter a full commit SHA');
+  const commit = 'abc1'.repeat(10);
+  expect((await run({ ...chart, image: `registry.example.org/c:${commit}` })).code).toBe(0);
+  expect((await laptop.files()).get(release.replace('helmrelease', 'gitrepository'))).toContain(
+    `commit: ${commit}`,
+  );
+});
+
+test('the SecretStores of one mount are one choice, even if they log in with AppRole', async () => {
+  const vault = { server: 'https://vault.example.org', path: 'team', version: 'v2', auth: { appRole: {} } };
+  for (const [namespace = '', name = ''] of [
+    ['home', 'own'],
+    ['media', 'team'],
+    ['network', 'team'],
+  ]) {
+    const metadata = { namespace, name };
+    world.kubernetes.put({
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'SecretStore',
+      metadata,
+      spec: { provider: { vault } },
+    });
+    onTestFinished(() => world.kubernetes.remove('SecretStore', namespace, name));
+  }
+  const { laptop, run } = await withoutSops();
+  expect((await laptop.init({ 'secret store': 'Ctrl-D' })).text).toMatch(
+    /paths; media\/team: \S+ 0 paths\. Each/,
+  );
+  const { code, text } = await run({ store: 'network/team' });
+  expect(text).toContain('the SecretStore team, which doesn’t exist in home');
+  expect(text).toContain('that store doesn’t use Kubernetes auth');
+  expect(code).toBe(0);
+  expect((await laptop.files()).get(release)).toMatch(/store:\n +kind: SecretStore\n +name: team/);
+});

@@ -1,10 +1,10 @@
 /** Builds the clone's files in the way that the deployer would, to find out what each unit applies. */
 
-import { basename, dirname, join, relative } from 'node:path/posix';
-import { isSelectedFile } from '../core/directory-filter.ts';
-import type { BuildTool, DeployUnit } from '../ports/deployer.ts';
+import { basename, dirname, join } from 'node:path/posix';
+import type { DeployUnit } from '../ports/deployer.ts';
+import { toolOf } from '../proposals/manifests/build-tool.ts';
 import type { Built } from '../proposals/manifests/built-paths.ts';
-import { cleanPath, pathsBuilt } from '../proposals/manifests/built-paths.ts';
+import { cleanPath, isInside, pathsBuilt } from '../proposals/manifests/built-paths.ts';
 import { unescapeHelm } from '../proposals/manifests/helm-chart.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { kustomizationNames } from '../proposals/manifests/kustomization.ts';
@@ -22,8 +22,8 @@ export interface BuiltObject extends FoundObject {
 
 export interface BuiltUnit extends Built {
   readonly unit: DeployUnit;
-  /** The tool that builds it, after looking at its files. Absent for Flux. */
-  readonly tool?: Exclude<BuildTool, 'auto'> | undefined;
+  /** The tool that builds it, after looking at its files. */
+  readonly tool: Awaited<ReturnType<typeof toolOf>>;
   /** Only the workloads, the namespaces, and the objects that declare other units. */
   readonly objects: readonly BuiltObject[];
 }
@@ -32,11 +32,7 @@ export function buildUnits(files: Files, units: readonly DeployUnit[]): Promise<
   const repository = viewOf(files);
   return Promise.all(
     units.map(async (unit) => {
-      const tool = toolOf(files, unit);
-      const built =
-        tool === undefined || tool === 'kustomize'
-          ? await pathsBuilt(repository, unit)
-          : filesRead(files, unit, tool);
+      const [tool, built] = await Promise.all([toolOf(repository, unit), pathsBuilt(repository, unit)]);
       const objects = built.files.flatMap(({ path, namespace }) =>
         objectsInFile({ path, text: files.get(path) ?? '' }).map((object) => ({
           ...object,
@@ -46,20 +42,6 @@ export function buildUnits(files: Files, units: readonly DeployUnit[]): Promise<
       return { ...built, unit, tool, objects };
     }),
   );
-}
-
-function toolOf(files: Files, { tool, path }: DeployUnit): BuiltUnit['tool'] {
-  if (tool !== 'auto') return tool;
-  if (files.has(join(path, 'Chart.yaml'))) return 'helm';
-  return kustomizationAt(files, path) === undefined ? 'directory' : 'kustomize';
-}
-
-/** Lists the files of a chart or a plain directory. It isn't known which files a plugin reads. */
-function filesRead(files: Files, { path: folder, directory }: DeployUnit, tool: BuildTool): Built {
-  const isRead = (name: string): boolean =>
-    tool === 'helm' ? name.startsWith('templates/') : tool === 'directory' && isSelectedFile(name, directory);
-  const paths = [...files.keys()].filter((path) => isUnder(path, folder) && isRead(relative(folder, path)));
-  return { files: paths.map((path) => ({ path, namespace: undefined })), folders: [] };
 }
 
 /** Other files aren't parsed, because a repository can have thousands of them. */
@@ -94,7 +76,7 @@ export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
 }
 
 export function isUnder(path: string, folder: string): boolean {
-  return folder === '' || path === folder || path.startsWith(`${folder}/`);
+  return isInside(folder, path);
 }
 
 export function kustomizationAt(files: Files, folder: string): TextFile | undefined {

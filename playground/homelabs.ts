@@ -19,11 +19,19 @@ interface Homelab {
   readonly deployers: readonly SimulatedDeployer[];
   readonly files: () => Readonly<Record<string, string>>;
   readonly objects: (url: string) => readonly Manifest[];
+  /** `gitops.paths` of the configuration, unless the repository has the default layout. */
+  readonly paths?: Readonly<Record<string, string>>;
   /** Resolves when the repository has been deployed for the first time. */
   readonly deployed: (kubernetes: KubernetesStandIn) => Promise<unknown>;
 }
 
 export type HomelabDeployer = SimulatedDeployer | 'none';
+
+const appPaths = {
+  application: 'apps/{namespace}/{app}/externalsecret.yaml',
+  infrastructure: 'apps/{namespace}/{app}/externalsecret.yaml',
+  certificate: 'apps/{namespace}/{app}/certificate.yaml',
+};
 
 export const homelabs: Readonly<Record<HomelabDeployer, Homelab>> = {
   flux: {
@@ -35,12 +43,14 @@ export const homelabs: Readonly<Record<HomelabDeployer, Homelab>> = {
   },
   argocd: {
     deployers: ['argocd'],
+    paths: appPaths,
     files: () => argoCdFiles(`https://github.com/${gitHostSeed.repository}`),
     objects: (url) => [...objectsWithoutFlux(), rootApplication(url)],
     deployed: (kubernetes) => waitFor(() => syncAll(kubernetes), 'Argo CD to sync the homelab', 20_000),
   },
   none: {
     deployers: [],
+    paths: appPaths,
     files: appDirectories,
     objects: objectsWithoutFlux,
     deployed: () => Promise.resolve(),

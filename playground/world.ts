@@ -79,7 +79,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     reviewToken: async (jwt) => accountOf(cluster.kubernetes, jwt),
   });
   for (const person of ['robin', 'ada']) vault.access.allow('database/readonly', person);
-  const { deployers, files, objects, deployed } = homelabs[options.deployer ?? 'flux'];
+  const { deployers, files, objects, paths, deployed } = homelabs[options.deployer ?? 'flux'];
   const gitHost = await startGitHost({
     ...common,
     seed: options.gitSeed ?? { ...gitHostSeed, files: files() },
@@ -125,7 +125,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
       vaultTokenFile,
     }),
     git: { ...gitSection(gitHost, gitTokenFile), ...options.git },
-    gitops: { issuer: { name: issuer } },
+    gitops: { issuer: { name: issuer }, paths },
     ...options.configuration,
   };
   const config = join(folder, 'chatelaine.yaml');

@@ -137,7 +137,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Comment',
-        description: 'One-word comment for the public key, such as flux@home-ops',
+        description: 'One-word comment for the public key, such as deploy@home-ops',
         onlyWith: { kind: ['ssh'] },
       }),
     typed: z

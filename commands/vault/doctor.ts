@@ -13,7 +13,7 @@ export const doctor = defineCommand({
   notDone: () => 'Couldn’t check the installation',
   summary: 'Check the installation and suggest fixes',
   details:
-    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, Flux and cert-manager. Flags missing and excessive permissions, and lists the checks you need to run yourself. Before the bot’s first start, run `chatelaine doctor` in a terminal.',
+    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, your GitOps controller and cert-manager. Flags missing and excessive permissions, and lists the checks you need to run yourself. Before the bot’s first start, run `chatelaine doctor` in a terminal.',
   examples: ['vault doctor', 'vault doctor --all'],
   permission: 'inspect',
   writes: false,

@@ -24,7 +24,7 @@ export interface ConfigurationCheckOptions {
 
 interface SecretReaders {
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'definingObjects'>;
-  readonly deployer: Pick<Deployer, 'reviewedSources'>;
+  readonly deployer: Pick<Deployer, 'reviewedSources' | 'cannotVerifyReview'>;
 }
 
 const findings = findingsFor('Configuration');
@@ -248,7 +248,7 @@ function checkCoverage(
     return [
       findings.warning(
         `${key} has no paths, so it can’t change some secrets that its namespaces read`,
-        `${listSome(foreign, 5)}: also read in other namespaces, or read by an ExternalSecret that Flux doesn’t deploy from Git`,
+        `${listSome(foreign, 5)}: ${whyNotCovered(deployer)}`,
         [
           'To allow changes to these paths, which affects everything that reads them, list all paths in the grant: ',
           { code: pathsToPaste([...own, ...foreign]) },
@@ -375,4 +375,10 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
   const fix = 'Fix this key. See docs/configuration.md for all keys.';
   return faults.map((fault) => findings.error(fault, 'the configuration file', fix));
+}
+
+function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
+  return cannotVerifyReview === true
+    ? 'in this cluster, the bot can’t verify that an ExternalSecret matches Git, so a grant for specific namespaces needs paths'
+    : 'also read in other namespaces, or read by an ExternalSecret that Flux doesn’t deploy from Git';
 }

@@ -38,6 +38,7 @@ import { createDatabases } from './databases/databases.ts';
 import type { DatabasesCheckOptions } from './databases/doctor/context.ts';
 import { createDatabasesCheck } from './databases/doctor/doctor.ts';
 import { createDeployer } from './deployers.ts';
+import { createDeployersCheck } from './deployers-doctor.ts';
 import { createClusterCheck } from './doctor.ts';
 import type { ExternalSecretsCheckOptions } from './external-secrets/doctor.ts';
 import { createExternalSecretsCheck } from './external-secrets/doctor.ts';
@@ -46,7 +47,6 @@ import { createSecretSync } from './external-secrets/secret-sync.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
-import { createFluxCheck } from './flux/doctor.ts';
 import { createHolderSearch } from './other-holders/other-holders.ts';
 import { findProbes } from './probes.ts';
 import type { RemoteCluster } from './remote-cluster.ts';
@@ -283,7 +283,8 @@ function createAdapter(
           return workloads.workloadsUsing(inNamespace, secret);
         },
       }),
-      createFluxCheck({
+      createDeployersCheck({
+        api,
         send,
         repository: options.repository,
         namespace: options.remote ? undefined : namespace,

@@ -203,7 +203,10 @@ function whyNotExclusive(
     ports.deployer
       .reviewedSources(ports.secretSync.definingObjects(reader))
       .some((source) => !inNamespaces(namespaces, source));
-  return readers.length > 0 && readers.every(isApproved) ? undefined : 'secrets that Flux deploys from Git';
+  if (readers.length > 0 && readers.every(isApproved)) return undefined;
+  return ports.deployer.cannotVerifyReview === true
+    ? 'secrets that are verified to match Git, which isn’t possible in this cluster'
+    : 'secrets that Flux deploys from Git';
 }
 
 /** Whether a grant for these namespaces, without paths, lets people write to this path. */

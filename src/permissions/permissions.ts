@@ -63,7 +63,7 @@ export interface PathReaders {
 /** What decides whether a grant without `paths` covers a path. */
 export interface ReaderPorts {
   readonly secretSync: PathReaders;
-  readonly deployer: Pick<Deployer, 'reviewedSources'>;
+  readonly deployer: Pick<Deployer, 'reviewedSources' | 'cannotVerifyReview'>;
 }
 
 /** All permissions, as they are named in the configuration. */

@@ -21,6 +21,7 @@ export const areas = [
   'Databases',
   'Git',
   'Flux',
+  'Argo CD',
   'Certificates',
 ] as const;
 

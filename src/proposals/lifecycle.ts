@@ -30,13 +30,9 @@ export class ProposalLifecycle {
     this.#verified = new VerifiedProposals(options, messages, onApplyEnded);
   }
 
-  /** Whether the proposal's 'apply' operation is running in this process. */
-  isBeingApplied(id: string): boolean {
-    return this.#verified.isBeingApplied(id);
-  }
-
   /** Takes steps until the proposal has to wait for someone. Safe to repeat. */
   async advance(stored: StoredProposal, call: Call): Promise<void> {
+    if (this.#verified.isBeingApplied(stored.record.id)) return this.#verified.releaseIfWaiting(stored, call);
     let next: StoredProposal | undefined = stored;
     while (next !== undefined) next = await this.#step(next, call);
   }

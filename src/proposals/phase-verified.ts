@@ -29,8 +29,8 @@ export class VerifiedProposals {
   readonly #options: ProposalWatchOptions;
   readonly #messages: ProposalMessages;
   readonly #onApplyEnded: (id: string) => void;
-  /** The IDs of proposals whose 'apply' operation is running in this process. */
-  readonly #beingApplied = new Set<string>();
+  /** When each 'apply' operation that is running in this process was started, by proposal ID. */
+  readonly #beingApplied = new Map<string, number>();
   /** The IDs of proposals with a request to the deployer in progress. */
   readonly #deploying = new Set<string>();
   /** When an ExternalSecret was first seen in the cluster but not in the deployer's inventory, by proposal ID. */
@@ -48,6 +48,19 @@ export class VerifiedProposals {
 
   isBeingApplied(id: string): boolean {
     return this.#beingApplied.has(id);
+  }
+
+  /**
+   * Deletes a proposal whose operation has been waiting for a long time, such as for a manual sync. The journal has
+   * everything that is still needed, and a stored proposal would keep silencing the alerts for its secret.
+   */
+  async releaseIfWaiting(stored: StoredProposal, call: Call): Promise<void> {
+    const { clock, applyMs, operations, gitops } = this.#options;
+    const { id } = stored.record;
+    const now = clock.monotonic();
+    if (now - (this.#beingApplied.get(id) ?? now) < applyMs) return;
+    if ((await operations.journalState(idAfterMerge(id), call)) === 'open')
+      await gitops.proposals.forget(stored, call);
   }
 
   /**
@@ -176,7 +189,7 @@ export class VerifiedProposals {
         this.#delays.delete(id);
         this.#onApplyEnded(id);
       });
-    this.#beingApplied.add(id);
+    this.#beingApplied.set(id, this.#options.clock.monotonic());
   }
 }
 

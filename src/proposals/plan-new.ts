@@ -18,6 +18,7 @@ import {
   userProvidedNames,
   ValueSource,
 } from '../secrets/value-sources.ts';
+import { assertCanDecrypt } from './bootstrap-support.ts';
 import { destroyCommand } from './cards.ts';
 import {
   assertNameIsFree,
@@ -59,7 +60,10 @@ export async function planNewSecret(
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });
   const { commit: base, snapshot } = await readBase(context, gitops, target);
   const { category } = request;
-  if (category === 'bootstrap') await assertNoFileDefinesSecret(gitops, snapshot, target);
+  if (category === 'bootstrap') {
+    await assertCanDecrypt(context, target);
+    await assertNoFileDefinesSecret(gitops, snapshot, target);
+  }
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   if (path !== undefined) await assertPathIsFree(context.vault, path, context.call);

@@ -90,8 +90,7 @@ export class ProposalWatch {
     if (due.length > 0 || all.length === 0) this.#problem = undefined;
     for (const stored of due) {
       if (signal.aborted || role() !== 'leader') return;
-      const { id, requestId, actor } = stored.record;
-      if (this.#lifecycle.isBeingApplied(id)) continue;
+      const { requestId, actor } = stored.record;
       await within({ signal, requestId, actor }, proposalCheckTimeoutMs, 'checking a proposal', (limited) =>
         this.#checkOne(stored, isDue(stored), limited),
       ).catch((error: unknown) => this.#recordError(error, signal));

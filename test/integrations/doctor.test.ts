@@ -112,7 +112,7 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
     'external-secrets.io/v1 is served',
     'ClusterSecretStore vault is Ready',
     'no ExternalSecrets are failing',
-    'Flux isn’t deploying anything in this cluster',
+    'no GitOps controller was found in this cluster',
     'all certificates and their issuers are Ready',
   ]);
   const unknown = found.filter(({ state }) => state === 'unknown');

@@ -186,6 +186,15 @@ describe('a value that only a person has, for a new secret', () => {
   const appliedNew = (house: ProposingHouse): void =>
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
 
+  test('says who has to act while the ExternalSecret is not applied', async () => {
+    const house = openProposingHouse({ page: true });
+    house.flux.delay = { what: 'someone must sync it', needsPerson: true };
+    await house.ask(askNew);
+    house.gitHost.merge(1);
+    await house.follow(() => titles(house)[0]?.includes('not applied yet') === true);
+    expect(shownText(cardOf(house))).toContain('Someone must sync it.');
+  });
+
   test('is requested once Flux has applied the ExternalSecret, and makes the path', async () => {
     const house = openProposingHouse({ page: true });
     await house.ask(askNew);

@@ -266,7 +266,7 @@ export const leavesFluxToItsIntegration: Rule = ({ path, code, imports }) => {
   const kinds = code.match(/['"`](?:Kustomization|HelmRelease|GitRepository|OCIRepository) ?['"`]/g) ?? [];
   return [
     ...imports
-      .filter((each) => isIn(each, 'src/integrations/flux'))
+      .filter((each) => isIn(each, 'src/integrations/flux') || isIn(each, 'src/integrations/argo-cd'))
       .map((each) => `${path} may not import ${each}`),
     ...kinds.map((kind) => `${path} checks for the Flux kind ${kind}`),
   ];

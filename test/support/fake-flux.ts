@@ -1,13 +1,23 @@
 import { Namespace } from '../../src/core/names.ts';
 import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
 import type { FluxStatus } from '../../src/integrations/flux/status.ts';
-import type { ApplyOutcome, CommitToApply, Deployer, NamespacedObject } from '../../src/ports/deployer.ts';
+import type {
+  ApplyDelay,
+  ApplyOutcome,
+  CommitToApply,
+  Deployer,
+  NamespacedObject,
+} from '../../src/ports/deployer.ts';
 
 /** A Flux that says what a test wants it to say; not installed unless told. */
 export class FakeFlux implements Deployer {
   readonly name = 'Flux';
   sight: FluxStatus = { state: 'not-installed' };
   outcome: ApplyOutcome | undefined;
+  /** Reported before the outcome. */
+  delay: ApplyDelay | undefined;
+  /** The outcome is held back until this resolves. */
+  held: Promise<void> | undefined;
   readonly asked: { readonly wanted: CommitToApply; readonly mark: string }[] = [];
 
   async deployments() {
@@ -20,6 +30,8 @@ export class FakeFlux implements Deployer {
 
   async apply(wanted: CommitToApply, mark: string): Promise<ApplyOutcome> {
     this.asked.push({ wanted, mark });
+    if (this.delay !== undefined) await wanted.onDelay?.(this.delay);
+    await this.held;
     return this.outcome ?? { state: 'applied', commit: wanted.commit };
   }
 }

@@ -69,7 +69,7 @@ async function inspectBase({ gitHost }: GitDoctorOptions, call: Call): Promise<r
     findings.error(
       `the base branch ${gitHost.base} doesn’t exist`,
       gitHost.repository,
-      'Set git.base to the branch that Flux deploys from.',
+      'Set git.base to the branch that your cluster is deployed from.',
     ),
   ];
 }

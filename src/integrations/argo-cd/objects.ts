@@ -203,7 +203,10 @@ const Status = z.object({
         .nullish(),
       retryCount: z.number().default(0),
       syncResult: z
-        .object({ ...revisionFields, resources: listOf(z.object({ ...objectFields, status: Text })) })
+        .object({
+          ...revisionFields,
+          resources: listOf(z.object({ ...objectFields, status: Text, message: Text })),
+        })
         .prefault({}),
     })
     .optional(),
@@ -360,7 +363,8 @@ function lastSyncOf({ operationState }: Status): LastSync | undefined {
   const withStatus = (wanted: string) => syncResult.resources.filter(({ status }) => status === wanted);
   return {
     phase,
-    message,
+    // The overall message may only say that a task failed.
+    message: `${message} ${withStatus('SyncFailed')[0]?.message ?? ''}`,
     retries: retryCount,
     applied: withStatus('Synced'),
     notPruned: withStatus('PruneSkipped'),

@@ -23,8 +23,8 @@ export interface ArgoObjects {
 export interface ArgoReader {
   readonly send: Send;
   readonly api: KubernetesApi;
-  /** The bot's own namespace, once it is installed. */
-  readonly namespace?: string;
+  /** The bot's own namespace, if it runs in this cluster. */
+  readonly namespace?: string | undefined;
 }
 
 /** Undefined if Argo CD is not installed. Throws kubernetes-denied, kubernetes-unreachable. */

@@ -45,7 +45,7 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
   const { application, sync, isAutomated } = compared;
   const what = nameApplication(application);
   if (sync !== undefined && isFailing(application, sync)) return failedSync(application, sync);
-  if (application.isSyncing) return { state: 'pending', what: `${what} is still syncing` };
+  if (application.isSyncing) return runningSync(application);
   if (entry.requiresPruning && needsManualPrune(compared, entry))
     return blocked(
       `${what} doesn’t delete ${nameObject(entry)} automatically. Sync it with pruning in Argo CD, or run \`${syncCommand(application)} --prune\``,
@@ -65,6 +65,13 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
     : blocked(
         `${what} doesn’t sync automatically. Sync it in Argo CD, or run \`${syncCommand(application)}\``,
       );
+}
+
+function runningSync(application: Application): SyncProgress {
+  const what = nameApplication(application);
+  return /waiting for pruning confirmation/i.test(application.lastSync?.message ?? '')
+    ? blocked(`${what} is waiting for someone to confirm the pruning in Argo CD`)
+    : { state: 'pending', what: `${what} is still syncing` };
 }
 
 /** Argo CD keeps a sync running between its retries. */

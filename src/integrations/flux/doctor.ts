@@ -6,11 +6,10 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import { listAll } from '../../clients/kubernetes/list.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
-import { isRecoverable } from '../../core/interruption.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { resumeCommand } from '../../ports/cluster.ts';
-import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
+import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import { findApplyingKustomization } from './deployments.ts';
 import type { Kustomization } from './objects.ts';
@@ -24,30 +23,17 @@ export interface FluxCheckOptions extends FluxReader {
 
 const findings = findingsFor('Flux');
 
-/** Checks that Flux applies the bot and everything else, and that it doesn't revert the bot's annotations. */
-export function createFluxCheck(options: FluxCheckOptions): DoctorCheck {
-  return {
-    area: 'Flux',
-    async inspect(call) {
-      try {
-        const status = await readFluxStatus(options, call);
-        if (status.state === 'not-installed') {
-          return [findings.ok('Flux is not installed', 'the API server has no Kustomization resource type')];
-        }
-        // The bot can't read OCIRepositories, so there is nothing to check for them.
-        const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
-        const objects = { ...status, sources };
-        if (objects.kustomizations.length === 0) {
-          return [findings.ok('Flux isn’t deploying anything in this cluster', 'there is no Kustomization')];
-        }
-        const reverting = await checkRevertedAnnotations(options.send, call);
-        return [...checkOwnKustomization(objects, options.namespace), ...checkOthers(objects), ...reverting];
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return [findings.fromError('unknown', error)];
-      }
-    },
-  };
+/**
+ * Checks that Flux applies the bot and everything else, and that it doesn't revert the bot's annotations. Returns
+ * nothing if Flux has no Kustomization. Throws kubernetes-denied, kubernetes-unreachable.
+ */
+export async function inspectFlux(options: FluxCheckOptions, call: Call): Promise<readonly Finding[]> {
+  const status = await readFluxStatus(options, call);
+  if (status.state === 'not-installed' || status.kustomizations.length === 0) return [];
+  // The bot can't read OCIRepositories, so there is nothing to check for them.
+  const objects = { ...status, sources: status.sources.filter(({ kind }) => kind === 'GitRepository') };
+  const reverting = await checkRevertedAnnotations(options.send, call);
+  return [...checkOwnKustomization(objects, options.namespace), ...checkOthers(objects), ...reverting];
 }
 
 const Managed = z.object({

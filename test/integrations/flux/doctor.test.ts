@@ -29,9 +29,12 @@ const own = kustomization('chatelaine', {
 
 async function wordsOf(cluster: TestCluster, area: string): Promise<readonly string[]> {
   const inspectors = cluster.adapter.inspectors({ replicas: async () => [] });
-  const found: readonly Finding[] =
-    (await inspectors.find((each) => each.area === area)?.inspect(call())) ?? [];
-  return found.map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`);
+  const found: readonly Finding[] = (
+    await Promise.all(inspectors.map((each) => each.inspect(call())))
+  ).flat();
+  return found
+    .filter((each) => each.area === area)
+    .map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`);
 }
 
 test('reports no problem if Flux is healthy', async () => {
@@ -86,12 +89,10 @@ test('reports ExternalSecrets whose annotation Flux would revert', async () => {
   );
 });
 
-test('reports that Flux and cert-manager are not installed, which is no problem', async () => {
+test('says nothing about a Flux that is not installed, and accepts a missing cert-manager', async () => {
   const cluster = await startCluster();
   cluster.standIn.faults.missingGroups.add('kustomize.toolkit.fluxcd.io').add('cert-manager.io');
-  expect(await wordsOf(cluster, 'Flux')).toEqual([
-    'ok: Flux is not installed (the API server has no Kustomization resource type)',
-  ]);
+  expect(await wordsOf(cluster, 'Flux')).toEqual([]);
   expect(await wordsOf(cluster, 'Certificates')).toEqual([
     'ok: cert-manager is not installed (the API server has no Certificate resource type)',
   ]);

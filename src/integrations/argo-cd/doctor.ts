@@ -1,0 +1,141 @@
+/** Doctor checks for Argo CD. */
+
+import { z } from 'zod';
+import { ownAnnotations } from '../../clients/kubernetes/api.ts';
+import { listIfInstalled } from '../../clients/kubernetes/list.ts';
+import type { Call } from '../../core/call.ts';
+import { formatWords } from '../../core/card.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { isSameRepository } from '../../core/repository-url.ts';
+import { count } from '../../core/text.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+import { localObjects } from './deployments.ts';
+import { comparisonError, explainArgoFailure } from './explain-failure.ts';
+import type { Application } from './objects.ts';
+import { readTrackedBy } from './objects.ts';
+import type { ArgoReader } from './status.ts';
+import { readArgoObjects } from './status.ts';
+import { tracksBranch } from './units.ts';
+
+export interface ArgoCheckOptions extends ArgoReader {
+  /** Absent if Git is not configured. */
+  readonly repository?: { readonly url?: string; readonly branch: string } | undefined;
+}
+
+const findings = findingsFor('Argo CD');
+
+/** Returns nothing if Argo CD has no Application. Throws kubernetes-denied, kubernetes-unreachable. */
+export async function inspectArgo(options: ArgoCheckOptions, call: Call): Promise<readonly Finding[]> {
+  const argo = await readArgoObjects(options, call);
+  if (argo === undefined || argo.applications.length === 0) return [];
+  const { applications } = localObjects(argo);
+  const withSecrets = applications.filter(({ resources }) =>
+    resources.some(({ kind }) => kind === 'ExternalSecret'),
+  );
+  const elsewhere = argo.applications.filter((each) => !applications.includes(each));
+  const problems = [
+    ...checkFailures(applications),
+    ...checkRepository(applications, withSecrets, options),
+    ...(await checkRevertedAnnotations(options, call)),
+  ];
+  const evidence = `${count(applications.length, 'Application')}, ${withSecrets.length} with ExternalSecrets`;
+  return [
+    ...(problems.length > 0 ? problems : [findings.ok('Argo CD is deploying to this cluster', evidence)]),
+    ...note(
+      'some Applications don’t sync automatically, so a merged change waits until someone syncs it',
+      withSecrets.filter(({ isAutomated }) => !isAutomated),
+    ),
+    ...note(
+      'some Applications don’t prune automatically, so a removal waits until someone prunes it',
+      withSecrets.filter(({ isAutomated, prunes }) => isAutomated && !prunes),
+    ),
+    ...note('Applications that deploy to other clusters are ignored', elsewhere),
+  ];
+}
+
+/** Reports a setting that is usually deliberate, but explains what the bot does. */
+function note(what: string, applications: readonly Application[]): readonly Finding[] {
+  return applications.length === 0 ? [] : [findings.ok(what, listSome(applications.map(formatObjectName)))];
+}
+
+/** A failed sync stays in the status until the next sync, so it only counts while the Application is out of sync. */
+function failureOf(application: Application): string | undefined {
+  const { lastSync, syncStatus } = application;
+  const hasFailed = syncStatus !== 'Synced' && (lastSync?.phase === 'Failed' || lastSync?.phase === 'Error');
+  return comparisonError(application) ?? (hasFailed ? lastSync.message : undefined);
+}
+
+function checkFailures(applications: readonly Application[]): readonly Finding[] {
+  const failing = applications.filter((each) => failureOf(each) !== undefined);
+  const [first] = failing;
+  if (first === undefined) return [];
+  return [
+    findings.warning(
+      'some Applications are failing, so merged changes may not be applied',
+      listSome(failing.map(formatObjectName)),
+      formatWords(`${formatObjectName(first)}: ${explainArgoFailure(first, failureOf(first) ?? '')}.`),
+    ),
+  ];
+}
+
+function checkRepository(
+  applications: readonly Application[],
+  withSecrets: readonly Application[],
+  { repository }: ArgoCheckOptions,
+): readonly Finding[] {
+  if (applications.length === 0) {
+    const fix = 'If one of them does, set its destination to the server https://kubernetes.default.svc.';
+    return [
+      findings.warning(
+        'no Application is known to deploy to this cluster',
+        'all have other destinations',
+        fix,
+      ),
+    ];
+  }
+  const { url, branch = '' } = repository ?? {};
+  if (url === undefined) return [];
+  const pinned = withSecrets.flatMap((application) => {
+    const sources = application.sources.filter((each) => isSameRepository(each.url, url));
+    const [first] = sources;
+    return first === undefined || sources.some((each) => tracksBranch(each, { url, branch }))
+      ? []
+      : `${formatObjectName(application)} (${first.revision})`;
+  });
+  if (pinned.length === 0) return [];
+  return [
+    findings.warning(
+      `some Applications don’t track the branch ${branch}, so the bot can’t change their secrets in Git`,
+      listSome(pinned),
+      `Set their targetRevision to ${branch}, or make those changes in your own pull requests.`,
+    ),
+  ];
+}
+
+const Annotated = z.object({
+  metadata: z.object({
+    namespace: z.string(),
+    name: z.string(),
+    annotations: z.record(z.string(), z.string()),
+  }),
+});
+
+/** Finds ExternalSecrets that have the bot's annotation in Git. Self-heal would revert the bot's value. */
+async function checkRevertedAnnotations({ send }: ArgoReader, call: Call): Promise<readonly Finding[]> {
+  const read = (object: unknown): string | undefined => {
+    const { metadata } = Annotated.safeParse(object).data ?? {};
+    const applied = metadata?.annotations['kubectl.kubernetes.io/last-applied-configuration'] ?? '';
+    const isContested = applied.includes(`"${ownAnnotations.sync}":`) && readTrackedBy(object) !== undefined;
+    return isContested ? `${metadata?.namespace}/${metadata?.name}` : undefined;
+  };
+  const names = (await listIfInstalled(send, 'ExternalSecret', read, call)) ?? [];
+  if (names.length === 0) return [];
+  return [
+    findings.warning(
+      `Argo CD manages ${ownAnnotations.sync} on some ExternalSecrets, and reverts the bot’s changes to it`,
+      listSome(names),
+      `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
+    ),
+  ];
+}

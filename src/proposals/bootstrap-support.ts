@@ -1,0 +1,26 @@
+/** Checks that something in the cluster can decrypt a new bootstrap secret. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
+import type { ObjectName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { ProposalContext } from './services.ts';
+
+/**
+ * Throws manifest-refused if Argo CD is the only deployer. Threat: it applies the encrypted text as the Secret's value,
+ * or stops syncing the whole Application. With no deployer, a person decrypts and applies the file.
+ */
+export async function assertCanDecrypt(
+  { deployer, call }: Pick<ProposalContext, 'deployer' | 'call'>,
+  target: ObjectName,
+): Promise<void> {
+  const { deployers } = await deployer.deployments(call);
+  if (deployers.join() !== 'Argo CD') return;
+  throw new ChatelaineError({
+    code: 'manifest-refused',
+    doing: `planning the bootstrap secret ${formatObjectName(target)}`,
+    wrong: 'a bootstrap secret is stored in a SOPS file, which Argo CD can’t decrypt without a plugin',
+    state: 'Nothing changed.',
+    next: `Store the value in Vault instead: run ${commandExample('/secret new')} with the category infrastructure. If the Secret must exist before Vault is available, create it in the cluster yourself.`,
+  });
+}

@@ -1,0 +1,110 @@
+/** The whole bot in clusters without Flux: one with a simulated Argo CD, and one with no deployer. */
+
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { syncByHand } from '../../playground/kubernetes/argo-cd/user-actions.ts';
+import { people } from '../../playground/slack/seed.ts';
+import { namesOf, showEntry } from '../../playground/text-client.ts';
+import { type BotWorld, type BotWorldOptions, startBotWorld } from '../support/bot-world.ts';
+import { ask, cardsOf } from './ask.ts';
+
+let world: BotWorld;
+
+function useWorld(options: BotWorldOptions): void {
+  beforeAll(async () => {
+    world = await startBotWorld(options);
+  });
+  afterEach(() => {
+    const files = world.gitHost.pulls();
+    expect(JSON.stringify([world.slack.history, files]).match(/.{0,80}\bflux\b.{0,80}/gi)).toBeNull();
+  });
+  afterAll(() => world.close());
+}
+
+/** Waits for a message with this title, and returns its text. */
+async function message(title: RegExp): Promise<string> {
+  const find = () => cardsOf(world, people.requester).find(({ text }) => title.test(text));
+  return showEntry(await world.slack.until(find, String(title), 50_000), namesOf(world.slack));
+}
+
+async function proposeAndMerge(line: string): Promise<void> {
+  const { text } = await ask(world, line, { as: people.requester, about: 'waiting for approval' });
+  const number = Number(/pull request #(\d+)/.exec(text)?.[1]);
+  world.gitHost.as('ada').review(number, 'approve');
+  const isApproved = () =>
+    cardsOf(world, people.requester).some(
+      ({ text, blocks }) => text.includes('ready to merge') && JSON.stringify(blocks).includes(`#${number}"`),
+    );
+  await world.slack.until(isApproved, 'the approval', 50_000);
+  await world.gitHost.as('ada').merge(number, 'squash');
+}
+
+function sync(name: string, options = {}): void {
+  syncByHand(world.kubernetes, world.kubernetes.object('Application', 'argocd', name), options);
+}
+
+describe('with Argo CD', () => {
+  const everything = ['read', 'rotate', 'set', 'propose', 'remove', 'inspect'];
+  const grants = [
+    { to: [people.admin, people.requester], may: everything, namespaces: ['*'] },
+    { to: [people.viewer], may: ['read', 'rotate'], namespaces: ['media'] },
+  ];
+  useWorld({ deployer: 'argocd', configuration: { grants } });
+
+  test('a new secret waits for a manual sync, also across a restart of the bot', async () => {
+    await proposeAndMerge('/secret new home/paperless webhook-token --category application');
+    expect(await message(/not applied yet/)).toContain('argocd app sync argocd/paperless');
+    await world.restart();
+    sync('paperless');
+    expect(await message(/^✅ webhook-token in home\/paperless is applied/)).toContain('Argo CD applied');
+    const notices = world.slack.history.filter(({ versions }) => {
+      const [first] = versions;
+      return first?.text.includes('not applied yet');
+    });
+    expect(notices).toHaveLength(1);
+  });
+
+  test('a value is requested once an ApplicationSet has deployed the new directory', async () => {
+    await proposeAndMerge('/secret new media/ombi token --kind typed --category application');
+    await message(/Now enter token for media\/ombi/);
+    expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
+  });
+
+  test('a bootstrap secret is refused', async () => {
+    const { text } = await ask(world, '/secret new media/key token --category bootstrap');
+    expect(text).toContain('Argo CD can’t decrypt');
+  });
+
+  test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
+    const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
+    expect(text).toContain('verified to match Git, which isn’t possible in this cluster');
+    const doctor = await world.say('/vault doctor --all');
+    expect(doctor.text).toMatch(/grants\[1\] has no paths.*needs paths/);
+    expect(doctor.text).toContain('Argo CD is deploying to this cluster');
+  });
+
+  test.each([
+    '/secret help',
+    '/secret help new',
+    '/vault help doctor',
+    '/secret status media/jellyfin',
+    '/secret uses media/jellyfin',
+    '/secret new nowhere/web token --category application',
+    '/secret remove media/nothing --confirm',
+  ])('%s doesn’t mention Flux', async (line) => {
+    expect((await world.say(line)).text).toMatch(/secret|vault/i);
+  });
+});
+
+describe('with no deployer', () => {
+  useWorld({ deployer: 'none' });
+
+  test('a merged pull request waits for its object to appear', async () => {
+    await proposeAndMerge('/secret new media/jellyseerr api-key --category application');
+    expect(await message(/not applied yet/)).toContain('No GitOps controller was found in this cluster');
+    const { files } = await world.gitHost.tree('main');
+    const manifest = parse(files.get('apps/media/jellyseerr/externalsecret.yaml') ?? '');
+    world.kubernetes.put({ ...manifest, metadata: { ...manifest.metadata, namespace: 'media' } });
+    await message(/^✅ media\/jellyseerr is applied/);
+  });
+});

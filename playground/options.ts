@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { accounts } from './git-host/seed.ts';
 import { type PullAct, pullActs } from './git-host/website.ts';
-import type { HomelabDeployer } from './homelabs.ts';
+import type { SimulatedDeployer } from './kubernetes/deployers.ts';
 
 /** A message to send in Slack, or an action to perform on the Git host. */
 type Line =
@@ -23,7 +23,7 @@ export interface PlaygroundOptions {
   readonly alone: boolean;
   /** The number of clusters. If there are several, the bot's own is `production`. */
   readonly clusters: number;
-  readonly deployer: HomelabDeployer;
+  readonly deployer: SimulatedDeployer;
   readonly help: boolean;
 }
 
@@ -61,14 +61,14 @@ function readClusters(text: string, real: boolean): number {
   return Number(text);
 }
 
-const deployers: readonly HomelabDeployer[] = ['flux', 'argocd', 'none'];
+const deployers: readonly SimulatedDeployer[] = ['flux', 'argocd'];
 
 function readDeployer(
   text: string,
   { real, clusters }: Pick<PlaygroundOptions, 'real' | 'clusters'>,
-): HomelabDeployer {
+): SimulatedDeployer {
   const deployer = deployers.find((each) => each === text);
-  if (deployer === undefined) throw new TypeError(`--deployer must be flux, argocd or none, not “${text}”`);
+  if (deployer === undefined) throw new TypeError(`--deployer must be flux or argocd, not “${text}”`);
   if (deployer !== 'flux' && (real || clusters > 1)) {
     throw new TypeError(`--deployer ${deployer} can’t be used with ${real ? '--real' : '--clusters'}`);
   }

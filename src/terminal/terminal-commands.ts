@@ -40,8 +40,9 @@ export const playgroundSpec: CommandSpec = {
     {
       name: 'deployer',
       value: 'NAME',
-      choices: ['flux', 'argocd', 'none'],
-      description: 'Tool that deploys the repository: flux (with SOPS), argocd or none. Default: flux',
+      choices: ['flux', 'argocd'],
+      description:
+        'Tool that deploys the repository: flux (with SOPS) or argocd (without SOPS). Default: flux',
     },
     {
       name: 'real',

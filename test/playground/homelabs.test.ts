@@ -40,9 +40,9 @@ test('Argo CD deploys every ExternalSecret of its homelab, which has no trace of
 });
 
 test.each([
-  [['--deployer', 'argo'], '--deployer must be flux, argocd or none, not “argo”'],
+  [['--deployer', 'argo'], '--deployer must be flux or argocd, not “argo”'],
   [['--deployer', 'argocd', '--real'], '--deployer argocd can’t be used with --real'],
-  [['--deployer', 'none', '--clusters', '2'], '--deployer none can’t be used with --clusters'],
+  [['--deployer', 'argocd', '--clusters', '2'], '--deployer argocd can’t be used with --clusters'],
 ])('the playground rejects %j', (argv, message) => {
   expect(() => readOptions(argv)).toThrow(message);
 });

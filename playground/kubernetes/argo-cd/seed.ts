@@ -34,13 +34,7 @@ const jellyseerr: Manifest = {
     template: {
       metadata: { labels: { app: 'jellyseerr' } },
       spec: {
-        containers: [
-          {
-            name: 'app',
-            image: 'ghcr.io/fallenbagel/jellyseerr:2.7.3',
-            envFrom: [{ secretRef: { name: 'jellyseerr-secret', optional: true } }],
-          },
-        ],
+        containers: [{ name: 'app', image: 'ghcr.io/fallenbagel/jellyseerr:2.7.3' }],
       },
     },
   },

@@ -125,6 +125,13 @@ export function testProposalCrashes<const Servers extends { readonly gitea: true
     expect(unnamed(undisturbed.get(tale)?.passed ?? [], known)).toEqual([]);
   });
 
+  test.each(baselines.filter(({ tale }) => tales[tale].end === 'merge'))(
+    '$tale succeeds without faults',
+    ({ tale }) => {
+      expect(undisturbed.get(tale)?.end).toHaveProperty(['cards', 0], expect.stringContaining('✅'));
+    },
+  );
+
   describe.each(baselines)('a replica at $tale', ({ tale }) => {
     test.concurrent.each(selected.filter((each) => each.tale === tale))('$name', async (each) => {
       const calmly = undisturbed.get(tale);

@@ -274,6 +274,55 @@ function testSyncs(getServer: () => ArgoCdServer): void {
     expect([metadata.annotations['force-sync'], data]).toEqual(['1', { word: 'first', added: 'by hand' }]);
   });
 
+  test('an ExternalSecret is Synced despite its defaults, and despite a dataFrom that was added by hand', async () => {
+    const spec = {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      data: [{ secretKey: 'key', remoteRef: { key: 'own', property: 'key' } }],
+    };
+    const manifest = {
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'ExternalSecret',
+      metadata: { name: 'one' },
+      spec,
+    };
+    const { api, app, first } = await deploy(getServer(), 'defaults', { 'one.yaml': stringify(manifest) });
+    await app.applied(first);
+    const path = '/apis/external-secrets.io/v1/namespaces/defaults/externalsecrets/one';
+    await api.patch('merge', path, { spec: { dataFrom: [{ extract: { key: 'other' } }] } });
+    await app.sync();
+    expect(resourcesOf(await app.refresh())).toEqual({ one: 'Synced' });
+    expect((await api.need('GET', path)).spec.dataFrom).toMatchObject([{ extract: { key: 'other' } }]);
+  });
+
+  test('keeps a restart annotation and an added variable in a Deployment, and removes one that left Git', async () => {
+    const template = (names: readonly string[], metadata: object) => ({
+      metadata,
+      spec: {
+        containers: [{ name: 'app', image: 'app:1', env: names.map((name) => ({ name, value: '1' })) }],
+      },
+    });
+    const labels = { app: 'web' };
+    const deployment = (...names: readonly string[]): Changes => ({
+      'web.yaml': stringify({
+        apiVersion: 'apps/v1',
+        kind: 'Deployment',
+        metadata: { name: 'web' },
+        spec: { selector: { matchLabels: { ...labels } }, template: template(names, { labels }) },
+      }),
+    });
+    const { api, app, first, change } = await deploy(getServer(), 'restart', deployment('KEPT', 'DROPPED'));
+    await app.applied(first);
+    const path = '/apis/apps/v1/namespaces/restart/deployments/web';
+    const annotations = { 'chatelaine.dev/restarted-by': '1' };
+    await api.patch('strategic', path, { spec: { template: template(['ADDED'], { annotations }) } });
+    const second = await change(deployment('KEPT'));
+    await app.refresh();
+    await app.applied(second);
+    const { metadata, spec } = (await api.need('GET', path)).spec.template;
+    expect(metadata.annotations).toEqual(annotations);
+    expect(spec.containers[0].env.map(({ name }: Body) => name).toSorted()).toEqual(['ADDED', 'KEPT']);
+  });
+
   test('ignores an object that carries a copy of the tracking annotation', async () => {
     const { api, app, first, configMaps, read } = await deploy(getServer(), 'copy', {
       'one.yaml': configMap('one'),

@@ -123,7 +123,7 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
     case 'waiting':
       return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}${warning}`;
     case 'working':
-      return `${name} restarting${byReloader ? ' by Reloader' : ''}`;
+      return `${name} restarting${byReloader ? ' by Reloader' : warning}`;
     case 'ready':
       return `${name} restarted${byReloader ? ' by Reloader' : ''} and ready (${why})`;
     case 'skipped':

@@ -56,6 +56,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
     coverageOf: (location) => closestCoverage(all.map((each) => each.coverageOf(location))),
     unitsBuilding: (location) => all.flatMap((each) => each.unitsBuilding(location)),
     unitsFollowing: (branch) => all.flatMap((each) => each.unitsFollowing(branch)),
+    deployedElsewhere: (location) => all.flatMap((each) => each.deployedElsewhere?.(location) ?? []),
     followedBranch: (url) => first((each) => each.followedBranch(url)),
     applierOf: (object, branch) => first((each) => each.applierOf(object, branch)),
     usersOfSecret: (secret, which) => all.flatMap((each) => each.usersOfSecret(secret, which)),

@@ -45,6 +45,8 @@ export interface Deployments {
   coverageOf(location: GitLocation): Coverage;
   /** Lists the units that build exactly this directory, either as their path or as a component. */
   unitsBuilding(location: GitLocation): readonly DeployUnit[];
+  /** Names the units that deploy this directory to other clusters. Only Argo CD has such units. */
+  deployedElsewhere?(location: GitLocation): readonly string[];
   /** Lists the units that build any part of this branch. */
   unitsFollowing(branch: GitBranch): readonly DeployUnit[];
   /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
@@ -134,6 +136,8 @@ export interface DeployUnit {
   readonly path: string;
   /** The namespace that it sets on every object, so that its files don't need to name one. */
   readonly targetNamespace?: Namespace;
+  /** Whether it adds a prefix or suffix to the name of every object. */
+  readonly renames?: boolean;
   /** The directories of the Kustomize components that it adds, relative to the repository's root. */
   readonly components?: readonly string[];
   /** The known values for `${…}` variables in its files. Absent if it substitutes no variables. */

@@ -98,6 +98,10 @@ export function snapshotAt(
       const coverage = deployments.coverageOf({ ...base, path });
       return coverage.state === 'covered' ? undefined : coverage.why;
     },
+    async deployedElsewhere(path) {
+      const { deployments, base } = await read();
+      return deployments.deployedElsewhere?.({ ...base, path }) ?? [];
+    },
     async units() {
       const { deployments, base } = await read();
       return deployments.unitsFollowing(base);

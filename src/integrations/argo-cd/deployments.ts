@@ -31,6 +31,7 @@ export function argoDeployments(argo: ArgoObjects): Deployments {
   const { applications } = local;
   const following = (branch: GitBranch): readonly DeployUnit[] =>
     applications.flatMap((each) => unitsOf(unitName(each), each, branch));
+  const remote = argo.applications.filter(({ destination }) => !local.isLocal(destination));
   return {
     deployers: applications.length + argo.sets.length === 0 ? [] : ['Argo CD'],
     coverageOf: (location) =>
@@ -43,6 +44,10 @@ export function argoDeployments(argo: ArgoObjects): Deployments {
         ({ path, components = [] }) => path === location.path || components.includes(location.path),
       ),
     unitsFollowing: following,
+    deployedElsewhere: (location) =>
+      remote
+        .filter((each) => unitsOf(unitName(each), each, location).some(({ path }) => path === location.path))
+        .map((each) => `Application ${formatObjectName(each)}`),
     followedBranch: (url) => mostFollowedBranch(applications, url),
     applierOf: (object, branch) => findApplier(applications, object, branch),
     // Argo CD finds its credentials by label, so no Application names a Secret.

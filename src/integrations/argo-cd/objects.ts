@@ -59,6 +59,8 @@ export interface ApplicationSource {
   readonly releaseName?: string;
   /** The namespace that Kustomize sets on every object. */
   readonly kustomizeNamespace?: string;
+  /** Set if Kustomize adds a prefix or suffix to every name. */
+  readonly renames?: true;
   /** As written: relative to `path`. */
   readonly components: readonly string[];
   /** The commit that the cluster was last compared with. That doesn't mean that it was applied. */
@@ -147,7 +149,14 @@ const Source = z.object({
   ref: OptionalText,
   directory: z.object({ recurse: Flag, include: OptionalText, exclude: OptionalText }).nullish(),
   helm: z.object({ valueFiles: shortList(boundedText()), releaseName: OptionalText }).nullish(),
-  kustomize: z.object({ namespace: OptionalText, components: shortList(boundedText()) }).nullish(),
+  kustomize: z
+    .object({
+      namespace: OptionalText,
+      namePrefix: OptionalText,
+      nameSuffix: OptionalText,
+      components: shortList(boundedText()),
+    })
+    .nullish(),
   plugin: z.object({}).nullish(),
 });
 
@@ -296,12 +305,19 @@ function toSource(source: Source): ApplicationSource {
       ref: source.ref,
       directory: directory && omitNullish(directory),
       kustomizeNamespace: kustomize?.namespace,
+      renames: isRenaming(kustomize),
     }),
   };
 }
 
 function pathOf({ path, chart }: Source): string | undefined {
   return path === undefined || chart !== undefined ? undefined : repositoryPath(path);
+}
+
+function isRenaming(
+  kustomize: { namePrefix?: string | undefined; nameSuffix?: string | undefined } | null | undefined,
+): true | undefined {
+  return Boolean(kustomize?.namePrefix || kustomize?.nameSuffix) || undefined;
 }
 
 /** Turns `./apps/web/` into `apps/web`. The root becomes an empty string. */

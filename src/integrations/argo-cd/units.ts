@@ -32,6 +32,7 @@ export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch):
       releaseName: releaseName ?? (id.kind === 'Application' ? id.name : undefined),
       components: components.map((each) => repositoryPath(`${path}/${each}`)),
       targetNamespace: Namespace.safeParse(source.kustomizeNamespace).data,
+      renames: source.renames,
       defaultNamespace: Namespace.safeParse(spec.destination.namespace).data,
       createsNamespace: spec.createsNamespace,
       // Argo CD needs a plugin for SOPS, and the bot can't tell whether one is set up or which files it decrypts.

@@ -2,6 +2,7 @@
 
 import { basename, dirname, join } from 'node:path/posix';
 import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
 import type { Applier, DeployUnit } from '../../ports/deployer.ts';
 import { isFluxUnit } from './build-tool.ts';
 import type { BuiltPath } from './built-paths.ts';
@@ -54,12 +55,35 @@ export async function* foldersOfApp(
   }
 }
 
+/** Explains why a deployed app has no directory in this repository. Undefined if there is no such app. */
+export async function explainExternalApp(
+  snapshot: RepositorySnapshot,
+  app: ObjectName,
+): Promise<string | undefined> {
+  for (const { kind, group } of appKinds) {
+    const applier = await snapshot.appliedBy({ kind, group, ...app });
+    if (applier?.kind === 'Application' && applier.covering === undefined)
+      return `Application ${formatObjectName(applier)} deploys ${app.name} from ${applier.source ?? 'another source'}, and has no directory in this branch`;
+  }
+  return undefined;
+}
+
 function hasSegment(path: string, name: string): boolean {
   return path.split('/').includes(name);
 }
 
 function isNamedAfter({ id, path, releaseName }: DeployUnit, { name }: ObjectName): boolean {
-  return id.name === name || releaseName === name || hasSegment(path, name);
+  return id.name === name || releaseName === name || appNameIn(path) === name;
+}
+
+/** Directory names that describe a part or an environment of an app, not the app itself. */
+const partNames =
+  /^(?:apps?|base|charts?|configs?|deploy|helm|k8s|manifests|resources|secrets|dev|staging|prod|production)$/;
+
+/** Returns `jellyfin` for `apps/media/jellyfin/app` and for `jellyfin/overlays/home`. */
+function appNameIn(path: string): string | undefined {
+  const segments = path.replace(/(?:^|\/)overlays?\/.*$/, '').split('/');
+  return segments.findLast((each) => !partNames.test(each));
 }
 
 async function nextToObject(survey: Survey, kind: string, app: ObjectName): Promise<readonly AppFolder[]> {

@@ -1,12 +1,12 @@
 /** Checks that the deployer will pick up a new file, and will apply it for the intended app only. */
 
-import { dirname, relative } from 'node:path/posix';
-import { isSelectedFile } from '../../core/directory-filter.ts';
+import { basename, dirname, join, relative } from 'node:path/posix';
+import { isSelectedFile, matchesSegments } from '../../core/directory-filter.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import { listSome } from '../../ports/doctor.ts';
 import { describeUnit, isFluxUnit } from './build-tool.ts';
-import { cleanPath, isInside } from './built-paths.ts';
+import { cleanPath, isInside, kustomizationIn } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import { sharedWith } from './find-object.ts';
 import type { RepositorySnapshot } from './manifests.ts';
@@ -25,6 +25,8 @@ export async function checkApplied(
       ? await uncoveredProblem(snapshot, survey, path)
       : (toolProblem(survey, covering, path) ??
         ownerProblem(survey, covering, target) ??
+        (await renamingProblem(survey, covering)) ??
+        (await helmIgnoreProblem(survey, covering, path)) ??
         (await sharingProblem(snapshot, survey, path, target)));
   if (wrong === undefined) return;
   throw planRefused({
@@ -109,6 +111,37 @@ function ownerProblem(
     ? undefined
     : `${describeUnit(unit)} deploys to namespace ${defaultNamespace}, and has nothing in ${target.namespace}`;
 }
+
+/** `checkPlace` has checked the nearest kustomization file. This checks the overlays above it. */
+async function renamingProblem(
+  { repository, builtFolders, kustomization }: Survey,
+  unit: DeployUnit,
+): Promise<string | undefined> {
+  if (unit.renames === true) return `${describeUnit(unit)} adds a prefix or suffix to every name`;
+  const listing = kustomization && cleanPath(dirname(kustomization.path));
+  const above = builtFolders.find(({ path }) => path === listing)?.via ?? [];
+  const files = await Promise.all(above.map((folder) => kustomizationIn(repository, folder)));
+  const renaming = files.find((file) => /^name(?:Prefix|Suffix):/m.test(file?.text ?? ''));
+  return renaming && `${renaming.path} adds a prefix or suffix to every name`;
+}
+
+/** A pattern without a slash matches a name at any depth. Any other is relative to the chart. */
+async function helmIgnoreProblem(
+  { repository, tool }: Survey,
+  unit: DeployUnit,
+  path: string,
+): Promise<string | undefined> {
+  if (tool !== 'helm') return undefined;
+  const file = join(unit.path, '.helmignore');
+  const inChart = relative(unit.path, path);
+  const isIgnored = ((await repository.readFile(file)) ?? '')
+    .split('\n', maxIgnoreRules)
+    .map((line) => line.trim())
+    .some((rule) => matchesSegments(rule.replace(/^\//, ''), rule.includes('/') ? inChart : basename(path)));
+  return isIgnored ? `${file} makes Helm skip the file` : undefined;
+}
+
+const maxIgnoreRules = 500;
 
 async function sharingProblem(
   snapshot: RepositorySnapshot,

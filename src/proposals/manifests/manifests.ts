@@ -103,6 +103,8 @@ export interface RepositorySnapshot {
   covering(path: string): DeployUnit | undefined | Promise<DeployUnit | undefined>;
   /** Explains why no unit builds a path, as a sentence without its full stop. Undefined if one does. */
   whyUncovered(path: string): Promise<string | undefined>;
+  /** Names the units that deploy a directory to other clusters. */
+  deployedElsewhere(folder: string): Promise<readonly string[]>;
   /** Every unit that builds a part of the branch for this cluster. */
   units(): Promise<readonly DeployUnit[]>;
   /** The unit that has applied an object; undefined if none has, or none is known. */

@@ -18,7 +18,7 @@ const maxFilesElsewhere = 200;
 export async function otherClusterNotes(
   snapshot: RepositorySnapshot,
   path: string,
-  { builtFolders }: Pick<Survey, 'builtFolders'>,
+  { builtFolders, covering }: Pick<Survey, 'builtFolders' | 'covering'>,
 ): Promise<readonly string[]> {
   const { repository } = snapshot;
   const isElsewhere = async (folder: string): Promise<boolean> =>
@@ -37,7 +37,8 @@ export async function otherClusterNotes(
       return manual.includes(false) ? [file] : [];
     }),
   );
-  const others = found.flat();
+  const remote = covering?.id.kind === undefined ? [] : await snapshot.deployedElsewhere(covering.path);
+  const others = [...found.flat(), ...remote];
   if (others.length === 0) return [];
   const names = others.slice(0, 5).join(', ');
   return [

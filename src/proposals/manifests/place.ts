@@ -3,9 +3,9 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
-import { ResourceName } from '../../core/names.ts';
+import { formatObjectName, ResourceName } from '../../core/names.ts';
 import type { AppFolder } from './app-folder.ts';
-import { foldersOfApp } from './app-folder.ts';
+import { explainExternalApp, foldersOfApp } from './app-folder.ts';
 import { toolOf } from './build-tool.ts';
 import { cleanPath } from './built-paths.ts';
 import { checkApplied } from './check-applied.ts';
@@ -48,7 +48,22 @@ export async function choosePlacement(
       refusal ??= error;
     }
   }
-  throw refusal;
+  throw (await externalAppError(snapshot, target)) ?? refusal;
+}
+
+async function externalAppError(
+  snapshot: RepositorySnapshot,
+  target: ObjectName,
+): Promise<Error | undefined> {
+  const reasons = await Promise.all(namePrefixes(target).map((app) => explainExternalApp(snapshot, app)));
+  const wrong = reasons.find((each) => each !== undefined);
+  if (wrong === undefined) return undefined;
+  return planRefused({
+    code: 'manifest-refused',
+    doing: `choosing a directory for ${formatObjectName(target)}`,
+    wrong,
+    next: 'Add a source with a directory in this repository to that Application, or set gitops.paths in the configuration to a directory that another Application deploys.',
+  });
 }
 
 /** Helm ignores a manifest next to Chart.yaml, so the file goes in the chart's `templates/` instead. */

@@ -206,6 +206,33 @@ describe('a new file under Argo CD', () => {
       'apps/{app}/es.yaml',
     ],
     [
+      'the app is only a remote chart',
+      plain,
+      [app(remoteChart), app({ path: 'root' }, { name: 'root', applied: [] })],
+      'argocd/jellyfin deploys jellyfin from https://charts',
+    ],
+    [
+      'Helm ignores the file',
+      { ...umbrella, 'apps/jellyfin/.helmignore': '# x\n*secret*\n' },
+      [app({ path: 'apps/jellyfin' })],
+      '.helmignore',
+    ],
+    [
+      'the Application renames it',
+      overlays,
+      [app({ path: 'apps/jellyfin/overlays/prod', kustomize: { namePrefix: 'x-' } })],
+      'adds a prefix',
+    ],
+    [
+      'an overlay renames it',
+      {
+        ...overlays,
+        'apps/jellyfin/overlays/prod/kustomization.yaml': kustomization(['../../base'], { nameSuffix: '-x' }),
+      },
+      [prod],
+      'prod/kustomization.yaml adds a prefix',
+    ],
+    [
       'the ApplicationSet expects a chart',
       plain,
       [{ name: 'apps', generates: 'new/*', source: { path: '{{path}}', helm: { releaseName: 'x' } } }],
@@ -216,6 +243,23 @@ describe('a new file under Argo CD', () => {
     const error = await create(files, apps, undefined, template).catch((each) => each);
     expect(error).toMatchObject({ code: 'manifest-refused', wrong: expect.stringContaining(reason) });
     expect(`${error.wrong} ${error.next}`).not.toContain('Flux');
+  });
+
+  test.each(['media/media-token', 'media/app-token', 'media/apps-token'])(
+    'doesn’t go in another app’s directory because %s resembles a part of its path',
+    async (name) => {
+      const files = { 'apps/media/jellyfin/app/deployment.yaml': deployment('jellyfin') };
+      await expect(create(files, [app({ path: 'apps/media/jellyfin/app' })], name)).rejects.toMatchObject({
+        code: 'manifest-refused',
+      });
+    },
+  );
+
+  test('warns if an Application deploys the directory to another cluster too', async () => {
+    const remote = app({ path: 'apps/jellyfin' }, { name: 'edge', server: 'https://edge.example.com' });
+    expect((await create(plain, [app({ path: 'apps/jellyfin' }), remote])).notes).toEqual([
+      'Application argocd/edge also builds apps/jellyfin/externalsecret.yaml, so this change affects that cluster too.',
+    ]);
   });
 
   test('is refused if it is encrypted', async () => {

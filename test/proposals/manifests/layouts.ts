@@ -18,6 +18,7 @@ const groups = { Deployment: 'apps', ExternalSecret: 'external-secrets.io' };
 export interface App {
   readonly name: string;
   readonly namespace?: string;
+  readonly server?: string;
   /** Fields of the source, or of each source. For an ApplicationSet, those of its template. */
   readonly source: object | readonly object[];
   /** The objects that it has applied, such as `Deployment jellyfin`. */
@@ -29,10 +30,10 @@ export interface App {
 export async function argoSnapshot(files: Files, apps: readonly App[]): Promise<RepositorySnapshot> {
   const host = new FakeGitHost(files);
   const { url: repoURL } = await host.info(call);
-  const manifestOf = ({ name, namespace = 'media', source, applied = [], generates }: App) => {
+  const manifestOf = ({ name, namespace = 'media', source, applied = [], generates, server }: App) => {
     const spec = {
       project: 'default',
-      destination: { server: 'https://kubernetes.default.svc', namespace },
+      destination: { server: server ?? 'https://kubernetes.default.svc', namespace },
       sources: [source].flat().map((each) => ({ repoURL, targetRevision: 'HEAD', ...each })),
     };
     const resources = applied

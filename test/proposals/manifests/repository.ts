@@ -82,6 +82,7 @@ export function snapshotOf(
         : { id: unitName, path: `./${path.slice(0, path.lastIndexOf('/'))}`, ...covering },
     appliedBy: async () => applied,
     whyUncovered: async () => undefined,
+    deployedElsewhere: async () => [],
     units: async () => [],
     buildersOf: async () => [],
     neededBy: async () => [],

@@ -1,0 +1,64 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { systemClock } from '../../src/core/clock.ts';
+import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import { withApps } from './apps.ts';
+import { expectCard } from './faulty.ts';
+
+const names = ['shop', 'stuck'];
+
+function rollout(name: string) {
+  const containers = [{ name: 'app', image: 'app:1', envFrom: [{ secretRef: { name: `${name}-secret` } }] }];
+  return {
+    apiVersion: 'argoproj.io/v1alpha1',
+    kind: 'Rollout',
+    metadata: { name, namespace: 'media' },
+    spec: { replicas: 1, strategy: { canary: {} }, template: { spec: { containers } } },
+  };
+}
+
+let world: BotWorld;
+
+beforeAll(async () => {
+  const { seed, ...options } = withApps(names.map((name) => ({ name, uses: 'nothing' })));
+  world = await startBotWorld({
+    ...options,
+    seed: { objects: [...seed.objects, ...names.map(rollout)] },
+    // A restart begins at the next whole second of the API server's clock, which a faster clock wouldn't wait for.
+    clock: systemClock,
+    limits: { rolloutSeconds: 4 },
+  });
+});
+afterAll(() => world.close());
+
+const restartAt = (name: string) => world.kubernetes.object('Rollout', 'media', name)?.spec?.['restartAt'];
+
+test('a rotation warns about a single replica, restarts the Rollout and is verified', async () => {
+  await expectCard(
+    world,
+    '/secret rotate media/shop',
+    'success',
+    'Rollout media/shop restarted and ready (1 replica)',
+  );
+  expect(world.transcript.some(({ body }) => body.includes('it has one replica'))).toBe(true);
+  const first = restartAt('shop');
+  await expectCard(world, '/secret status media/shop', 'success');
+  await expectCard(world, '/secret sync media/shop', 'success');
+  expect(restartAt('shop')).toBe(first);
+});
+
+test('a Rollout whose new pod isn’t ready stays unverified, and a later sync finishes without another restart', async () => {
+  const { stuckRollouts } = world.kubernetes.faults;
+  stuckRollouts.add('media/stuck');
+  await expectCard(
+    world,
+    '/secret rotate media/stuck',
+    'warning',
+    'Rollout media/stuck',
+    'its new pods aren’t ready',
+  );
+  const first = restartAt('stuck');
+  await expectCard(world, '/secret status media/stuck', 'warning');
+  stuckRollouts.clear();
+  await expectCard(world, '/secret sync media/stuck', 'success');
+  expect(restartAt('stuck')).toBe(first);
+});

@@ -8,6 +8,7 @@ import { count, trimSlashes } from '../core/text.ts';
 import type { GitBranch } from '../ports/deployer.ts';
 import { deployerOf } from '../ports/deployer.ts';
 import type { ClusterSurvey } from '../ports/survey.ts';
+import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import { buildUnits } from './applied.ts';
 import { findArgoSites, manualArgoSite } from './argo-sites.ts';
 import type { Checkout } from './checkout.ts';
@@ -22,7 +23,7 @@ import type { Release, Site, SiteContext } from './site.ts';
 import { ranks } from './site.ts';
 import { isClusterReachable } from './survey-report.ts';
 import { classifyUnits } from './unit-roles.ts';
-import { describeUnit, findSiteProblem } from './verify-site.ts';
+import { findSiteProblem } from './verify-site.ts';
 
 /** Works out what the cluster's deployers build from this clone. */
 export async function readSiteContext(checkout: Checkout, survey: ClusterSurvey): Promise<SiteContext> {
@@ -83,7 +84,10 @@ async function findSites(context: SiteContext, namespace: Namespace): Promise<re
   const distinct = working.filter(
     (site, index) => working.findIndex(({ path }) => path === site.path) === index,
   );
-  if (distinct.length > 0) return distinct;
+  const [best] = distinct;
+  if (best?.deployer === 'Argo CD' && best.rank === ranks.doubtful)
+    return [...distinct, manualArgoSite(context, namespace)];
+  if (best !== undefined) return distinct;
   if (context.units.some(({ unit }) => deployerOf(unit.id) === 'Flux')) throw noSiteError(problems);
   return [fallbackSite(context, namespace)];
 }
@@ -157,7 +161,8 @@ export function askLocation<Choice>(
 }
 
 function describeSite({ unit, apps, deployer }: Site): string {
-  const applier = unit === undefined ? `for ${deployer}` : `applied by ${describeUnit(unit)}`;
+  const applier =
+    unit === undefined ? `for ${deployer}, applied by you` : `applied by the ${describeUnit(unit)}`;
   return apps === 0 ? applier : `${applier}, like ${count(apps, 'other app')}`;
 }
 

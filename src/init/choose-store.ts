@@ -21,7 +21,7 @@ export async function chooseStore(
     .map(toGroup)
     .toSorted((one, other) => other.store.paths.length - one.store.paths.length);
   const chosen = groups.length > 1 ? await askStore(prompt, groups) : groups[0];
-  if (chosen?.store.kind === 'SecretStore') prompt.say(...describeNamespacedStores(chosen));
+  if (chosen?.store.kind === 'SecretStore') prompt.say(describeNamespacedStores(chosen));
   return chosen?.store;
 }
 
@@ -57,17 +57,7 @@ function askStore(prompt: Prompt, groups: readonly StoreGroup[]): Promise<StoreG
   });
 }
 
-function describeNamespacedStores({ store, members }: StoreGroup): readonly string[] {
-  const namespaces = [...new Set(members.map(({ namespace }) => namespace))];
-  const others = namespaces.filter(
-    (namespace) => !members.some((each) => each.namespace === namespace && each.name === store.name),
-  );
-  return [
-    `  ✓ found a SecretStore for this mount in ${count(namespaces.length, 'namespace')}`,
-    ...(others.length === 0
-      ? []
-      : [
-          `  ▲ new ExternalSecrets will use the SecretStore ${store.name}, which doesn’t exist in ${others.slice(0, 10).join(', ')}`,
-        ]),
-  ];
+function describeNamespacedStores({ members }: StoreGroup): string {
+  const namespaces = new Set(members.map(({ namespace }) => namespace));
+  return `  ✓ found a SecretStore for this mount in ${count(namespaces.size, 'namespace')}. New secrets use the store of their own namespace`;
 }

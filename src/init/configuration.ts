@@ -4,6 +4,7 @@ import { basename, join } from 'node:path/posix';
 import { Configuration } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/git-names.ts';
+import { PathTemplate } from '../core/path-templates.ts';
 import { isGithubCloud, webHostname } from '../core/repository-url.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { permissionNames } from '../permissions/permissions.ts';
@@ -206,6 +207,8 @@ function newFilePaths(folder: string, secretFiles: readonly string[]) {
   const pathFor = (name: string): string =>
     hasAppFolders ? join(folder, name) : join(folder, `{app}-${name}`);
   const externalSecret = pathFor(hasAppFolders ? usual : 'externalsecret.yaml');
+  // A directory name can have characters that a path template doesn't allow.
+  if (!PathTemplate.safeParse(externalSecret).success) return undefined;
   return {
     bootstrap: pathFor('secret.sops.yaml'),
     infrastructure: externalSecret,

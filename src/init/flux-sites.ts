@@ -192,7 +192,10 @@ function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
       ({ unit }) => unit.id.name === declaration.name && unit.path === declaredPath(declaration),
     );
     // A Kustomization in the bot's namespace couldn't be applied before that namespace exists.
-    const isUsable = app?.pattern !== undefined && declaration.namespace === parent.unit.id.namespace;
+    const isUsable =
+      app?.pattern !== undefined &&
+      declaration.namespace === parent.unit.id.namespace &&
+      !isInsideApp(search, app.pattern);
     return isUsable && !isRestricted(search, app) ? [{ declaration, app }] : [];
   });
   return [...Map.groupBy(children, ({ app }) => app.pattern ?? '')].map(([pattern, siblings]) => {
@@ -203,7 +206,7 @@ function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
     return {
       ...siteAt(search, folder, model.app.unit.decrypts === true),
       unit: parent.unit,
-      rank: rankOf(search, parent, folder, ranks.withApps),
+      rank: siblings.length > 1 ? rankOf(search, parent, folder, ranks.withApps) : ranks.doubtful,
       apps: siblings.length,
       appDirectory: pattern,
       plan(release) {
@@ -217,6 +220,12 @@ function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
       },
     };
   });
+}
+
+/** `apps/cert-manager/{app}` describes the parts of one app, so it isn't a pattern for other apps. */
+function isInsideApp({ units }: Search, pattern: string): boolean {
+  const folders = pattern.slice(0, pattern.indexOf('{')).split('/');
+  return units.some(({ objects }) => objects.some((each) => isWorkload(each) && folders.includes(each.name)));
 }
 
 function declarationPath(

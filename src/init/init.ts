@@ -8,6 +8,7 @@ import type { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { ClusterSurvey, SecretCreator, VaultPod } from '../ports/survey.ts';
+import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import type { Checkout } from './checkout.ts';
 import type { ChosenSite } from './choose-site.ts';
 import { chooseSite, readSiteContext } from './choose-site.ts';
@@ -33,7 +34,7 @@ import {
 import { encryptTokens } from './tokens-file.ts';
 import type { Tokens } from './tokens-storage.ts';
 import { chooseStorage, tokensSecretOf } from './tokens-storage.ts';
-import { describeUnit, findSiteProblem } from './verify-site.ts';
+import { findSiteProblem } from './verify-site.ts';
 
 /** The external systems that `chatelaine init` uses. Only `secrets` can change anything. */
 export interface InitPorts {
@@ -133,7 +134,7 @@ function describeChoice({ source }: SiteContext, { site, installation }: ChosenS
   const lines = [
     installation !== undefined && `Found an existing installation in ${path}. Its settings will be kept.`,
     unit !== undefined &&
-      `✓ Location: ${path}, applied by ${describeUnit(unit)} from the branch ${source?.branch}`,
+      `✓ Location: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
     deployer === 'Helm' &&
       '▲ Neither Flux nor Argo CD runs in this cluster, so you will install the chart with Helm.',
     source === undefined &&

@@ -1,9 +1,9 @@
 /** Checks that the deployer would apply the bot's files, by building the repository with the planned changes. */
 
 import { basename, dirname } from 'node:path/posix';
-import { formatObjectName, Namespace } from '../core/names.ts';
+import { Namespace } from '../core/names.ts';
 import type { DeployUnit } from '../ports/deployer.ts';
-import { deployerOf, unitKindOf } from '../ports/deployer.ts';
+import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import { kustomizationNames } from '../proposals/manifests/kustomization.ts';
 import { plainDocuments } from '../proposals/manifests/yaml.ts';
 import type { BuiltObject, BuiltUnit, Files } from './applied.ts';
@@ -20,10 +20,6 @@ import type { NewFile } from './checkout.ts';
 import { releaseName } from './release.ts';
 import type { Site, SiteContext, SitePlan } from './site.ts';
 
-export function describeUnit({ id }: DeployUnit): string {
-  return `the ${deployerOf(id)} ${unitKindOf(id)} ${formatObjectName(id)}`;
-}
-
 /** Returns the reason why the plan wouldn't install the bot, as a sentence without its full stop. */
 export async function findSiteProblem(
   context: SiteContext,
@@ -32,7 +28,7 @@ export async function findSiteProblem(
 ): Promise<string | undefined> {
   const { files: before } = context.checkout;
   const added = changes.filter(({ path }) => !before.has(path));
-  const intruding = findIntrusion(context, added);
+  const intruding = findIntrusion(context, site, added);
   if (intruding !== undefined || site.isManual) return intruding;
   if (site.unit === undefined) return `nothing in this cluster is known to apply ${site.path}`;
   const files = new Map([...before, ...changes.map(({ path, text }) => [path, text] as const)]);
@@ -73,13 +69,18 @@ function declaredUnit(object: BuiltObject, { id }: DeployUnit): DeployUnit {
   };
 }
 
-function findIntrusion({ units }: SiteContext, added: readonly NewFile[]): string | undefined {
-  // A unit that builds the repository root doesn't own every directory.
+function findIntrusion({ units }: SiteContext, site: Site, added: readonly NewFile[]): string | undefined {
+  const parent = units.find(({ unit, role }) => unit === site.unit && role === 'parent')?.unit.path;
+  // An app doesn't own the repository root, or a subdirectory from which another unit declares the apps: the Argo CD
+  // installation in `argocd` doesn't own `argocd/apps`.
+  const owns = (home: string, path: string): boolean =>
+    home !== '' &&
+    isUnder(path, home) &&
+    !(parent !== undefined && parent.startsWith(`${home}/`) && isUnder(path, parent));
   const owner = units.find(
-    ({ home = '', unit }) =>
-      home !== '' && unit.id.name !== releaseName && added.some(({ path }) => isUnder(path, home)),
+    ({ home = '', unit }) => unit.id.name !== releaseName && added.some(({ path }) => owns(home, path)),
   );
-  return owner && `${owner.home} belongs to ${describeUnit(owner.unit)}`;
+  return owner && `${owner.home} belongs to the ${describeUnit(owner.unit)}`;
 }
 
 function findFileProblem(
@@ -88,7 +89,7 @@ function findFileProblem(
   { path, site }: { readonly path: string; readonly site: Site },
 ): string | undefined {
   const builder = built.findLast((each) => each.files.some((file) => file.path === path));
-  if (builder === undefined) return `${describeUnit(site.unit as DeployUnit)} doesn’t pick up ${path}`;
+  if (builder === undefined) return `the ${describeUnit(site.unit as DeployUnit)} doesn’t pick up ${path}`;
   const renaming = kustomizationsAbove(files, path, builder.unit.path).find(({ text }) =>
     ['namePrefix', 'nameSuffix'].some((key) => valueAt(plainDocuments(text)?.[0], key) !== undefined),
   );
@@ -98,7 +99,7 @@ function findFileProblem(
   const wanted = requiredNamespace(object, site);
   return forced === undefined || wanted === undefined || forced === wanted
     ? undefined
-    : `${describeUnit(builder.unit)} moves ${path} to the namespace ${forced}`;
+    : `the ${describeUnit(builder.unit)} moves ${path} to the namespace ${forced}`;
 }
 
 /** A Flux Kustomization works in any namespace. An Application must stay in the namespace that Argo CD watches. */

@@ -98,6 +98,19 @@ describe('an app of apps', () => {
     ]);
   });
 
+  test('may be inside the directory of Argo CD’s own installation', async () => {
+    const { changed } = await plan(
+      [parent('argocd/apps', ['sonarr']), app('argocd', 'argocd', 'argocd'), sonarr],
+      {
+        files: {
+          'argocd/server.yaml': deployment('argocd-server'),
+          'argocd/apps/sonarr.yaml': stringify(sonarr),
+        },
+      },
+    );
+    expect(changed).toEqual(['argocd/apps/chatelaine.yaml']);
+  });
+
   test('that is a chart gets a template', async () => {
     const chart = {
       'root/Chart.yaml': chartFile,

@@ -141,7 +141,7 @@ test('the SecretStores of one mount are one choice, even if they log in with App
     /paths; media\/team: \S+ 0 paths\. Each/,
   );
   const { code, text } = await run({ store: 'network/team' });
-  expect(text).toContain('the SecretStore team, which doesn’t exist in home');
+  expect(text).toContain('a SecretStore for this mount in 3 namespaces');
   expect(text).toContain('that store doesn’t use Kubernetes auth');
   expect(code).toBe(0);
   expect((await laptop.files()).get(release)).toMatch(/store:\n +kind: SecretStore\n +name: team/);

@@ -339,6 +339,21 @@ describe('where the repository has clusters, infrastructure and apps', () => {
   });
 });
 
+test('the parts of one app aren’t taken for a pattern', async () => {
+  const parts = ['operator', 'issuers'];
+  const files = {
+    'apps/cert-manager/operator/release.yaml': release('cert-manager'),
+    'clusters/home/parts.yaml': parts
+      .map((part) => fluxKustomization(part, `apps/cert-manager/${part}`, 'tls'))
+      .join(''),
+  };
+  const flux = fluxOf([
+    'flux-system=clusters/home',
+    ...parts.map((part) => `${part}=apps/cert-manager/${part}`),
+  ]);
+  expect((await plan(files, flux)).site.path).toBe('clusters/home/chatelaine/chatelaine');
+});
+
 test('if two directories are equally likely, the user has to choose', async () => {
   const files = { 'apps/wiki.yaml': release('wiki'), 'services/mail.yaml': release('mail') };
   const flux = fluxOf(['apps', 'services']);

@@ -13,9 +13,9 @@ export interface ClusterRepository {
   files(key: AgeKey, folder: string): Promise<Changes>;
 }
 
-const toYaml = (object: object): string => `---\n${stringify(object, { lineWidth: 0 })}`;
+export const toYaml = (object: object): string => `---\n${stringify(object, { lineWidth: 0 })}`;
 
-const list = (resources: readonly string[], more: object = {}): string =>
+export const list = (resources: readonly string[], more: object = {}): string =>
   toYaml({ apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', ...more, resources });
 
 const namespace = (name: string): string =>
@@ -25,7 +25,7 @@ const namespace = (name: string): string =>
     metadata: { name, annotations: { 'kustomize.toolkit.fluxcd.io/prune': 'disabled' } },
   });
 
-const fluxKustomization = (metadata: object, spec: object): object => ({
+export const fluxKustomization = (metadata: object, spec: object): object => ({
   apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
   kind: 'Kustomization',
   metadata,
@@ -38,7 +38,7 @@ const fluxKustomization = (metadata: object, spec: object): object => ({
   },
 });
 
-const deploymentOf = (name: string, container: object = {}): object => {
+export const deploymentOf = (name: string, container: object = {}): object => {
   const labels = { app: name };
   const containers = [{ name: 'app', image: `${name}:1`, ...container }];
   return {

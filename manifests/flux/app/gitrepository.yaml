@@ -15,7 +15,8 @@ spec:
   interval: 1h
   url: https://git.example.org/chatelaine
   ref:
-    branch: main
+    # The commit that you built the image from. A branch would upgrade the chart without its image.
+    commit: COMMIT_SHA
   ignore: |
     /*
     !/manifests

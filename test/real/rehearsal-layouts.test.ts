@@ -1,0 +1,241 @@
+/** The installation rehearsal without SOPS: two layouts under Flux, two under Argo CD, and a cluster with no deployer. */
+
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { app, channels } from '../../playground/slack/seed.ts';
+import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
+import { createApplication } from '../servers/argo-cd-application.ts';
+import { chart } from '../servers/chart.ts';
+import { crdFile } from '../servers/crds.ts';
+import { applyFolder, isReady } from '../servers/flux-folder.ts';
+import { startKubelet } from '../servers/kubelet.ts';
+import { programPath } from '../servers/locate.ts';
+import { applyCrds } from '../servers/manifests.ts';
+import { until } from '../servers/until.ts';
+import { type Bundle, buildBundle } from '../support/bundle.ts';
+import { askIn } from './follow-cards.ts';
+import { argoRepositories, fluxRepositories, type MiniatureRepository } from './rehearsal-repositories.ts';
+import type { Hosted, HostedCluster } from './rehearsal-steps.ts';
+import {
+  awaitDeployment,
+  followThePage,
+  forgetChatelaine,
+  generateManifests,
+  hostRepository,
+  installRelease,
+  mergeProposal,
+  personAt,
+  sayIn,
+  seedSonarr,
+} from './rehearsal-steps.ts';
+import { startPod } from './start-pod.ts';
+import { vaultCall } from './support.ts';
+import { useClusterWith } from './use-cluster-with.ts';
+
+let bundle: Bundle;
+beforeAll(async () => {
+  bundle = await buildBundle();
+});
+afterAll(() => bundle.remove());
+
+async function openSlack(): Promise<SlackStandIn> {
+  const slack = await startSlack({ rateLimits: false });
+  onTestFinished(() => slack.close());
+  slack.setMember(channels.random, app.botUser, true);
+  return slack;
+}
+
+/** Prepares a cluster in which another layout may have been rehearsed before. */
+async function prepare(cluster: HostedCluster, layout: MiniatureRepository) {
+  const { adminApi, gitea } = cluster;
+  const { namespace } = layout;
+  await adminApi.need('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
+  onTestFinished(startKubelet(adminApi, [namespace, `keys-${namespace}`]));
+  await forgetChatelaine(cluster);
+  await seedSonarr(cluster, namespace);
+  const url = `${gitea.address}/${gitea.admin.name}/${namespace}.git`;
+  const { repository, commit } = await hostRepository(cluster, namespace, layout.files(url));
+  return { cluster, repository, commit, slack: await openSlack(), botNamespace: `keys-${namespace}` };
+}
+
+type Prepared = Awaited<ReturnType<typeof prepare>>;
+
+async function install(
+  prepared: Prepared,
+  { namespace, location }: MiniatureRepository,
+  answers: object = {},
+) {
+  const { cluster, slack, botNamespace } = prepared;
+  const secret = `/apis/external-secrets.io/v1/namespaces/${namespace}/externalsecrets/sonarr`;
+  const isSynced = async (): Promise<boolean> => isReady((await cluster.adminApi.call('GET', secret)).body);
+  await until(isSynced, { what: 'the app to have its secret', deadlineMs: 90_000 });
+  const person = await personAt(prepared, slack);
+  const output = await followThePage(person, { namespace: botNamespace, createSecret: true, ...answers });
+  expect(output).toContain(`✓ Location: ${location}, applied by`);
+  const history = await person.type('git log --patch');
+  for (const token of [app.botToken, app.appToken, cluster.gitea.bot.token])
+    expect(`${history}${output}`).not.toContain(token);
+}
+
+async function startBot({ cluster, slack, botNamespace: namespace }: Omit<Prepared, 'commit'>) {
+  await awaitDeployment(cluster, namespace);
+  const of = { namespace, name: 'chatelaine' };
+  const bot = await startPod({ cluster, bundle, of, slackApiUrl: slack.apiUrl });
+  onTestFinished(() => bot.stop());
+  await bot.ready;
+  return bot;
+}
+
+/** The test's Vault runs outside the cluster and is an old release, and its Git branch isn't protected. */
+const warningsOfTestServers = [
+  'no Vault nodes are configured',
+  'has known vulnerabilities (including',
+  'the bot can push directly to main',
+];
+
+async function useBot(prepared: Prepared, { namespace, secretFolder }: MiniatureRepository): Promise<void> {
+  const { cluster, slack, repository } = prepared;
+  const bot = await startBot(prepared);
+  const doctor = await sayIn(slack, '/vault doctor');
+  expect(doctor).toMatch(/🟠 This installation has 3 warnings$/mu);
+  for (const warning of warningsOfTestServers) expect(doctor).toContain(warning);
+  expect(await sayIn(slack, `/secret rotate ${namespace}/sonarr api_key --location vault-only`)).toContain(
+    `Live as v2 in ${namespace}/sonarr. Restarted the workload.`,
+  );
+  const card = await askIn(slack, bot.output).ask(
+    `/secret new ${namespace}/radarr api-key --category application`,
+  );
+  await mergeProposal(prepared, await card(/ready to merge|^🔴/u));
+  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(new RegExp(`^✅ ${namespace}/radarr is applied`));
+  const files = await cluster.gitea.admin.need('GET', `repos/${repository.path}/contents/${secretFolder}`);
+  expect(files.map(({ name }) => name)).toContainEqual(expect.stringMatching(/externalsecret\.yaml$/));
+  const { items } = await cluster.adminApi.need('GET', `/api/v1/namespaces/${namespace}/secrets`);
+  const { data } = items.find(({ metadata }) => metadata.name.startsWith('radarr'));
+  const stored = await vaultCall(cluster.vault.address, cluster.vault.rootToken)(
+    'GET',
+    `kv/data/${namespace}/radarr`,
+  );
+  expect(Object.values<string>(data).map(atob)).toEqual([stored.body.data.data['api-key']]);
+}
+
+/** Hosts the chart as a Git repository, and returns the answers that select it. */
+async function hostChart(cluster: HostedCluster) {
+  const entries = await readdir(chart, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((each) => each.isFile()).map((each) => join(each.parentPath, each.name));
+  const files = paths.map(async (path) => [
+    `manifests/chart/${relative(chart, path)}`,
+    await readFile(path, 'utf8'),
+  ]);
+  const { repository, commit } = await hostRepository(
+    cluster,
+    'chatelaine',
+    Object.fromEntries(await Promise.all(files)),
+  );
+  return { chart: repository.url, image: 'registry.example.org/chatelaine:test', chartRevision: commit };
+}
+
+describe('Flux without SOPS', () => {
+  const cluster = useClusterWith({ flux: true, gitea: true, chatelaine: false });
+  beforeAll(() => applyCrds(cluster().adminApi, crdFile('helmreleases')));
+
+  test.each(Object.entries(fluxRepositories))('%s', async (_name, layout) => {
+    const prepared = await prepare(cluster(), layout);
+    const { url, folder } = prepared.repository;
+    const { adminApi, flux } = cluster();
+    flux.source.serve(url, folder);
+    const own = { namespace: 'flux-system', name: `${layout.namespace}-root`, source: layout.namespace };
+    const root = await applyFolder(adminApi, { ...own, url, path: `./${layout.root}` });
+    await root.applied(prepared.commit);
+    await install(prepared, layout);
+    await root.reconcile();
+    await installRelease(cluster(), prepared.botNamespace);
+    await useBot(prepared, layout);
+  });
+});
+
+describe('Argo CD', () => {
+  const cluster = useClusterWith({ argoCd: true, gitea: true, chatelaine: false });
+  let fromGit: Awaited<ReturnType<typeof hostChart>>;
+  beforeAll(async () => {
+    fromGit = await hostChart(cluster());
+    await cluster().argoCd.addRepository(fromGit.chart, cluster().gitea.admin);
+  });
+
+  test.each(Object.entries(argoRepositories))('%s', async (_name, layout) => {
+    const prepared = await prepare(cluster(), layout);
+    const { url } = prepared.repository;
+    const { adminApi, argoCd, gitea } = cluster();
+    await argoCd.addRepository(url, gitea.admin);
+    const wanted = { name: `${layout.namespace}-root`, url, path: layout.root, destination: 'argocd' };
+    const root = await createApplication(adminApi, wanted);
+    // The next layout's Application has the same name, and takes over the chart's cluster-scoped objects.
+    onTestFinished(async () => {
+      await adminApi.call('DELETE', root.path);
+      await adminApi.call('DELETE', `${dirname(root.path)}/chatelaine`);
+    });
+    await root.applied(prepared.commit);
+    await install(prepared, layout, fromGit);
+    await root.refresh();
+    await useBot(prepared, layout);
+    const { status } = await adminApi.need('GET', `${dirname(root.path)}/chatelaine`);
+    expect(status.sync).toMatchObject({ status: 'Synced', revision: fromGit.chartRevision });
+  });
+});
+
+describe('without a deployer, and without Kubernetes auth for the bot', () => {
+  const cluster = useClusterWith({ gitea: true, chatelaine: false });
+
+  test('the commands that init prints lead to a bot that can log in to Vault', async () => {
+    const { adminApi, folder, url, ca, tokenOf } = cluster();
+    onTestFinished(startKubelet(adminApi, ['keys']));
+    const slack = await openSlack();
+    const { repository } = await hostRepository(cluster(), 'plain', { 'README.md': 'A cluster.\n' });
+    const hosted: Hosted = { cluster: cluster(), repository };
+    const person = await personAt(hosted, slack);
+    for (const name of ['helm', 'kubectl', 'bao'])
+      await symlink(await programPath(name), join(person.clone, '../bin', name));
+    const typeShown = (output: string, start: string, fill = (line: string) => line): Promise<string> =>
+      person.type(
+        fill(new RegExp(`${start}[^\`\n]*`).exec(output)?.[0] ?? expect.fail(`no ${start} in:\n${output}`)),
+      );
+    const fromGit = await hostChart(cluster());
+    const answers = { namespace: 'keys', createSecret: true, ...fromGit };
+
+    const first = await generateManifests(person, answers);
+    await typeShown(first, 'git clone');
+    expect(await person.type('cd ../chatelaine-chart && git rev-parse HEAD')).toContain(
+      fromGit.chartRevision,
+    );
+    await typeShown(first, 'helm install');
+
+    // With no running pod, a second run shows how to deploy the existing values.
+    await person.type('helm uninstall chatelaine --namespace keys');
+    const second = await generateManifests(person, answers);
+    await typeShown(second, 'helm upgrade', (line) => line.replace('CHART', chart));
+    await typeShown(second, 'kubectl delete secret');
+    expect(await generateManifests(person, answers)).toContain('✓ Created the Secret keys/chatelaine-tokens');
+
+    await person.type('bao auth disable kubernetes');
+    const incomplete = await person.type('chatelaine init vault', 'yes\n').then(() => '', String);
+    expect(incomplete).toMatch(/ended with 1[^]*✓ Kubernetes auth at kubernetes\//);
+    await writeFile(join(folder, 'ca.crt'), ca);
+    await writeFile(join(folder, 'reviewer'), await tokenOf({ namespace: 'security', name: 'vault' }));
+    await typeShown(incomplete.slice(incomplete.indexOf('can’t log in yet')), 'bao write', (line) =>
+      line
+        .replace('API_SERVER_URL', url)
+        .replace('CA_FILE', join(folder, 'ca.crt'))
+        .replace('TOKEN_FILE', join(folder, 'reviewer')),
+    );
+    expect(await person.type('chatelaine init vault')).toContain('✓ Vault is already set up for Chatelaine');
+
+    await startBot({ ...hosted, slack, botNamespace: 'keys' });
+    const login = {
+      role: 'chatelaine',
+      jwt: await tokenOf({ namespace: 'keys', name: 'chatelaine' }, 'vault'),
+    };
+    expect(
+      (await vaultCall(cluster().vault.address, '')('POST', 'auth/kubernetes/login', login)).status,
+    ).toBe(200);
+  });
+});

@@ -373,8 +373,5 @@ test('a namespace that is named like an app doesn’t put the bot in that app’
     'apps/wiki/release.yaml': release('wiki'),
   };
   const flux = fluxOf(['apps', 'vault=apps/vault/app']);
-  const { changed } = await plan(files, flux, 'vault');
-  expect(changed.filter((path) => path.startsWith('apps/vault/'))).toEqual([]);
-  const location = 'apps/vault/chatelaine';
-  await expect(plan(files, flux, 'vault', { answers: { location } })).rejects.toThrow(/enter one of/);
+  await expect(plan(files, flux, 'vault')).rejects.toThrow(/Choose one of: apps\/chatelaine\/app$/);
 });

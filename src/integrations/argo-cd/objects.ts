@@ -22,7 +22,6 @@ export interface ApplicationSpec {
   readonly isAutomated: boolean;
   /** Whether an automated sync deletes the objects that are no longer in Git. */
   readonly prunes: boolean;
-  readonly createsNamespace: boolean;
 }
 
 export interface Application extends ObjectName, ApplicationSpec {
@@ -171,7 +170,6 @@ const Spec = z.object({
   syncPolicy: z
     .object({
       automated: z.object({ enabled: z.boolean().nullish(), prune: Flag }).nullish(),
-      syncOptions: shortList(boundedText()),
     })
     .nullish(),
 });
@@ -271,7 +269,7 @@ export function readTrackedBy(object: unknown): string | undefined {
 }
 
 function specOf(spec: Spec): ApplicationSpec {
-  const { automated, syncOptions = [] } = spec.syncPolicy ?? {};
+  const { automated } = spec.syncPolicy ?? {};
   const isAutomated = automated != null && automated.enabled !== false;
   return {
     project: spec.project,
@@ -280,7 +278,6 @@ function specOf(spec: Spec): ApplicationSpec {
     destination: omitNullish(spec.destination),
     isAutomated,
     prunes: isAutomated && automated.prune,
-    createsNamespace: syncOptions.includes('CreateNamespace=true'),
   };
 }
 

@@ -48,8 +48,9 @@ function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: s
  * later gets its own deploy unit, two units would apply the same object and keep overwriting each other.
  */
 function listedAboveNote({ folder, covering }: Survey, { path }: TextFile): string {
-  const unit = covering === undefined || isFluxUnit(covering) ? 'Flux Kustomization' : 'Application';
-  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory gets its own ${unit} later, remove that entry first.`;
+  const unit = covering && (isFluxUnit(covering) ? 'Flux Kustomization' : 'Application');
+  const change = unit === undefined ? 'is deployed separately' : `gets its own ${unit}`;
+  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory ${change} later, remove that entry first.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */

@@ -8,6 +8,7 @@ import type { KubeObject } from '../../playground/kubernetes/api/kube-object.ts'
 import { appState, clustersOf } from '../support/fleet-world.ts';
 import { frozenShapes, sampleClusters } from './support/clusters-scenario.ts';
 import { channel, Installation } from './support/installation.ts';
+import { breakingChanges } from './support/json-schema.ts';
 import { journalOf, recordOf, roleOf } from './support/leases.ts';
 import { collectRecordFormats, listOperations } from './support/product.ts';
 import { type ClustersSample, missingNames, newestRelease, releases } from './support/releases.ts';
@@ -63,6 +64,14 @@ describe.each(frozenShapes)('%s', (shape: FleetShape) => {
           expect(operations.get(kind)?.parse(state)).toMatchObject(state);
       });
 
+      test('every operation keeps the order of its steps and the fields of its state', () => {
+        for (const [kind, { steps, schema }] of Object.entries(sample().operations)) {
+          const operation = listOperations().get(kind);
+          expect(operation?.steps.slice(0, steps.length)).toEqual(steps);
+          expect(breakingChanges(schema, operation?.schema ?? {})).toEqual([]);
+        }
+      });
+
       test('every operation takes the same locks', () => {
         expect(Object.keys(sample().locks)).toContain('rotate');
         expect(missingNames(sample().locks, current.locks)).toEqual([]);
@@ -75,6 +84,14 @@ describe.each(frozenShapes)('%s', (shape: FleetShape) => {
           await expect.poll(() => appState(cluster), patiently).toMatchObject({ synced: true, restarts: 1 });
           expect(cluster.vault.read('media/jellyfin')?.data['api-key']).toMatch(/^[0-9a-f]{40}$/);
         }
+      });
+
+      test('a one-time link delivers its value to its own cluster', async () => {
+        const installation = await restore(Object.values(sample().leases));
+        await installation.enterValue(sample().link, 'entered-later');
+        const { kubernetes } = clustersOf(installation.world).staging;
+        const value = (): unknown => kubernetes.secretValue('media', 'preview-secret', 'api-key');
+        await expect.poll(value, patiently).toBe('entered-later');
       });
 
       test('a freeze in one cluster still applies only there', async () => {

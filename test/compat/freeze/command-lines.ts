@@ -10,6 +10,7 @@ const sampleValues: Readonly<Record<string, readonly string[]>> = {
   before: ['2026-01-01T00:00:00Z'],
   every: ['90d', '12w', 'never'],
   since: ['12h', '7d'],
+  cancel: ['0123abcd'],
   by: ['U0ADA0001'],
   for: ['1h'],
   role: ['database/readonly'],

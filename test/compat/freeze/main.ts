@@ -54,8 +54,7 @@ const draft = mkdtempSync(join(tmpdir(), 'chatelaine-freeze-'));
 const bundle = await buildBundle();
 try {
   freezeFiles();
-  await freezeStoredData(bundle);
-  await freezeClusters();
+  await freezeStoredData(bundle, await freezeClusters());
   await freezeTerminal(bundle);
   cpSync(draft, target, { recursive: true });
   console.log(`Wrote ${target}`);
@@ -84,7 +83,8 @@ function freezeFiles(): void {
   save('steps', Object.fromEntries([...listOperations()].map(([kind, { steps }]) => [kind, steps])));
 }
 
-async function freezeStoredData(program: Bundle): Promise<void> {
+/** `withClusters` has the kinds of operations that `freezeClusters` has covered. */
+async function freezeStoredData(program: Bundle, withClusters: readonly string[]): Promise<void> {
   const { formats, stop } = collectRecordFormats();
   const installation = await Installation.open(previous);
   try {
@@ -104,7 +104,10 @@ async function freezeStoredData(program: Bundle): Promise<void> {
 
     await finishWork(installation);
     const locks = locksByOperation(leases);
-    const unused = [...listOperations().keys()].filter((kind) => locks[kind] === undefined);
+    const used = new Map([...listOperations()].filter(([kind]) => locks[kind] !== undefined));
+    const unused = [...listOperations().keys()].filter(
+      (kind) => !used.has(kind) && !withClusters.includes(kind),
+    );
     if (unused.length > 0) throw new Error(`Add these operations to the scenario: ${unused.join(', ')}`);
     save('locks', locks);
     save('names', namesWritten(installation, leases));
@@ -128,17 +131,19 @@ async function freezeStoredData(program: Bundle): Promise<void> {
         [...all].map(([id, { schema }]) => [id, isTolerant ? stored.allowingUnknownFields(schema) : schema]),
       );
     save('stored/record-schemas', schemasOf(formats));
-    save('stored/state-schemas', schemasOf(listOperations()));
+    save('stored/state-schemas', schemasOf(used));
   } finally {
     stop();
     await installation.close();
   }
 }
 
-async function freezeClusters(): Promise<void> {
+/** Returns the kinds of operations that the samples contain. */
+async function freezeClusters(): Promise<readonly string[]> {
   const samples: Record<string, ClustersSample> = {};
   for (const shape of frozenShapes) samples[shape] = await sampleClusters(keys, shape);
   save('stored/clusters', samples);
+  return Object.values(samples).flatMap(({ locks }) => Object.keys(locks));
 }
 
 async function freezeTerminal(program: Bundle): Promise<void> {

@@ -7,8 +7,9 @@ import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.
 import { ada, Installation } from './installation.ts';
 import { hasRecord, journalOf, roleOf } from './leases.ts';
 import { locksByOperation, recordLeases } from './observations.ts';
+import { listOperations } from './product.ts';
 import type { ClustersSample, SigningKeys } from './releases.ts';
-import { runOrThrow } from './scenario.ts';
+import { requestLink, runOrThrow } from './scenario.ts';
 
 export const frozenShapes: readonly FleetShape[] = ['shared-vault', 'vault-per-cluster'];
 
@@ -24,12 +25,17 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     await run('/secret sync staging:media/jellyfin');
     await run('/secret sync media/jellyfin');
     await run('/secret freeze staging:media/radarr --reason staging-is-moving');
+    const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
+    const locks = locksByOperation(versions);
+    const used = [...listOperations()].filter(([kind]) => kind in locks);
     return {
       frozenAt: new Date().toISOString(),
       journals: firstOfEachStep(versions),
       leases: Object.fromEntries(records.map((lease) => [lease.metadata.name, lease])),
-      locks: locksByOperation(versions),
+      link,
+      locks,
+      operations: Object.fromEntries(used.map(([kind, { steps, schema }]) => [kind, { steps, schema }])),
     };
   } finally {
     await installation.close();

@@ -78,7 +78,11 @@ export class Installation<Servers extends World = World> {
       record: (request) => void requests.push(request),
       configuration: {
         signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },
-        web: { port: ports.health, metrics: { port: ports.metrics } },
+        web: {
+          port: ports.health,
+          page: { port: ports.page, publicUrl: `http://127.0.0.1:${ports.page}` },
+          metrics: { port: ports.metrics },
+        },
         alerts: undefined,
       },
     });

@@ -60,7 +60,13 @@ export interface ClustersSample {
   readonly journals: Readonly<Record<string, KubeObject>>;
   /** The other records. */
   readonly leases: Readonly<Record<string, KubeObject>>;
+  /** The path of a one-time link for `staging:media/preview` that has not been used. */
+  readonly link: string;
   readonly locks: NameLists;
+  /** The steps and the state schema of each kind of operation in `journals`. */
+  readonly operations: Readonly<
+    Record<string, { readonly steps: readonly string[]; readonly schema: JsonSchema }>
+  >;
 }
 
 /** The JSON files of a release, by path without the extension. */

@@ -121,7 +121,7 @@ async function mergeAndApply(installation: Installation, pullRequest: number): P
   await eventually(`#${pullRequest} to be applied`, () => applied().some((name) => !before.includes(name)));
 }
 
-async function requestLink(installation: Installation, target: string): Promise<string> {
+export async function requestLink(installation: Installation, target: string): Promise<string> {
   const links = (): readonly string[] =>
     JSON.stringify(installation.messages()).match(/\/value\/[\w-]{43}/g) ?? [];
   const before = links();

@@ -23,6 +23,8 @@ export interface Stage {
   readonly faults: Readonly<Record<string, Faults>>;
   /** What else can go wrong for a while, by its name; each answers how to end it. */
   readonly troubles: Readonly<Record<string, () => () => void | Promise<void>>>;
+  /** The ways in which a remote cluster can become unreachable. */
+  readonly outages?: Stage['troubles'];
   /** Those of the bot, as they are now. */
   leases(): Promise<Evidence['leases']>;
   /** Writes the data of an earlier version as a new one, like `kv rollback`. */
@@ -137,7 +139,8 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
         remotes.map((remote) => [`the API server of ${remote.name}`, remote.kubernetes.faults]),
       ),
     },
-    troubles: Object.assign(troublesOf(world), ...remotes.map(outagesOf)),
+    troubles: troublesOf(world),
+    outages: Object.fromEntries(remotes.flatMap((remote) => Object.entries(outagesOf(remote)))),
     leases: async () => leases(),
     rollBack: async (path, version) => void vault.write(path, dataOf(path, version), reviewer),
     lookAround: async () => ({

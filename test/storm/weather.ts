@@ -24,7 +24,17 @@ export class Weather {
   #wake = (): void => undefined;
 
   constructor(stage: Stage, replicas: readonly Replica[], dice: Dice) {
-    this.#spells = [...spellsOfServers(stage), ...spellsOfSlack(stage), ...replicas.flatMap(spellsOfReplica)];
+    const outages = Object.entries(stage.outages ?? {}).map(
+      ([name, begin]): Spell => ({ name, lasts: [500, 12_000], begin }),
+    );
+    // Outages are listed twice, so that even a short run is likely to have one.
+    this.#spells = [
+      ...outages,
+      ...outages,
+      ...spellsOfServers(stage),
+      ...spellsOfSlack(stage),
+      ...replicas.flatMap(spellsOfReplica),
+    ];
     this.#dice = dice;
   }
 

@@ -5,17 +5,22 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { z } from 'zod';
 import { openSecretCreator } from './clients/kubernetes/create-secret.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema-fields.ts';
+import { url } from './config/schema-fields.ts';
 import type { Call } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
+import { ClusterName } from './core/names.ts';
 import { SecretValue } from './core/secret-value.ts';
 import { decodeText } from './core/yaml.ts';
 import { noAnswers, readAnswers } from './init/answers.ts';
 import type { Checkout } from './init/checkout.ts';
 import { readCheckout, readHeadCommit, readRemote } from './init/checkout.ts';
+import type { ClusterSetup } from './init/cluster.ts';
+import { setUpCluster } from './init/cluster.ts';
 import { parseGitRemote } from './init/configuration.ts';
 import type { InitPorts } from './init/init.ts';
 import { initialise } from './init/init.ts';
@@ -29,7 +34,7 @@ import type { Surveyor } from './integrations/survey.ts';
 import { openSurveyor } from './integrations/survey.ts';
 import { exitCodes } from './terminal/cli.ts';
 import { commandHelp } from './terminal/help-text.ts';
-import { initSpec } from './terminal/terminal-commands.ts';
+import { initClusterSpec, initSpec } from './terminal/terminal-commands.ts';
 
 export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -49,7 +54,7 @@ const ownFolder = join(import.meta.dirname, '..');
 /** Runs `chatelaine init` and returns its exit code. */
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
   const read = parseInitArguments(words);
-  if (read === 'help' || read === 'wrong') return printHelp(options, read);
+  if (read === 'help' || read === 'wrong') return printHelp(options, read, words);
   const { clock, version, signal } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
   const answers =
@@ -58,6 +63,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
   if (read.isVault) return runVaultSetup(options, { checkout, prompt, call });
+  if (read.cluster !== undefined) return runClusterSetup({ checkout, prompt, call }, read.cluster);
   const cluster = openCluster(options, read);
   const ports: InitPorts = {
     survey: async (call) => (await cluster()).survey(call),
@@ -79,9 +85,14 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   }
 }
 
-function printHelp({ write, writeError = write }: InstallOptions, reason: 'help' | 'wrong'): number {
-  if (reason === 'help') write(commandHelp(initSpec));
-  else writeError(`chatelaine: invalid arguments for init\n\n${commandHelp(initSpec)}`);
+function printHelp(
+  { write, writeError = write }: InstallOptions,
+  reason: 'help' | 'wrong',
+  words: readonly string[],
+): number {
+  const spec = words.includes('cluster') ? initClusterSpec : initSpec;
+  if (reason === 'help') write(commandHelp(spec));
+  else writeError(`chatelaine: invalid arguments for ${spec.name}\n\n${commandHelp(spec)}`);
   return reason === 'help' ? exitCodes.done : exitCodes.usage;
 }
 
@@ -115,6 +126,14 @@ interface Session {
   readonly call: Call;
 }
 
+async function runClusterSetup({ checkout, prompt }: Session, cluster: ClusterSetup): Promise<number> {
+  try {
+    return (await setUpCluster(prompt, checkout, cluster)) ? exitCodes.done : exitCodes.failed;
+  } finally {
+    prompt.close();
+  }
+}
+
 async function runVaultSetup(options: InstallOptions, session: Session): Promise<number> {
   const { checkout, prompt, call } = session;
   let settings: ReturnType<typeof openVaultSettings>;
@@ -141,6 +160,8 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
 
 interface InitArguments {
   readonly isVault: boolean;
+  /** Set for `init cluster`. */
+  readonly cluster?: ClusterSetup;
   readonly repository?: string | undefined;
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
@@ -148,13 +169,31 @@ interface InitArguments {
   readonly yes?: boolean | undefined;
 }
 
+const ClusterArguments = z
+  .object({
+    positionals: z.tuple([z.literal('cluster'), ClusterName]),
+    server: url.refine((text) => text.startsWith('https://')).optional(),
+    directory: z.string().optional(),
+    // `init cluster` contacts no cluster, so accepting these flags would mislead.
+    kubeconfig: z.never().optional(),
+    context: z.never().optional(),
+  })
+  .transform(({ positionals: [, name], server, directory }) => ({ name, server, directory }));
+
 function parseInitArguments(words: readonly string[]): InitArguments | 'help' | 'wrong' {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   const options = { repository: text, kubeconfig: text, context: text, answers: text, yes: flag, help: flag };
   try {
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    const { values, positionals } = parseArgs({
+      args: [...words],
+      options: { ...options, server: text, directory: text },
+      allowPositionals: true,
+    });
     if (values.help === true) return 'help';
+    if (positionals[0] === 'cluster')
+      return { ...values, isVault: false, cluster: ClusterArguments.parse({ ...values, positionals }) };
+    if (values.server !== undefined || values.directory !== undefined) return 'wrong';
     const isVault = positionals[0] === 'vault';
     return positionals.length > (isVault ? 1 : 0) ? 'wrong' : { ...values, isVault };
   } catch {

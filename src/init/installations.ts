@@ -43,12 +43,16 @@ export function findInstallations(files: Files): readonly Installation[] {
       .filter(({ plain }) => ['chart', 'chartRef'].some((key) => valueAt(plain, 'spec', key) !== undefined))
       .map((release) => fromObject(release, 'Flux', fluxNamespace(files, release, objects))),
     ...objects
-      .filter((object) => isApplication(object) && installsChart(object))
+      .filter((object) => isApplication(object) && installsChart(object) && !isForRemoteCluster(object))
       .map((object) =>
         fromObject(object, 'Argo CD', valueAt(object.plain, 'spec', 'destination', 'namespace')),
       ),
     ...mentioning.flatMap((file) => fromValuesFile(files, file)),
   ];
+}
+
+function isForRemoteCluster({ plain }: BuiltObject): boolean {
+  return valueAt(plain, 'spec', 'source', 'helm', 'valuesObject', 'remoteCluster', 'enabled') === true;
 }
 
 function installsChart({ plain, name }: BuiltObject): boolean {

@@ -16,3 +16,9 @@ export const namespaceLabels = { 'pod-security.kubernetes.io/enforce': 'restrict
 export function isSharedNamespace({ namespaces }: ClusterSurvey, namespace: string): boolean {
   return namespace !== releaseName && namespaces.includes(namespace);
 }
+
+/**
+ * The release in a remote cluster, and its namespace. It differs from the bot's own, so that applying it to the wrong
+ * cluster can't replace the bot.
+ */
+export const remoteReleaseName = `${releaseName}-remote` as ResourceName;

@@ -84,6 +84,31 @@ export const initSpec: CommandSpec = {
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
 };
 
+export const initClusterSpec: CommandSpec = {
+  name: 'init cluster',
+  summary: 'Generate the manifest that adds a remote cluster',
+  details: [
+    'Writes a HelmRelease or an Argo CD Application that creates the bot’s ServiceAccount, RBAC and admission policy in another cluster, then prints the remaining steps. Contacts no cluster, and writes no token. See docs/clusters.md.',
+  ],
+  arguments: [
+    {
+      name: 'NAME',
+      description: 'Cluster name: up to 32 lowercase letters, digits and hyphens',
+      required: true,
+    },
+  ],
+  flags: [
+    { name: 'server', value: 'URL', description: 'HTTPS URL of the cluster’s API server' },
+    {
+      name: 'directory',
+      value: 'DIRECTORY',
+      description: 'Where to write the manifest, relative to the repository root',
+    },
+    ...initFlags.filter(({ name }) => name !== 'kubeconfig' && name !== 'context'),
+  ],
+  examples: ['chatelaine init cluster staging --server https://staging.example.org:6443'],
+};
+
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 export const terminalCommands: readonly CommandSpec[] = [
@@ -98,6 +123,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     flags: initFlags,
     examples: ['chatelaine init vault'],
   },
+  initClusterSpec,
   {
     name: 'doctor',
     summary: 'Check the installation and suggest fixes',

@@ -38,6 +38,10 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao auth enable -path=${} kubernetes': { fill: [['second']] },
   'bao write ${} kubernetes_host=${}': { fill: [['auth/second/config', 'https://127.0.0.1:6443']] },
   'bao write ${} ${} disable_local_ca_jwt=true': { runBy: rehearsal },
+  'helm upgrade --install ${} CHART --kube-context ${} --namespace ${} --create-namespace --set remoteCluster.enabled=true':
+    { runBy: 'test/real/remote-cluster.test.ts' },
+  "kubectl --context ${} get secret ${}-token -n ${} -o go-template='${}' | kubectl --context ${} apply --server-side -n ${} -f -":
+    { runBy: 'test/real/remote-cluster.test.ts' },
   'kubectl get rolebindings -n ${} -o wide': { fill: [['chatelaine']] },
   'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine': {},
   'kubectl describe quota -n ${}': { fill: [['vault-snapshots']] },

@@ -1,19 +1,24 @@
+import { exec } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../../src/core/log.ts';
+import { helmRelease } from '../../src/init/cluster-release.ts';
+import { copyTokenCommand } from '../../src/init/cluster-steps.ts';
 import { connectKubernetes } from '../../src/integrations/connect.ts';
 import { federate } from '../../src/integrations/fleet/federate.ts';
 import { call } from '../integrations/cluster.ts';
 import { identity } from '../integrations/manifests.ts';
 import { openApi } from '../servers/api.ts';
-import { renderChart } from '../servers/chart.ts';
+import { chart, renderChart } from '../servers/chart.ts';
 import { startControlPlane } from '../servers/control-plane.ts';
+import { programPath } from '../servers/locate.ts';
 import { applyManifests, parseManifests } from '../servers/manifests.ts';
 import { openProcesses } from '../servers/processes.ts';
 import { until } from '../servers/until.ts';
 
-const release = { name: 'chatelaine-remote', namespace: 'chatelaine' };
+const release = { name: 'chatelaine-remote', namespace: 'chatelaine-remote' };
 const deploymentPath = '/apis/apps/v1/namespaces/default/deployments/web';
 const bindingPath =
   '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/chatelaine-remote-annotations-only';
@@ -33,24 +38,28 @@ const deployment = {
 let processes;
 let plane;
 let admin;
-let objects;
 let credentials;
 
 beforeAll(async () => {
   processes = await openProcesses();
   plane = await startControlPlane(processes);
   admin = openApi({ url: plane.url, ca: plane.ca, token: plane.adminToken });
-  // The bot's own values must have no effect in this mode.
-  const values = {
-    remoteCluster: { enabled: true },
-    config: { web: { metrics: {}, page: { publicUrl: 'https://secrets.example.org' } } },
-    snapshots: { enabled: true, address: 'http://vault-active.security.svc:8200' },
-  };
-  objects = parseManifests(await renderChart({ ...release, values }));
-  const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: release.namespace } };
-  await applyManifests(admin, [namespace, ...objects, deployment]);
-  const secretPath = '/api/v1/namespaces/chatelaine/secrets/chatelaine-remote-token';
-  const data = await until(async () => (await admin.need('GET', secretPath)).data, { what: 'the token' });
+  const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'chatelaine' } };
+  await applyManifests(admin, [namespace, deployment]);
+  const run = await openShell();
+  await run(helmRelease('staging').deployStep.split('\n')[1].replace('CHART', chart));
+  const secretPath = `/api/v1/namespaces/${release.namespace}/secrets/chatelaine-remote-token`;
+  await until(async () => (await admin.need('GET', secretPath)).data, { what: 'the token' });
+  await run(
+    copyTokenCommand(
+      { context: 'staging', namespace: release.namespace },
+      { context: 'production', namespace: 'chatelaine' },
+    ),
+  );
+  const { data } = await admin.need(
+    'GET',
+    '/api/v1/namespaces/chatelaine/secrets/chatelaine-cluster-staging',
+  );
   const [token, ca] = ['token', 'ca.crt'].map((key) => Buffer.from(data[key], 'base64').toString());
   credentials = { token, ca };
   await writeFile(join(processes.folder, 'remote-token'), token);
@@ -60,6 +69,22 @@ afterAll(async () => {
   await admin?.close();
   await processes?.stop();
 });
+
+/** Runs the commands that `init cluster` prints. Both contexts lead to the one API server. */
+async function openShell() {
+  const config = JSON.parse(plane.admin.exportConfig());
+  config.contexts = ['staging', 'production'].map((name) => ({ ...config.contexts[0], name }));
+  config['current-context'] = '';
+  const file = join(processes.folder, 'contexts.kubeconfig');
+  await writeFile(file, JSON.stringify(config));
+  const programs = await Promise.all([programPath('helm'), programPath('kubectl')]);
+  const env = {
+    PATH: programs.map((each) => dirname(each)).join(':'),
+    HOME: processes.folder,
+    KUBECONFIG: file,
+  };
+  return (command) => promisify(exec)(command, { env });
+}
 
 /** Each connection has its own cache of the policy's status. */
 async function connect() {
@@ -82,7 +107,14 @@ function waitForPolicy(adapter, state) {
   });
 }
 
-test('the remote mode installs only an account, its role and the admission policy', () => {
+test('the remote mode installs only an account, its role and the admission policy', async () => {
+  // The bot's own values must have no effect in this mode.
+  const values = {
+    remoteCluster: { enabled: true },
+    config: { web: { metrics: {}, page: { publicUrl: 'https://secrets.example.org' } } },
+    snapshots: { enabled: true, address: 'http://vault-active.security.svc:8200' },
+  };
+  const objects = parseManifests(await renderChart({ ...release, values }));
   expect(objects.map(({ kind }) => kind).toSorted()).toEqual([
     'ClusterRole',
     'ClusterRoleBinding',
@@ -99,8 +131,8 @@ test('the account can list workloads, but has no access to Secrets or Leases', a
   await until(async () => (await bot.call('GET', deploymentPath)).status === 200, { what: 'the role' });
   for (const path of [
     '/api/v1/secrets',
-    '/api/v1/namespaces/chatelaine/secrets/chatelaine-remote-token',
-    '/apis/coordination.k8s.io/v1/namespaces/chatelaine/leases',
+    '/api/v1/namespaces/chatelaine-remote/secrets/chatelaine-remote-token',
+    '/apis/coordination.k8s.io/v1/namespaces/chatelaine-remote/leases',
   ])
     expect((await bot.call('GET', path)).status, path).toBe(403);
 });

@@ -1,0 +1,97 @@
+/** Runs `chatelaine init cluster`, which prepares a remote cluster for the bot. */
+
+import { normalize } from 'node:path/posix';
+import { ChatelaineError } from '../core/errors.ts';
+import { trimEndSlashes } from '../core/text.ts';
+import type { Checkout } from './checkout.ts';
+import type { RemotePlanner } from './cluster-release.ts';
+import { helmRelease, remotePlanner } from './cluster-release.ts';
+import type { NewCluster } from './cluster-steps.ts';
+import { clusterSteps, localClusterOf } from './cluster-steps.ts';
+import { confirmAndWrite } from './confirm-files.ts';
+import type { Installation } from './installations.ts';
+import { findInstallations } from './installations.ts';
+import type { Checked, Prompt } from './prompt.ts';
+
+export interface ClusterSetup extends NewCluster {
+  /** Where to write the manifest, from the repository root. Without it, the user is asked. */
+  readonly directory?: string | undefined;
+}
+
+/** Contacts no cluster. Returns false if the user declined to write the files. Throws config-invalid. */
+export async function setUpCluster(
+  prompt: Prompt,
+  checkout: Checkout,
+  cluster: ClusterSetup,
+): Promise<boolean> {
+  const { name } = cluster;
+  const bot = chooseInstallation(findInstallations(checkout.files));
+  if (localClusterOf(bot) === name)
+    throw invalid(`${name} is the bot’s own cluster`, 'Pass the name of the cluster that you want to add.');
+  const planner = bot && remotePlanner(checkout.files, bot, name);
+  prompt.say(
+    bot === undefined
+      ? 'This repository doesn’t install Chatelaine, so no files will be written.'
+      : `Found the bot in ${bot.path}.`,
+  );
+  const release =
+    planner === undefined ? helmRelease(name) : planner.plan(await chooseDirectory(prompt, planner, cluster));
+  if (planner !== undefined && !(await confirmAndWrite(prompt, checkout, release.changes))) return false;
+  const steps = clusterSteps(cluster, release, bot);
+  prompt.say(
+    '',
+    'Next steps:',
+    ...steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`),
+    '',
+    'See docs/clusters.md for details.',
+  );
+  return true;
+}
+
+/** Only one bot can manage the clusters, so one that already lists clusters is the intended one. */
+function chooseInstallation(found: readonly Installation[]): Installation | undefined {
+  const [first, ...others] = found;
+  if (others.length === 0) return first;
+  const [listing, ...more] = found.filter((each) => localClusterOf(each) !== undefined);
+  if (listing !== undefined && more.length === 0) return listing;
+  throw invalid(
+    `this repository installs several bots: ${found.map(({ path }) => path).join(', ')}`,
+    'Add `clusters: [{ name: NAME, local: true }]` to the configuration of the one that should manage the clusters.',
+  );
+}
+
+async function chooseDirectory(
+  prompt: Prompt,
+  planner: RemotePlanner,
+  cluster: ClusterSetup,
+): Promise<string> {
+  if (cluster.directory === undefined) {
+    return prompt.ask({
+      key: 'location',
+      ask: `Where should the manifest for ${cluster.name} go?`,
+      hint: planner.hint,
+      default: planner.defaultDirectory,
+      required: 'the cluster’s directory is unknown. You can also pass --directory',
+      read: readDirectory,
+    });
+  }
+  const checked = readDirectory(cluster.directory);
+  if ('answer' in checked) return checked.answer;
+  throw invalid('--directory is not valid', `To fix it, ${checked.wrong}.`);
+}
+
+function readDirectory(typed: string): Checked<string> {
+  const path = trimEndSlashes(normalize(typed));
+  const isInside = typed !== '' && /^(?:\.|[\w-][\w.-]*(?:\/[\w-][\w.-]*)*)$/.test(path);
+  return isInside ? { answer: path } : { wrong: 'enter a directory relative to the repository root' };
+}
+
+function invalid(wrong: string, next: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'adding a cluster',
+    wrong,
+    state: 'Nothing was written.',
+    next,
+  });
+}

@@ -18,6 +18,7 @@ export interface VaultSettings {
 
 export interface VaultSetupTarget {
   readonly mount: string;
+  readonly otherMounts?: readonly string[];
   /** The mount path of the Kubernetes auth method. */
   readonly login: string;
   readonly namespace: Namespace;

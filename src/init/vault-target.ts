@@ -27,6 +27,7 @@ export async function findVaultTarget(
   return {
     namespace: installation?.namespace ?? Namespace.parse(releaseName),
     mount: vault.mount,
+    otherMounts: vault.otherMounts,
     login: 'kubernetes' in vault.auth ? vault.auth.kubernetes.mount : 'kubernetes',
     address: vault.address,
     vaultNamespace: vault.namespace,

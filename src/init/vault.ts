@@ -10,23 +10,11 @@ import { authCommands, planKubernetesAuth } from './vault-auth.ts';
 import type { RequiredSetting, VaultSettings, VaultSetupTarget } from './vault-settings.ts';
 
 /**
- * Returns the policy in manifests/vault/chatelaine.hcl, which explains each rule, for the given mount. It grants
+ * Returns the policy in manifests/vault/chatelaine.hcl, which explains each rule, for the given mounts. It grants
  * neither `read` nor `update` on secret data.
  */
-export function policyFor(mount: string): string {
-  return `path "${mount}/data/*" {
-  capabilities = ["create", "patch"]
-}
-path "${mount}/metadata/*" {
-  capabilities       = ["read", "list", "patch"]
-  allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
-}
-path "${mount}/subkeys/*" {
-  capabilities = ["read"]
-}
-path "${mount}/delete/*" {
-  capabilities = ["update"]
-}
+export function policyFor(mount: string, otherMounts: readonly string[] = []): string {
+  return `${[mount, ...otherMounts].map(mountRules).join('\n')}
 path "database/static-roles/+" {
   capabilities = ["read"]
 }
@@ -66,10 +54,31 @@ path "auth/token/revoke-self" {
 }`;
 }
 
+function mountRules(mount: string): string {
+  return `path "${mount}/data/*" {
+  capabilities = ["create", "patch"]
+}
+path "${mount}/metadata/*" {
+  capabilities       = ["read", "list", "patch"]
+  allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
+}
+path "${mount}/subkeys/*" {
+  capabilities = ["read"]
+}
+path "${mount}/delete/*" {
+  capabilities = ["update"]
+}`;
+}
+
 const headers = ['X-Chatelaine-Actor', 'X-Chatelaine-Request'];
 
-function requiredSettings({ mount, login, namespace }: VaultSetupTarget): readonly RequiredSetting[] {
-  const policy = policyFor(mount);
+function requiredSettings({
+  mount,
+  otherMounts,
+  login,
+  namespace,
+}: VaultSetupTarget): readonly RequiredSetting[] {
+  const policy = policyFor(mount, otherMounts);
   const role = {
     bound_service_account_names: releaseName,
     bound_service_account_namespaces: namespace,

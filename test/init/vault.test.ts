@@ -90,3 +90,9 @@ test('who may not is told so, and a sealed Vault too', async () => {
   expect(sealed.text).toContain('Vault is sealed');
   for (const { name } of world.vault.replicas) world.vault.unseal(name);
 });
+
+test('the policy has the same rules for every configured mount', () => {
+  const byPath = (policy: string) => Object.fromEntries(parsePolicy(policy).map((rule) => [rule.path, rule]));
+  const separately = { ...byPath(policyFor('kv')), ...byPath(policyFor('team')) };
+  expect(byPath(policyFor('kv', ['team']))).toEqual(separately);
+});

@@ -35,12 +35,12 @@ export const freeze = defineCommand({
       title: 'Scope',
       description: 'Namespace, secret, Vault path or pattern (default: everything)',
     }),
-    cluster: freezeCluster('Cluster to freeze (default: all clusters)'),
     reason: z.string().min(1).max(maxReasonLength).meta({
       title: 'Reason',
       description: 'Reason to show to anyone whose change is blocked',
       isFreeText: true,
     }),
+    cluster: freezeCluster('Cluster to freeze (default: all clusters)'),
   }),
   positional: ['scope'],
   async handler(context, { scope: typedScope, cluster, reason }) {

@@ -18,7 +18,7 @@ export const readiness = defineCommand({
   permission: 'read',
   writes: false,
   args: z.object({ vault: vaultArgument('all') }),
-  positional: ['vault'],
+  positional: [],
   async handler(context, { vault: vaultName }) {
     const { recovery, clock, call } = context;
     const { shareHolders, maxAgeMs, docsUrl } = recovery;

@@ -24,7 +24,7 @@ export const status = defineCommand({
   permission: 'read',
   writes: false,
   args: z.object({ vault: vaultArgument('all') }),
-  positional: ['vault'],
+  positional: [],
   async handler(context, { vault: name }) {
     const selected = selectVaults(context, 'read', name);
     const [all, { lines: frozen, freezes }] = await Promise.all([

@@ -55,7 +55,7 @@ describe('with a Vault for each cluster', () => {
     expect(status.text).toMatch(/\[staging\] Vault is sealed[^]*\] Vault is up/);
     expect(status.good).toBe(false);
     expect((await world.say('/vault unseal')).text).toMatch(/\[staging\] .* to be unsealed/);
-    expect((await world.say('/vault status nope')).text).toContain('no Vault named');
+    expect((await world.say('/vault status --vault nope')).text).toContain('no Vault named');
     expect(world.bot.problems()).toEqual([]);
     expect(await homeOf(world)).toContain('[staging] Vault is sealed');
     await failSync(world.staging);
@@ -67,9 +67,11 @@ describe('with a Vault for each cluster', () => {
     ]);
 
     await world.say('/vault confirm age-key');
-    expect((await world.say('/vault readiness staging')).text).toContain('confirm age-key --vault staging');
+    expect((await world.say('/vault readiness --vault staging')).text).toContain(
+      'confirm age-key --vault staging',
+    );
     await world.say('/vault confirm age-key --vault staging');
-    expect((await world.say('/vault readiness staging')).text).not.toContain('confirm age-key');
+    expect((await world.say('/vault readiness --vault staging')).text).not.toContain('confirm age-key');
   }, 90_000);
 });
 

@@ -146,6 +146,7 @@ describe('metrics', () => {
         'sync',
         'set',
         'set-by-hand',
+        'staged',
         'snapshot',
         'access',
         'propose',

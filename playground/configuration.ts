@@ -2,7 +2,7 @@
 
 import { permissionNames } from '../src/permissions/permissions.ts';
 import { freePort } from './free-port.ts';
-import { accounts } from './git-host/seed.ts';
+import { accounts, issuer } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
 
 /** The addresses of the homelab's servers, and the paths of the files that a bot pod would have mounted. */
@@ -39,7 +39,7 @@ export const grants = [
 ];
 
 /** Without Flux, a grant that is limited to namespaces can change only the Vault paths that it lists. */
-export const grantsWithPaths = grants.map((grant) =>
+const grantsWithPaths = grants.map((grant) =>
   grant.to.includes('media-team')
     ? {
         ...grant,
@@ -47,6 +47,12 @@ export const grantsWithPaths = grants.map((grant) =>
       }
     : grant,
 );
+
+/** The sections that differ under Argo CD. `gitops.paths` tells the bot where the directory of a new app belongs. */
+export const argoCdConfiguration = {
+  grants: grantsWithPaths,
+  gitops: { issuer: { name: issuer }, paths: { application: 'apps/{namespace}/{app}/externalsecret.yaml' } },
+};
 
 /** The keys with which the bot and the CLI sign their records. */
 export const signingKeys = {

@@ -3,7 +3,7 @@
 import { remoteSwitches } from './clusters/page.ts';
 import type { ClustersOptions, ClustersWorld } from './clusters/world.ts';
 import { startClustersWorld } from './clusters/world.ts';
-import { grantsWithPaths, pageOnLoopback } from './configuration.ts';
+import { argoCdConfiguration, pageOnLoopback } from './configuration.ts';
 import { standInHost } from './git-host/stand-in-website.ts';
 import type { JsonObject, Manifest } from './kubernetes/api/kube-object.ts';
 import { valueAt } from './kubernetes/api/kube-object.ts';
@@ -17,10 +17,10 @@ import { startWorld } from './world.ts';
 /** Starts a scene of mocks, which needs nothing but Node. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
-  const grants = (options.deployer ?? 'flux') === 'flux' ? {} : { grants: grantsWithPaths };
+  const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
   const world: World & Partial<ClustersWorld> = await start({
     ...options,
-    configuration: { ...(await pageOnLoopback()), ...grants, ...options.configuration },
+    configuration: { ...(await pageOnLoopback()), ...forDeployer, ...options.configuration },
   });
   await addLoginsInTurn(world);
   // Record what a first `/secret sync home/wallabag --restart` would have verified: every workload uses login a.

@@ -1,5 +1,6 @@
 import pLimit from 'p-limit';
 import { assert, expect, test } from 'vitest';
+import { argoCdConfiguration } from '../../playground/configuration.ts';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { syncByHand } from '../../playground/kubernetes/argo-cd/user-actions.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
@@ -47,6 +48,12 @@ const crashes: readonly Crash[] = [
     expectApplied: hasKey('media/jellyseerr', 1),
   },
   {
+    name: 'refreshing the ApplicationSet for a new directory',
+    command: '/secret new media/bazarr token --category application',
+    after: refreshOf('applicationsets'),
+    expectApplied: hasKey('media/bazarr', 1),
+  },
+  {
     name: 'asking for a manual sync',
     command: '/secret new home/paperless token --category application',
     after: asksForSync,
@@ -79,7 +86,7 @@ async function play({ command, after, manual, expectApplied }: Crash): Promise<v
     deployer: 'argocd',
     rateLimits: false,
     timing: { reconcileMs: 20, spreadMs: 5, rolloutMs: 100, reloaderMs: 20 },
-    configuration: { alerts: undefined },
+    configuration: { ...argoCdConfiguration, alerts: undefined },
     async gate(moment, received) {
       if (trap.victim !== undefined && trap.death === undefined && moment === 'done' && after(received)) {
         trap.isCut = true;

@@ -42,7 +42,7 @@ export const playgroundSpec: CommandSpec = {
       value: 'NAME',
       choices: ['flux', 'argocd'],
       description:
-        'Tool that deploys the repository: flux (with SOPS) or argocd (without SOPS). Default: flux',
+        'Tool that deploys the repository, either flux (with SOPS) or argocd (without SOPS). Default: flux',
     },
     {
       name: 'real',

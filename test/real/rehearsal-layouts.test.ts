@@ -1,11 +1,11 @@
-/** The installation rehearsal without SOPS: two layouts under Flux, two under Argo CD, and a cluster with no deployer. */
+/** The installation rehearsal without SOPS: two layouts under Flux, three under Argo CD, and a cluster with no deployer. */
 
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { createApplication } from '../servers/argo-cd-application.ts';
+import { applicationManifest, createApplication } from '../servers/argo-cd-application.ts';
 import { chart } from '../servers/chart.ts';
 import { crdFile } from '../servers/crds.ts';
 import { applyFolder, isReady } from '../servers/flux-folder.ts';
@@ -15,7 +15,12 @@ import { applyCrds } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { askIn } from './follow-cards.ts';
-import { argoRepositories, fluxRepositories, type MiniatureRepository } from './rehearsal-repositories.ts';
+import {
+  argoRepositories,
+  fluxRepositories,
+  generatedRepository,
+  type MiniatureRepository,
+} from './rehearsal-repositories.ts';
 import type { Hosted, HostedCluster } from './rehearsal-steps.ts';
 import {
   awaitDeployment,
@@ -155,7 +160,7 @@ describe('Flux without SOPS', () => {
 });
 
 describe('Argo CD', () => {
-  const cluster = useClusterWith({ argoCd: true, gitea: true, chatelaine: false });
+  const cluster = useClusterWith({ argoCd: 'with-application-sets', gitea: true, chatelaine: false });
   let fromGit: Awaited<ReturnType<typeof hostChart>>;
   beforeAll(async () => {
     fromGit = await hostChart(cluster());
@@ -180,6 +185,29 @@ describe('Argo CD', () => {
     await useBot(prepared, layout);
     const { status } = await adminApi.need('GET', `${dirname(root.path)}/chatelaine`);
     expect(status.sync).toMatchObject({ status: 'Synced', revision: fromGit.chartRevision });
+  });
+
+  test('an ApplicationSet with a directory generator picks up the bot', async () => {
+    const prepared = await prepare(cluster(), generatedRepository);
+    const { url } = prepared.repository;
+    const { adminApi, argoCd, gitea } = cluster();
+    await argoCd.addRepository(url, gitea.admin);
+    const sets = '/apis/argoproj.io/v1alpha1/namespaces/argocd/applicationsets';
+    const destination = generatedRepository.namespace;
+    const { spec } = applicationManifest({ name: '', url, path: '{{path}}', destination });
+    await adminApi.need('POST', sets, {
+      apiVersion: 'argoproj.io/v1alpha1',
+      kind: 'ApplicationSet',
+      metadata: { name: 'apps' },
+      spec: {
+        generators: [{ git: { repoURL: url, revision: 'HEAD', directories: [{ path: 'apps/*' }] } }],
+        template: { metadata: { name: '{{path.basename}}' }, spec },
+      },
+    });
+    await install(prepared, generatedRepository, fromGit);
+    const annotations = { 'argocd.argoproj.io/application-set-refresh': 'true' };
+    await adminApi.patch('merge', `${sets}/apps`, { metadata: { annotations } });
+    await awaitDeployment(cluster(), prepared.botNamespace);
   });
 });
 

@@ -145,3 +145,12 @@ export const argoRepositories: Readonly<Record<string, MiniatureRepository>> = {
     }),
   },
 };
+
+/** An ApplicationSet generates an Application for each directory in `apps`. */
+export const generatedRepository: MiniatureRepository = {
+  namespace: 'music',
+  root: 'apps',
+  location: 'apps/chatelaine',
+  secretFolder: 'apps/radarr/templates',
+  files: () => forEachApp((app) => asChart(`apps/${app}`, app, 'music')),
+};

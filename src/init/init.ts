@@ -136,6 +136,7 @@ function describeChoice({ source }: SiteContext, { site, installation }: ChosenS
     unit !== undefined &&
       `✓ Location: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
     deployer === 'Helm' &&
+      installation === undefined &&
       '▲ Neither Flux nor Argo CD runs in this cluster, so you will install the chart with Helm.',
     source === undefined &&
       '▲ This clone has no remote, so the bot can’t open pull requests until you add `git` to its configuration.',

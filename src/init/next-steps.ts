@@ -80,5 +80,10 @@ function usualSteps({ command, isRunning, plan, configuration }: Outcome): reado
         ]),
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
     `In Slack, run /invite @chatelaine in ${configuration?.alerts === undefined ? 'a' : 'the alerts'} channel, then run /vault doctor.`,
+    ...(configuration === undefined || configuration.git !== undefined
+      ? []
+      : [
+          'Optional: to let the bot open pull requests, add `git` to its configuration. See docs/git-host.md.',
+        ]),
   ];
 }

@@ -66,6 +66,8 @@ describe('without SOPS', () => {
     await run();
     const first = storedTokens();
     expect(await run()).toMatchObject({ code: 0, text: expect.stringContaining('already exists') });
+    const inNewClone = await (await withoutSops()).run({ administrators: 'U0123' });
+    expect(inNewClone.text).toContain('to let the bot open pull requests');
     expect(storedTokens()).toEqual(first);
     world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
     expect((await run()).code).toBe(0);
@@ -79,6 +81,30 @@ describe('without SOPS', () => {
     const { run } = await withoutSops();
     expect(await run(answers)).toMatchObject({ code: 1, text: expect.stringContaining(line) });
     expect(storedTokens()).toBeUndefined();
+  });
+
+  test('a Secret that appears while the user answers isn’t overwritten', async () => {
+    const { laptop } = await withoutSops();
+    const metadata = { namespace: 'keys', name: 'chatelaine-tokens' };
+    world.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'keys' } });
+    let questions = 0;
+    const { code, text } = await laptop.init({
+      'Which namespace': 'keys',
+      'directly in the cluster': 'yes',
+      'bot token': app.botToken,
+      'app-level token': app.appToken,
+      'the admins': 'ada',
+      'Where should': 'somebody',
+      // The replies are read once for each question, and the third one comes after the dry run.
+      get 'Write these files'() {
+        questions += 1;
+        if (questions === 3)
+          world.kubernetes.put({ apiVersion: 'v1', kind: 'Secret', metadata, data: { own: btoa('kept') } });
+        return 'yes';
+      },
+    });
+    expect(text).toContain('it was created in the meantime, and was not overwritten');
+    expect([code, storedTokens()]).toEqual([1, { own: 'kept' }]);
   });
 
   test('a kubeconfig that can’t create the Secret is noticed before any token is asked for', async () => {

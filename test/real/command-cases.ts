@@ -36,7 +36,15 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl apply -f ${}': { fill: [['manifests/flux/namespace.yaml']] },
   'kubectl delete secret ${} -n ${}': { runBy: rehearsal },
   'bao auth enable -path=${} kubernetes': { fill: [['second']] },
-  'bao write ${} kubernetes_host=${}': { fill: [['auth/second/config', 'https://127.0.0.1:6443']] },
+  // The test's Vault doesn't run in a pod, so it must not look for a ServiceAccount's files.
+  'bao write ${} kubernetes_host=${}': {
+    fill: [
+      [
+        'auth/second/config',
+        'https://127.0.0.1:6443 disable_local_ca_jwt=true kubernetes_ca_cert=@$HOME/api-server.crt',
+      ],
+    ],
+  },
   'bao write ${} ${} disable_local_ca_jwt=true': { runBy: rehearsal },
   'helm upgrade --install ${} CHART --kube-context ${} --namespace ${} --create-namespace --set remoteCluster.enabled=true':
     { runBy: 'test/real/remote-cluster.test.ts' },

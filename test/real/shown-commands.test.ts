@@ -53,6 +53,7 @@ beforeAll(async () => {
   await runHelm([...install, '--kubeconfig', env['KUBECONFIG'] ?? ''], await sampleValues());
   await type(prepareCluster);
   await prepareSops(folder);
+  await writeFile(join(folder, 'api-server.crt'), cluster().ca);
   processes = await openProcesses();
   const replicas = await startEmptyRaft(processes, join(manifests, 'vault', 'server.hcl'));
   for (const [at, { address }] of replicas.entries()) env[`RAFT_${at}`] = address;

@@ -375,3 +375,11 @@ test('a namespace that is named like an app doesn’t put the bot in that app’
   const flux = fluxOf(['apps', 'vault=apps/vault/app']);
   await expect(plan(files, flux, 'vault')).rejects.toThrow(/Choose one of: apps\/chatelaine\/app$/);
 });
+
+test('a kustomization file isn’t added where it would hide a manifest that Flux applies', async () => {
+  const files = {
+    'apps/media/wiki/release.yaml': release('wiki'),
+    'apps/chatelaine/chatelaine/ns.yaml': namespace('own'),
+  };
+  await expect(plan(files, fluxOf(['apps']))).rejects.toThrow('ns.yaml would no longer be applied');
+});

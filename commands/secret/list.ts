@@ -93,8 +93,14 @@ function failingFirst(
   all: readonly SyncedSecret[],
   notReady: readonly SyncedSecret[],
 ): readonly SyncedSecret[] {
-  return notReady.length === 0 ? all : [...notReady, ...all.filter(({ ready }) => ready.status === 'True')];
+  if (notReady.length === 0) return all;
+  const sorted = sortedLists.get(all) ?? notReady.concat(all.filter(({ ready }) => ready.status === 'True'));
+  sortedLists.set(all, sorted);
+  return sorted;
 }
+
+/** The list of secrets is replaced when one of them changes. Until then, its sorted copy is reused to save memory. */
+const sortedLists = new WeakMap<readonly SyncedSecret[], readonly SyncedSecret[]>();
 
 function overdueFacts(
   { overdue, unreadable }: RotationReport,

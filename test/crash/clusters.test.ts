@@ -21,29 +21,34 @@ function isWrite({ server, method, url, body }: Received): boolean {
   return /\/kv\/|\/externalsecrets\/|\/deployments\//.test(url);
 }
 
-/** Kills the running bot after a chosen number of writes, and drops all its requests until it is dead. */
+/** Kills the running bot after a chosen write, and drops all its requests until it is dead. */
 class Trap {
   victim: Victim | undefined;
-  /** The last write before the crash. */
-  lastWrite: Received | undefined;
-  #writesLeft = 0;
+  /** The writes since `arm`, each named by its kind and its number among that kind: `vault PATCH kv/data #1`. */
+  writes: string[] = [];
+  hasFired = false;
+  #point: string | undefined;
   #death: Promise<void> | undefined;
 
-  arm(writes: number): void {
-    this.#writesLeft = writes;
-    this.lastWrite = undefined;
+  arm(point?: string): void {
+    this.#point = point;
+    this.writes = [];
+    this.hasFired = false;
   }
 
   readonly gate = (moment: 'received' | 'done', request: Received): void => {
-    if (moment === 'done' && this.#writesLeft > 0 && isWrite(request)) {
-      this.#writesLeft -= 1;
-      if (this.#writesLeft === 0) {
-        this.lastWrite = request;
-        this.#death = this.victim?.kill();
-      }
-    }
+    if (moment === 'done' && !this.hasFired && isWrite(request)) this.#record(request);
     if (this.#death !== undefined) throw new Error('the connection is gone');
   };
+
+  #record({ server, method, url }: Received): void {
+    const kind = `${server} ${method} ${/kv\/\w+|externalsecrets|deployments|leases|chat\.\w+/.exec(url)?.[0]} #`;
+    const name = `${kind}${this.writes.filter((each) => each.startsWith(kind)).length + 1}`;
+    this.writes.push(name);
+    if (name !== this.#point) return;
+    this.hasFired = true;
+    this.#death = this.victim?.kill();
+  }
 
   async untilDead(): Promise<void> {
     await this.#death;
@@ -92,7 +97,7 @@ async function startWorld(shape: FleetShape, trap: Trap): Promise<ClustersWorld>
     },
   });
   onTestFinished(async () => {
-    trap.arm(0);
+    trap.arm();
     await trap.victim?.kill();
     await world.close();
   });
@@ -113,20 +118,20 @@ async function startBot(world: ClustersWorld, trap: Trap): Promise<void> {
   await waitFor(() => world.slack.connections >= 2, 'the bot to connect', patienceMs);
 }
 
-/** Rotates, with a crash after this many writes. Returns the results, once all work has ended. */
-async function rotateAndCrash(world: ClustersWorld, trap: Trap, writes: number): Promise<readonly string[]> {
+/** Rotates, with a crash after the write `point`. Returns the results, once all work has ended. */
+async function rotateAndCrash(world: ClustersWorld, trap: Trap, point?: string): Promise<readonly string[]> {
   const from = world.slack.history.length;
   const hasEnded = (): boolean => results(world, from).length > 0 && openJournals(world).length === 0;
-  trap.arm(writes);
+  trap.arm(point);
   const text = '/secret rotate media/jellyfin api-key';
   // Slack waits three seconds for a bot that died before it acknowledged.
   void world.slack.say({ user: people.admin, channel: channels.platform, text });
-  await waitFor(() => trap.lastWrite !== undefined || hasEnded(), 'the crash', patienceMs);
-  if (trap.lastWrite !== undefined) {
+  await waitFor(() => trap.hasFired || hasEnded(), 'the crash', patienceMs);
+  if (trap.hasFired) {
     await trap.untilDead();
     expireLeases(world);
     await startBot(world, trap);
-    await waitFor(hasEnded, `the result after write ${writes}`, patienceMs);
+    await waitFor(hasEnded, `the result after ${point}`, patienceMs);
   }
   return results(world, from);
 }
@@ -143,20 +148,22 @@ describe('a rotation across two clusters', () => {
         ClusterLog.of(kubernetes),
       );
       await startBot(world, trap);
-      const crashedAt = new Set<string>();
-      for (let writes = 1; writes === 1 || trap.lastWrite !== undefined; writes += 1) {
+      await rotateAndCrash(world, trap);
+      // The number of journal saves and message edits depends on timing, so a later run may lack a few of these.
+      const points = trap.writes;
+      const crashedAt: string[] = [];
+      for (const point of points) {
         const before = [appState(staging), appState(production)];
         const from = world.slack.history.length;
-        const titles = await rotateAndCrash(world, trap, writes);
-        const { server, method, url } = trap.lastWrite ?? {};
-        const context = `after write ${writes}, ${server} ${method} ${url}: ${titles.join('\n')}`;
-        crashedAt.add(`${server} ${/kv\/data|externalsecrets|deployments|leases/.exec(url ?? '')?.[0]}`);
+        const titles = await rotateAndCrash(world, trap, point);
+        const context = `after ${point}: ${titles.join('\n')}`;
+        if (trap.hasFired) crashedAt.push(point);
 
         // If the bot dies before it records a version, the next one can't know who wrote it.
         const isUnsure = JSON.stringify(world.slack.history.slice(from)).includes(
           'someone else may have written it',
         );
-        if (url?.includes('/kv/data/')) expect(isUnsure, context).toBe(true);
+        if (point.includes('kv/data')) expect(isUnsure, context).toBe(true);
         expect([...new Set(titles)].map(stateOf), context).toEqual([isUnsure ? 'warning' : 'success']);
         const expected = before.map(afterOneRotation);
         const after = [appState(staging), appState(production)];
@@ -169,15 +176,15 @@ describe('a rotation across two clusters', () => {
         if (!hasStopped)
           expect(inProduction?.restarts.at(-1)?.at, context).toBeGreaterThanOrEqual(stagingReadyAt);
       }
-      expect([...crashedAt]).toEqual(
+      expect(crashedAt).toEqual(
         expect.arrayContaining([
-          'kubernetes leases',
-          shape === 'shared-vault' ? 'vault kv/data' : 'vault-staging kv/data',
-          'kubernetes-staging externalsecrets',
-          'kubernetes-staging deployments',
-          'vault kv/data',
-          'kubernetes externalsecrets',
-          'kubernetes deployments',
+          'kubernetes POST leases #1',
+          `${shape === 'shared-vault' ? 'vault' : 'vault-staging'} PATCH kv/data #1`,
+          'kubernetes-staging PATCH externalsecrets #1',
+          'kubernetes-staging PATCH deployments #1',
+          'vault PATCH kv/data #1',
+          'kubernetes PATCH externalsecrets #1',
+          'kubernetes PATCH deployments #1',
         ]),
       );
     },

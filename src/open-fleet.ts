@@ -11,6 +11,7 @@ import { permissionsFrom } from './permissions/check-permission.ts';
 import type { FleetLayout, FleetMount, ViewName } from './ports/fleet.ts';
 import { defaultView, mountOf } from './ports/fleet.ts';
 import type { GitHost } from './ports/git-host.ts';
+import { withVerifiedClusters } from './secrets/verified-clusters.ts';
 
 interface FleetParts {
   readonly loaded: LoadedConfiguration;
@@ -69,7 +70,12 @@ function createView(
       : federate(clusters, view.focus);
   return {
     ...ports,
-    vault: connections.vaultOf(mount).vault,
+    vault: withVerifiedClusters(connections.vaultOf(mount).vault, {
+      ...ports,
+      clusters: mount.clusters,
+      home: layout.home,
+      focus: view.focus,
+    }),
     // The snapshot CronJob backs up the main Vault.
     snapshots: mount.vault === layout.main.vault ? connections.home.snapshots : undefined,
     gitHost,

@@ -20,6 +20,7 @@ export const history = defineCommand({
   examples: ['secret history media/jellyfin'],
   permission: 'read',
   writes: false,
+  repeatsPerStage: true,
   args: z.object({ target: secretTarget() }),
   positional: ['target'],
   async handler({ secrets, vault, call }, { target }) {

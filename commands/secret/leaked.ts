@@ -19,6 +19,7 @@ export const leaked = defineCommand({
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,
+  spansMounts: true,
   // The batch checks for a freeze before it rotates each secret.
   allowedWhileFrozen: true,
   needsPerson: ({ location, confirm }) => location !== undefined || confirm !== undefined,

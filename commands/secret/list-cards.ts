@@ -2,7 +2,7 @@
 
 import type { Card, Table, Text } from '../../src/core/card.ts';
 import { mentionActor } from '../../src/core/card.ts';
-import { formatObjectName, Namespace } from '../../src/core/names.ts';
+import { formatObjectName } from '../../src/core/names.ts';
 import { count, plural } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import { pathsOf } from '../../src/permissions/visible-secrets.ts';
@@ -24,9 +24,9 @@ export function withOutage(card: Card, outage: string, summary: string): Card {
 export function summaryOf(
   all: readonly SyncedSecret[],
   { notReady, waiting }: { readonly notReady: number; readonly waiting: number },
-  namespace: Namespace | undefined,
+  namespace: string | undefined,
 ): string {
-  const where = namespace === undefined ? '' : ` in ${namespace}`;
+  const where = namespace === undefined ? '' : ` in ${namespace.replace(/^(.*):$/, 'cluster $1')}`;
   if (all.length === 0) return `No secrets${where} are visible to you`;
   const secrets = `${count(all.length, 'secret')}${where}`;
   if (notReady > 0)

@@ -1,9 +1,9 @@
 /** `secret list`: lists the secrets that the user may see. */
 
 import { z } from 'zod';
-import type { Card } from '../../src/core/card.ts';
+import type { Answer, Card } from '../../src/core/card.ts';
 import { lazyRows } from '../../src/core/card.ts';
-import { formatObjectName, Namespace } from '../../src/core/names.ts';
+import { formatObjectName, QualifiedNamespace, validatedString } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -15,6 +15,13 @@ import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import type { RotationReport } from '../../src/rotation/inventory.ts';
 import { overdueCard, rowOf, summaryOf, tableWithPaths, withOutage } from './list-cards.ts';
+import type { ListSources, MountSecrets } from './list-sources.ts';
+import { listSources } from './list-sources.ts';
+
+/** `media`, `staging:media` or `staging:`. */
+const NamespaceFilter = validatedString(
+  (text) => QualifiedNamespace.safeParse(text.replace(/:$/, ':default')).error?.issues[0]?.message,
+);
 
 /** The list comes from the cache. Vault is only asked for the status of its nodes, unless `--overdue` is given. */
 export const list = defineCommand({
@@ -25,10 +32,11 @@ export const list = defineCommand({
   examples: ['secret list', 'secret list media', 'secret list --overdue'],
   permission: 'read',
   writes: false,
+  spansMounts: true,
   args: z.object({
-    namespace: Namespace.optional().meta({
+    namespace: NamespaceFilter.optional().meta({
       title: 'Namespace',
-      description: 'Only list secrets in this namespace',
+      description: 'Only list secrets in this namespace, or in a cluster (`staging:`)',
     }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',
@@ -41,18 +49,15 @@ export const list = defineCommand({
   }),
   positional: ['namespace'],
   async handler(context, { namespace, failing, overdue }) {
-    const { secrets, vault, cluster, clock, rotations, gitops, call } = context;
-    const all = secrets.all(namespace);
-    if (overdue === true) {
-      const report = await rotations.overdue(all, call);
-      return { card: overdueCard(report, clock.now()), facts: () => overdueFacts(report, context) };
-    }
+    const { gitops, call } = context;
+    const { mounts, all, cluster } = listSources(context, namespace);
+    if (overdue === true) return listOverdue(context, { mounts, all, cluster });
     const notReady = all.filter(({ ready }) => ready.status !== 'True');
     const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
     const waiting = notReady.filter((each) => awaiting.has(formatObjectName(each)));
     const shown = failing === true ? notReady : failingFirst(all, notReady);
     // External Secrets notices a sealed Vault only at a secret's next refresh, up to an hour later.
-    const outage = describeOutage(await vault.replicas(call));
+    const outage = await findOutage(mounts);
     const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
     const summary = summaryOf(all, { notReady: failures.length, waiting: waiting.length }, namespace);
     const { lines: frozen, freezes } = await reportFreezes(context);
@@ -79,7 +84,16 @@ export const list = defineCommand({
     };
     return {
       card: outage === undefined ? card : withOutage(card, outage, summary),
-      jsonParts: () => (shown.length === 0 ? {} : { table: tableWithPaths(shown, waiting, vault.mount) }),
+      jsonParts: () =>
+        shown.length === 0
+          ? {}
+          : {
+              table: tableWithPaths(
+                shown,
+                waiting,
+                [...new Set(mounts.map((each) => each.context.vault.mount))].join(' or '),
+              ),
+            },
       facts: () => ({
         unchecked: uncheckedSources(cluster, { freezes: freezes === undefined, proposals }),
         externalSecrets: shown.map(externalSecretFacts),
@@ -88,6 +102,40 @@ export const list = defineCommand({
     };
   },
 });
+
+async function listOverdue(context: CommandContext, { mounts, cluster }: ListSources): Promise<Answer> {
+  const report = await findOverdue(mounts);
+  const card = overdueCard(report, context.clock.now());
+  return {
+    card: { ...card, lines: [...(card.lines ?? []), ...staleCacheLines(cluster)] },
+    facts: () => overdueFacts(report, { ...context, cluster }),
+  };
+}
+
+async function findOverdue(mounts: readonly MountSecrets[]): Promise<RotationReport> {
+  const reports = await Promise.all(
+    mounts.map(({ context, secrets }) => context.rotations.overdue(secrets, context.call)),
+  );
+  return {
+    overdue: reports.flatMap(({ overdue }) => overdue).toSorted((a, b) => a.due.localeCompare(b.due)),
+    checked: reports.reduce((sum, { checked }) => sum + checked, 0),
+    unreadable: reports.reduce((sum, { unreadable }) => sum + unreadable, 0),
+    why: reports.find(({ why }) => why !== undefined)?.why,
+  };
+}
+
+/** Describes the first Vault that is sealed or unreachable. Names it if there are several. */
+async function findOutage(mounts: readonly MountSecrets[]): Promise<string | undefined> {
+  const vaults = new Map(mounts.map(({ context }) => [context.view?.vault, context]));
+  const outages = await Promise.all(
+    [...vaults].map(async ([name, { vault, call, fleet }]) => {
+      const outage = describeOutage(await vault.replicas(call));
+      const hasOthers = fleet?.mounts.some((each) => each.vault !== name) === true;
+      return outage !== undefined && hasOthers ? `${name}: ${outage}` : outage;
+    }),
+  );
+  return outages.find((each) => each !== undefined);
+}
 
 function failingFirst(
   all: readonly SyncedSecret[],
@@ -104,7 +152,7 @@ const sortedLists = new WeakMap<readonly SyncedSecret[], readonly SyncedSecret[]
 
 function overdueFacts(
   { overdue, unreadable }: RotationReport,
-  { cluster, noSigningKey }: CommandContext,
+  { cluster, noSigningKey }: Pick<CommandContext, 'noSigningKey'> & Pick<ListSources, 'cluster'>,
 ): ResultFacts {
   return {
     unchecked: uncheckedSources(cluster, {

@@ -12,9 +12,10 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
+import { defaultView } from '../../src/ports/fleet.ts';
 import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { RotateArguments } from '../../src/rotation/rotate-target.ts';
-import { rotateTarget } from '../../src/rotation/rotate-target.ts';
+import { isBatchTarget, rotateTarget } from '../../src/rotation/rotate-target.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
 import { rotationLocations } from '../../src/secrets/locations.ts';
 
@@ -86,6 +87,9 @@ export const rotate = defineCommand({
   args,
   positional: ['target', 'properties'],
   acceptsStages: true,
+  // Planning checks the permission for each secret.
+  spansMounts: true,
+  viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
   handler: (context, values): Promise<Answer> =>
     rotateTarget(
       { ...context, assertApproved: createFirstValueCheck(context.gitops), formatCommand },

@@ -64,7 +64,9 @@ export async function takeInventory(
       ...workloadState(uses, newest, unverified),
     })),
   );
-  const isCacheCurrent = staleCacheLines(context.cluster).length === 0;
+  // In a view of several clusters, the search for other holders names each cluster that it can't see.
+  const isCacheCurrent =
+    staleCacheLines(context.cluster).length === 0 || context.cluster.health().unseen !== undefined;
   const [databases, unverifiable] = await Promise.all([
     Promise.all(versions.map((version) => databaseHolders(context, secret, version))),
     isCacheCurrent ? findOtherHolders(context, currentLocations(secret, newest)) : [],

@@ -24,6 +24,7 @@ export const status = defineCommand({
   examples: ['secret status media/jellyfin', 'secret status network/envoy-gateway'],
   permission: 'read',
   writes: false,
+  repeatsPerStage: true,
   args: z.object({ target: secretTarget() }),
   positional: ['target'],
   async handler(context, { target }) {

@@ -25,6 +25,7 @@ export const uses = defineCommand({
   examples: ['secret uses media/jellyfin'],
   permission: 'read',
   writes: false,
+  repeatsPerStage: true,
   args: z.object({ target: secretTarget(), properties: secretProperties().default([]) }),
   positional: ['target', 'properties'],
   async handler(context, { target, properties }) {

@@ -247,3 +247,15 @@ export type ResultEntry<List extends keyof ResultFacts> =
 export function errorFacts({ code, outcomeUnknown = false, candidates }: ChatelaineError): ResultFacts {
   return { error: { code, mayHaveChanged: outcomeUnknown || code === 'stopping', candidates } };
 }
+
+/** Concatenates the lists in several results. Their other fields are left out. */
+export function joinFacts(all: readonly ResultFacts[]): ResultFacts {
+  const lists = all
+    .flatMap((facts) => Object.entries<unknown>(facts))
+    .filter(([, value]) => Array.isArray(value));
+  const joined = [...Map.groupBy(lists, ([key]) => key)].map(([key, group]) => [
+    key,
+    [...new Set(group.flatMap(([, list]) => list))],
+  ]);
+  return Object.fromEntries(joined) as ResultFacts;
+}

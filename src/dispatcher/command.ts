@@ -15,6 +15,7 @@ import type { Recovery } from '../recovery/readiness.ts';
 import type { MetadataInventory } from '../rotation/inventory.ts';
 import type { ValueRequests } from '../secrets/value-request.ts';
 import type { RawArguments } from './raw-arguments.ts';
+import { answerEachStage } from './stage-answers.ts';
 
 export interface CommandContext extends RequestContext {
   /** Absent if the configuration names no Git host. */
@@ -91,6 +92,8 @@ export interface Command {
   viewFor?(fleet: Fleet, args: unknown, actor: Actor): ViewName | undefined;
   /** Set if the command handles a target that has different values in different clusters. Others ask for a cluster. */
   readonly acceptsStages?: true;
+  /** Set if such a target is answered by running the command for each cluster. Only for read-only commands. */
+  readonly repeatsPerStage?: true;
   /** Set if the command visits the mounts itself, with `inView`, and checks the actor's permission in each. */
   readonly spansMounts?: true;
   run(context: CommandContext, args: unknown): Promise<Answer>;
@@ -99,7 +102,15 @@ export interface Command {
 /** Defines a command whose handler's argument types are inferred from the schema. */
 export function defineCommand<Args extends z.ZodObject>(definition: CommandDefinition<Args>): Command {
   const { handler, ...rest } = definition;
-  return { ...rest, run: (context, args) => handler(context, args as z.infer<Args>) };
+  const run: Command['run'] = (context, args) => {
+    const values = args as z.infer<Args>;
+    const { stages } = context;
+    if (stages === undefined || rest.repeatsPerStage !== true) return handler(context, values);
+    return answerEachStage(stages, ({ view, target }) =>
+      handler(context.inView(view), { ...values, target }),
+    );
+  };
+  return { ...rest, run };
 }
 
 /** Whether the command is only a query. */

@@ -6,7 +6,6 @@ import { operationsInView } from '../engine/views.ts';
 import { secretsIn } from '../permissions/visible-secrets.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
 import { defaultView, otherVaultName } from '../ports/fleet.ts';
-import type { Vault } from '../ports/vault.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
 import type { Command, CommandContext } from './command.ts';
 import { fieldsOf } from './fields.ts';
@@ -17,22 +16,23 @@ type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
 
 export class RequestViews {
   /** Each mount has one inventory, because an inventory caches metadata by path. */
-  readonly #inventories = new WeakMap<Vault, MetadataInventory>();
+  readonly #inventories = new Map<string, MetadataInventory>();
 
   inventoryOf(
     options: Pick<CommandContext, 'vault' | 'clock' | 'records' | 'fleet' | 'view'>,
   ): MetadataInventory {
     const vaultName = otherVaultName(options.fleet, options.view);
     const inventory =
-      this.#inventories.get(options.vault) ?? new MetadataInventory({ ...options, vaultName });
-    this.#inventories.set(options.vault, inventory);
+      this.#inventories.get(options.vault.identity) ?? new MetadataInventory({ ...options, vaultName });
+    this.#inventories.set(options.vault.identity, inventory);
     return inventory;
   }
 
   /** `base` has the default view. Throws bad-argument or ambiguous-secret if the target doesn't select a view. */
   contextFor(base: BaseContext, command: Command, args: unknown): CommandContext {
     const route = routeOf(base, command, args);
-    if (route !== undefined && command.acceptsStages !== true) assertOneStage(route);
+    if (route !== undefined && (command.acceptsStages ?? command.repeatsPerStage) !== true)
+      assertOneStage(route);
     const context = this.#enter(base, route?.view, route?.stages);
     // The dispatcher has only checked that the actor has the permission in some cluster.
     if (route !== undefined && command.spansMounts !== true)

@@ -56,7 +56,7 @@ export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
     .toSorted((a, b) => positionOf(fleet, a) - positionOf(fleet, b));
   assertOneName(request.target, [...stages.map(({ target }) => target), ...unclear.flatMap(candidatesOf)]);
   assertOneMount(found);
-  if (only === undefined && request.permission !== 'read') assertNoneMissed(fleet, lookups, stages);
+  if (only === undefined) assertNoneMissed(fleet, lookups, stages);
   return { view: stages[0]?.view ?? first.view, ...(stages.length > 1 && { stages }) };
 }
 
@@ -133,8 +133,8 @@ function assertOneMount(found: readonly Lookup[]): void {
 }
 
 /**
- * A cluster that was never loaded may have a secret of this name with its own value. Changing only the others would
- * look as if all had been changed.
+ * A cluster that was never loaded may have a secret of this name with its own value. A result for only the others
+ * would look as if it covered all of them.
  */
 function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: readonly Stage[]): void {
   const unloaded = (some: readonly Lookup[]): readonly ClusterName[] =>

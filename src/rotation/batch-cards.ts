@@ -57,9 +57,12 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
       isLeak
         ? 'Their workloads will restart. Old versions will be deleted once nothing needs them.'
         : 'Workloads will restart if they need to.',
+      ...(state.spansClusters
+        ? ['Each value is delivered to every cluster that reads it, in rollout order.']
+        : []),
       ...open,
     ],
-    details: [...names, ...(isLeak ? [leakCoverage] : [])],
+    details: [...names, ...(isLeak ? [leakCoverage(state)] : [])],
     actions: [
       {
         label: `Rotate ${count(values, 'value')}`,
@@ -88,8 +91,9 @@ export function describeItem(rotation: ItemRotation): string {
   return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
 }
 
-export const leakCoverage =
-  'Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.';
+export function leakCoverage({ spansClusters }: BatchState): string {
+  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.`;
+}
 
 const maxListedLines = 8;
 
@@ -185,7 +189,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
       ...deletionLines(state),
       ...bulletLines(notes),
       ...openLines(remainingManualSteps(state), state),
-      ...(isLeak ? [leakCoverage] : []),
+      ...(isLeak ? [leakCoverage(state)] : []),
     ],
     steps,
     actions: canContinue

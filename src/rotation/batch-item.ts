@@ -125,8 +125,11 @@ export async function isPasswordReplaced(
   const dualLoginReader = readers.find(({ dualLogin }) => dualLogin !== undefined);
   const login = dualLoginReader && (await readActiveLogin({ vault, call }, dualLoginReader));
   if (login !== undefined && !isActiveLoginVerified(login)) return false;
-  if (login !== undefined && credentialsPath(login.idle.role) === credentialsPath(role)) return true;
-  const others = await findOtherHolders(context, recipientsOfCredentials(context, readers, role).locations);
+  const isIdle = login !== undefined && credentialsPath(login.idle.role) === credentialsPath(role);
+  // No ExternalSecret passes on the password of an idle role, but something else may read it from Vault.
+  const { locations } = recipientsOfCredentials(context, isIdle ? [] : readers, role);
+  const others = await findOtherHolders(context, locations);
+  if (isIdle) return others.length === 0;
   const newest = newestPassword(role, lastRotation, login);
   return (
     others.length === 0 &&

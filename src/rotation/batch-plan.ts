@@ -2,14 +2,17 @@
 
 import pLimit from 'p-limit';
 import { capitalise } from '../core/card.ts';
+import { clusterOf } from '../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { toMessage } from '../core/message.ts';
+import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { hasRoomToGrow } from '../engine/record-text.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { existingKeys } from '../secrets/existing-keys.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
@@ -26,8 +29,16 @@ import {
   stepsForFindQueries,
   stepsForMissingPath,
 } from './batch-manual-steps.ts';
-import type { PlannedPath, PlannedRole } from './batch-selection.ts';
-import { countHiddenSecrets, selectSecrets, targetsByPath, targetsByRole } from './batch-selection.ts';
+import { mountsToSearch, shortestName } from './batch-mounts.ts';
+import type { PlannedPath, PlannedRole, SelectedSecret } from './batch-selection.ts';
+import {
+  countHiddenSecrets,
+  emptyScopeError,
+  selectSecrets,
+  targetsByPath,
+  targetsByRole,
+  userOfScope,
+} from './batch-selection.ts';
 import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { ManualStep, maxPaths } from './batch-state.ts';
 import { findReplaceable } from './kv-eligibility.ts';
@@ -48,35 +59,25 @@ const maxConcurrentPlans = 8;
 /** Decides what happens to each value in the scopes. Changes nothing. */
 export async function planBatch(context: RequestContext, request: BatchRequest): Promise<BatchPlan> {
   const { scopes, isLeak, reason, location, before } = request;
-  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
-  const selected = selectSecrets(context, scopes, unmanaged?.matched);
-  const targets = targetsByPath(selected);
-  const roles = targetsByRole(selected);
+  const { selections, others, manual } = await findInScopes(context, request);
   const scope = scopes.join(', ');
-  const size = targets.size + roles.length;
+  const size = selections.reduce((sum, { paths, roles }) => sum + paths.size + roles.length, 0);
   if (size > maxPaths)
     throw scopeTooLarge(scope, `the scope has ${size} paths, and a batch can have at most ${maxPaths}`);
-  const limit = pLimit(maxConcurrentPlans);
-  const plans = await Promise.all([
-    ...[...targets].map(([path, target]) => limit(() => planPath(context, request, { path, target }))),
-    ...roles.map((planned) => limit(() => planRole(context, request, planned))),
-  ]);
-  const others =
-    unmanaged === undefined ? [] : listOthers(unmanaged, countHiddenSecrets(context, scopes, selected));
+  const plans = await planItems(selections, request);
+  const selected = selections.flatMap((each) => each.selected);
   const state = {
     scope,
     isLeak,
+    ...(context.fleet?.home !== undefined && { spansClusters: true as const }),
     reason,
     location,
-    // Retries go last. Otherwise the app that stopped the batch would stop every attempt to continue it.
-    rotations: plans
-      .toSorted((a, b) => Number(a.isRetry === true) - Number(b.isRetry === true))
-      .flatMap(({ rotation }) => rotation ?? []),
+    rotations: inOrder(plans, context.fleet?.clusters),
     left: [
       ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
       ...stepsForDynamicRoles(selected),
       ...stepsForFindQueries(selected),
-      ...(unmanaged?.left ?? []),
+      ...manual,
     ],
     ...(others.length > 0 && { others }),
     since: before ?? new Date(context.clock.now()).toISOString(),
@@ -85,6 +86,89 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   if (!hasRoomToGrow(state)) throw scopeTooLarge(scope, 'the plan for this scope is too large to store');
   const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
   return { state, hasUnknownLocation };
+}
+
+/**
+ * The values of single clusters come in rollout order. Retries go last, because otherwise the app that stopped the
+ * batch would stop every attempt to continue it.
+ */
+function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefined)[] = []): ItemRotation[] {
+  const stageOf = ({ rotation }: ItemPlan): number => clusters.indexOf(clusterOf(rotation?.target ?? ''));
+  return plans
+    .toSorted((a, b) => Number(a.isRetry === true) - Number(b.isRetry === true) || stageOf(a) - stageOf(b))
+    .flatMap(({ rotation }) => rotation ?? []);
+}
+
+interface ScopeContents {
+  readonly selections: readonly MountSelection[];
+  /** What the bot can't see or can't replace. */
+  readonly others: OtherHolder[];
+  /** What another command can replace. */
+  readonly manual: readonly ManualStep[];
+}
+
+/** Throws no-such-secret if a scope selects nothing. */
+async function findInScopes(
+  context: RequestContext,
+  { scopes, isLeak }: BatchRequest,
+): Promise<ScopeContents> {
+  const { contexts, unseen } = mountsToSearch(context, scopes);
+  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
+  const selections = contexts.map((each) => selectInMount(each, scopes));
+  const isMatched = (scope: FreezeScope): boolean =>
+    unmanaged?.matched.has(scope) === true || selections.some(({ matched }) => matched.has(scope));
+  // A cluster that can't be seen may have what the scope names.
+  const empty = scopes.find((each) => !isMatched(each) && userOfScope(each) === undefined);
+  if (empty !== undefined && unseen.length === 0) throw emptyScopeError(empty);
+  if (unmanaged === undefined) return { selections, others: [...unseen], manual: [] };
+  const hidden = selections.reduce(
+    (sum, each) => sum + countHiddenSecrets(each.context, scopes, each.selected),
+    0,
+  );
+  return { selections, others: [...unseen, ...listOthers(unmanaged, hidden)], manual: unmanaged.left };
+}
+
+/** What the scopes select in one mount. */
+interface MountSelection {
+  readonly context: RequestContext;
+  readonly selected: readonly SelectedSecret[];
+  /** The scopes that select something here. */
+  readonly matched: ReadonlySet<FreezeScope>;
+  readonly paths: ReadonlyMap<VaultPath, string>;
+  readonly roles: readonly PlannedRole[];
+}
+
+function selectInMount(context: RequestContext, scopes: readonly FreezeScope[]): MountSelection {
+  const byScope = scopes.map((scope) => ({ scope, found: selectSecrets(context, scope) }));
+  const selected = byScope.flatMap(({ found }) => found);
+  const matched = new Set(byScope.flatMap(({ scope, found }) => (found.length > 0 ? scope : [])));
+  const nameOf = (secret: SyncedSecret): string => shortestName(context, secret);
+  return {
+    context,
+    selected,
+    matched,
+    paths: targetsByPath(selected, nameOf),
+    roles: targetsByRole(selected, nameOf),
+  };
+}
+
+async function planItems(
+  selections: readonly MountSelection[],
+  request: BatchRequest,
+): Promise<readonly ItemPlan[]> {
+  const limit = pLimit(maxConcurrentPlans);
+  const plans = selections.flatMap(({ context, paths, roles }) => {
+    const { view } = context;
+    const inView = (plan: ItemPlan): ItemPlan =>
+      view === undefined ? plan : { ...plan, rotation: plan.rotation && { ...plan.rotation, view } };
+    return [
+      ...[...paths].map(([path, target]) =>
+        limit(() => planPath(context, request, { path, target }).then(inView)),
+      ),
+      ...roles.map((planned) => limit(() => planRole(context, request, planned).then(inView))),
+    ];
+  });
+  return Promise.all(plans);
 }
 
 function scopeTooLarge(scope: string, wrong: string): ChatelaineError {

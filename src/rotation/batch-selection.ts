@@ -1,11 +1,13 @@
 /** Finds the paths and roles that the scopes of a batch select. */
 
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
+import { appliesInCluster } from '../permissions/freeze-scope.ts';
 import { compilePattern } from '../permissions/patterns.ts';
 import { pathsOf, secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
@@ -30,26 +32,30 @@ export function userOfScope(scope: FreezeScope): Actor | undefined {
   return id === undefined ? undefined : { id, name: id, surface: 'slack' };
 }
 
-/**
- * Finds the secrets in the scopes that the actor may see. Throws no-such-secret for a scope that selects none, unless
- * it is in `mayBeEmpty`.
- */
-export function selectSecrets(
-  context: RequestContext,
-  scopes: readonly FreezeScope[],
-  mayBeEmpty: ReadonlySet<FreezeScope> = new Set(),
-): readonly SelectedSecret[] {
-  return scopes.flatMap((scope) => {
-    const found = selectAmong(context, context.secrets.all(), scope);
-    if (found.length > 0 || mayBeEmpty.has(scope) || userOfScope(scope) !== undefined) return found;
-    throw new ChatelaineError({
-      code: 'no-such-secret',
-      doing: `selecting the secrets in ${scope}`,
-      wrong: `no secret that you can see matches ${scope}`,
-      state: 'Nothing changed.',
-      next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
-    });
+/** Finds the secrets in a scope that the actor may see, in one mount. */
+export function selectSecrets(context: RequestContext, scope: FreezeScope): readonly SelectedSecret[] {
+  return selectAmong(context, context.secrets.all(), scope);
+}
+
+export function emptyScopeError(scope: FreezeScope): ChatelaineError {
+  return new ChatelaineError({
+    code: 'no-such-secret',
+    doing: `selecting the secrets in ${scope}`,
+    wrong: `no secret that you can see matches ${scope}`,
+    state: 'Nothing changed.',
+    next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
   });
+}
+
+/** Compiles a scope without its cluster. `production:` is everything in that cluster. */
+export function patternOf(scope: FreezeScope): RegExp {
+  return compilePattern(withoutCluster<string>(scope) || '**');
+}
+
+/** Whether a namespace is in a cluster that the scope covers. */
+export function isInScopeCluster(scope: FreezeScope, namespace: string): boolean {
+  const cluster = clusterOf(namespace);
+  return cluster === undefined ? clusterOf(scope) === undefined : appliesInCluster(scope, cluster);
 }
 
 /** Counts the secrets in the scopes that the actor may not see, except those that rotating `selected` covers. */
@@ -87,12 +93,13 @@ function selectAmong(
     );
     return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
   }
-  const pattern = compilePattern(scope);
+  const pattern = patternOf(scope);
   return all.flatMap((secret): readonly SelectedSecret[] => {
+    if (!isInScopeCluster(scope, secret.namespace)) return [];
     const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
     const names = [secret.namespace, formatObjectName(secret), ...users];
     const everything = selectWholeSecret(secret);
-    if (names.some((name) => pattern.test(name))) return [everything];
+    if (names.some((name) => pattern.test(withoutCluster(name)))) return [everything];
     const paths = everything.paths.filter(
       (path) => pattern.test(path) || pattern.test(`${vault.mount}/${path}`),
     );
@@ -102,22 +109,28 @@ function selectAmong(
 }
 
 /** Maps each path to one secret that reads it, preferring the secret with the same name as the path. */
-export function targetsByPath(all: readonly SelectedSecret[]): ReadonlyMap<VaultPath, string> {
-  const targets = new Map<VaultPath, string>();
+export function targetsByPath(
+  all: readonly SelectedSecret[],
+  nameOf: (secret: SyncedSecret) => string = formatObjectName,
+): ReadonlyMap<VaultPath, string> {
+  const targets = new Map<VaultPath, SyncedSecret>();
   for (const { secret, paths } of all) {
-    const name = formatObjectName(secret);
-    for (const path of paths) if (!targets.has(path) || name === path) targets.set(path, name);
+    const name = withoutCluster(formatObjectName(secret));
+    for (const path of paths) if (!targets.has(path) || name === path) targets.set(path, secret);
   }
-  return targets;
+  return new Map([...targets].map(([path, secret]) => [path, nameOf(secret)]));
 }
 
 /** Lists each role once, with the first secret that reads it. */
-export function targetsByRole(all: readonly SelectedSecret[]): readonly PlannedRole[] {
+export function targetsByRole(
+  all: readonly SelectedSecret[],
+  nameOf: (secret: SyncedSecret) => string = formatObjectName,
+): readonly PlannedRole[] {
   const targets = new Map<string, PlannedRole>();
   for (const { secret, roles } of all) {
     for (const role of roles) {
       const path = credentialsPath(role);
-      if (!targets.has(path)) targets.set(path, { target: formatObjectName(secret), role });
+      if (!targets.has(path)) targets.set(path, { target: nameOf(secret), role });
     }
   }
   return [...targets.values()];

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
 import { OtherHolder } from '../delivery/state.ts';
+import { ViewName } from '../ports/fleet.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { batchKinds } from './kinds.ts';
@@ -22,6 +23,8 @@ const progress = {
   /** The KV version with the new values, and the time at which they were replaced. */
   version: z.int().optional(),
   at: z.iso.datetime().optional(),
+  /** The view of the item's mount. Absent if it is the view of the whole batch. */
+  view: ViewName.optional(),
 };
 
 export const PathRotation = z.strictObject({
@@ -49,6 +52,8 @@ export const BatchState = z.strictObject({
   scope: z.string(),
   /** Whether the old values have leaked. If so, they are deleted as soon as nothing needs them. */
   isLeak: z.boolean(),
+  /** Set if the configuration lists several clusters. */
+  spansClusters: z.literal(true).optional(),
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),

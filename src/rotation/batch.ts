@@ -1,5 +1,6 @@
 /** The operation that runs a batch of rotations, one after the other. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
@@ -43,7 +44,8 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
     card: batchCard,
     check(context) {
       const { permissions, actor, state } = context;
-      permissions.require(actor, 'rotate', {});
+      // An item's own mount decides whether the item is allowed.
+      if (state.rotations.every(({ view }) => view === undefined)) permissions.require(actor, 'rotate', {});
       if (state.current !== undefined)
         kindOfBatchState(state.current).operation.check(contextOfCurrent(context, 0));
     },
@@ -63,7 +65,8 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
   });
 }
 
-async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
+async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
+  let context = first;
   for (;;) {
     const { rotations } = context.state;
     const index = rotations.findIndex(({ state }) => state === 'waiting');
@@ -71,6 +74,7 @@ async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | 
     if (rotation === undefined) return;
     if (isScheduled(context.state) && !hasWritten(context.state))
       assertWindowOpen(schedule, context.clock.now());
+    context = await enterView(context, rotation);
     const result = await rotateItem(context, rotation, index).catch((error: unknown) =>
       skipOrRethrow(context, error),
     );
@@ -79,6 +83,13 @@ async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | 
     const finished = { ...rotation, version: writtenVersion(context.state), ...result };
     await context.save({ current: undefined, rotations: rotations.with(index, finished) });
   }
+}
+
+async function enterView(
+  context: StepContext<BatchState>,
+  { view }: ItemRotation,
+): Promise<StepContext<BatchState>> {
+  return view === undefined || isDeepStrictEqual(view, context.view) ? context : context.moveTo(view, {});
 }
 
 function assertWindowOpen(schedule: Schedule | undefined, now: number): void {

@@ -46,7 +46,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
       `${heading}:`,
       ...items.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
     ]),
-    leakCoverage,
+    leakCoverage(state),
   ];
   const parts: string[][] = [[]];
   let length = 0;

@@ -1,15 +1,19 @@
 /** Finds the values in the scope of a leak that don't come from the Vault paths and roles that a batch rotates. */
 
+import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample } from '../core/message.ts';
+import type { ClusterName } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
-import { compilePattern } from '../permissions/patterns.ts';
+import { appliesInCluster } from '../permissions/freeze-scope.ts';
 import { deployerOf } from '../ports/deployer.ts';
+import { viewOfMount } from '../ports/fleet.ts';
 import type { SecretOwner } from '../ports/secret-sync.ts';
-import { userOfScope } from './batch-selection.ts';
+import { allMounts, suppliesAllValues } from './batch-mounts.ts';
+import { isInScopeCluster, patternOf, userOfScope } from './batch-selection.ts';
 import type { ManualStep } from './batch-state.ts';
 
 export interface UnmanagedValues {
@@ -36,7 +40,42 @@ export async function findUnmanagedValues(
   context: RequestContext,
   scopes: readonly FreezeScope[],
 ): Promise<UnmanagedValues> {
-  const { permissions, actor, call } = context;
+  const all = await Promise.all(clustersToSearch(context, scopes).map((each) => findInCluster(each, scopes)));
+  return {
+    left: all.flatMap(({ left }) => left),
+    others: all.flatMap(({ others }) => others),
+    matched: new Set(all.flatMap(({ matched }) => [...matched])),
+    hidden: all.reduce((sum, { hidden }) => sum + hidden, 0),
+  };
+}
+
+/** A view in which one cluster has plain namespaces. `cluster` is undefined if the configuration lists none. */
+interface ClusterContext extends RequestContext {
+  readonly clusterName: ClusterName | undefined;
+}
+
+/** Leaves out the clusters that can't be seen, which the batch reports as a whole. */
+function clustersToSearch(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+): readonly ClusterContext[] {
+  const { fleet } = context;
+  if (fleet?.home === undefined) return [{ ...context, clusterName: undefined }];
+  return fleet.clusters.flatMap((focus) => {
+    const mount = fleet.mounts.find(({ clusters }) => clusters.includes(focus));
+    if (mount === undefined || !scopes.some((scope) => appliesInCluster(scope, focus))) return [];
+    const view = fleet.viewOf({ ...viewOfMount(mount), focus });
+    return view.cluster.health().unseen?.includes(focus) === true
+      ? []
+      : { ...context, ...view, clusterName: focus };
+  });
+}
+
+async function findInCluster(
+  context: ClusterContext,
+  scopes: readonly FreezeScope[],
+): Promise<UnmanagedValues> {
+  const { permissions, actor, call, clusterName } = context;
   const unchecked: OtherHolder[] = [];
   const orUnchecked = (name: string, sources: Promise<readonly Source[]>): Promise<readonly Source[]> =>
     sources.catch((error: unknown) => {
@@ -56,7 +95,13 @@ export async function findUnmanagedValues(
   const isVisible = ({ namespace }: Source): boolean => permissions.allows(actor, 'read', { namespace });
   const matching = selected.filter(([, sources]) => sources.some(isVisible));
   const sources = [...new Set(selected.flatMap(([, each]) => each))];
-  const entries = sources.filter(isVisible).map(({ entry }) => entry);
+  const entries = sources
+    .filter(isVisible)
+    .map(({ entry }) =>
+      'why' in entry && entry.namespace !== undefined
+        ? { ...entry, namespace: inCluster(clusterName, entry.namespace) }
+        : entry,
+    );
   return {
     left: entries.filter((entry) => 'next' in entry),
     others: [...entries.filter((entry) => 'why' in entry), ...unchecked],
@@ -73,17 +118,18 @@ const namespacesUnknown: OtherHolder = {
 };
 
 function literalNamespace(scope: FreezeScope): Namespace | undefined {
-  return Namespace.safeParse(scope.split('/')[0]).data;
+  return Namespace.safeParse(withoutCluster(scope).split('/')[0]).data;
 }
 
 function selectorOf(
-  { permissions, workloads }: RequestContext,
+  { permissions, workloads, clusterName }: ClusterContext,
   scope: FreezeScope,
 ): (source: Source) => boolean {
   const user = userOfScope(scope);
   if (user !== undefined) return ({ namespace }) => permissions.allows(user, 'read', { namespace });
-  const pattern = compilePattern(scope);
+  const pattern = patternOf(scope);
   return ({ namespace, name, secret }) => {
+    if (!isInScopeCluster(scope, inCluster(clusterName, namespace))) return false;
     const users = secret === undefined ? [] : workloads.workloadsUsing(namespace, secret);
     return [namespace, `${namespace}/${name}`, ...users.map(formatObjectName)].some((each) =>
       pattern.test(each),
@@ -91,13 +137,20 @@ function selectorOf(
   };
 }
 
-async function listCertificates({ certificates, call }: RequestContext): Promise<readonly Source[]> {
+async function listCertificates({
+  certificates,
+  call,
+  clusterName,
+}: ClusterContext): Promise<readonly Source[]> {
   const list = await certificates.list(call);
-  return (list.state === 'installed' ? list.certificates : []).map((certificate) => {
-    const name = formatObjectName(certificate);
-    const next = `Check that its \`privateKey.rotationPolicy\` is \`Always\`, then run ${commandExample(`/secret rotate ${name}`)}. The old certificate stays valid until it expires or its issuer revokes it.`;
-    return { ...certificate, entry: { what: `the private key of Certificate ${name}`, next } };
-  });
+  const all = list.state === 'installed' ? list.certificates : [];
+  return all
+    .filter(({ namespace }) => clusterOf(namespace) === undefined)
+    .map((certificate) => {
+      const name = inCluster(clusterName, formatObjectName(certificate));
+      const next = `Check that its \`privateKey.rotationPolicy\` is \`Always\`, then run ${commandExample(`/secret rotate ${name}`)}. The old certificate stays valid until it expires or its issuer revokes it.`;
+      return { ...certificate, entry: { what: `the private key of Certificate ${name}`, next } };
+    });
 }
 
 async function listAppliedSecrets({ deployer, call }: RequestContext): Promise<readonly Source[]> {
@@ -112,13 +165,16 @@ async function listAppliedSecrets({ deployer, call }: RequestContext): Promise<r
 }
 
 function listOtherStores(
-  { secretSync }: RequestContext,
+  context: ClusterContext,
   scopes: readonly FreezeScope[],
-  namespaces: readonly string[] = secretSync.externalSecrets().map(({ namespace }) => namespace),
+  namespaces: readonly string[] = context.secretSync.externalSecrets().map(({ namespace }) => namespace),
 ): readonly Source[] {
+  const { secretSync, clusterName } = context;
+  const mounts = allMounts(context);
   const searched = scopes.flatMap((scope) => literalNamespace(scope) ?? namespaces);
-  const hasOtherSources = (owner: SecretOwner): boolean =>
-    owner.hasOtherSources === true || secretSync.externalSecret(owner) === undefined;
+  // Each mount counts the others as other sources, so one that supplies all the values settles it.
+  const hasOtherSources = ({ namespace, name }: SecretOwner): boolean =>
+    !mounts.some((view) => suppliesAllValues(view, { namespace: inCluster(clusterName, namespace), name }));
   const why =
     'It gets values from another store, a generator or a path that Chatelaine can’t manage. Replace them at their source, then restart its workloads.';
   return [...new Set(searched)]

@@ -46,8 +46,13 @@ interface RotateContext extends RotationContext, StagedContext {
   formatCommand(args: RotateArguments): string;
 }
 
+/** Whether a target is a pattern or a list. */
+export function isBatchTarget(target: string): boolean {
+  return /[*,]/.test(target);
+}
+
 export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
-  if (/[*,]/.test(args.target)) return rotateAsBatch(context, args);
+  if (isBatchTarget(args.target)) return rotateAsBatch(context, args);
   const { confirm: _confirm, before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
   return context.stages === undefined

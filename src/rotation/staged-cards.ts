@@ -4,6 +4,7 @@ import type { Action, Card, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { clusterOf } from '../core/cluster-names.ts';
 import type { ResultFacts } from '../core/result.ts';
+import { joinFacts } from '../core/result.ts';
 import { describeDuration } from '../core/time.ts';
 import { reasonLines } from '../delivery/delivery-card.ts';
 import { deliveryInventory } from '../delivery/inventory.ts';
@@ -168,12 +169,5 @@ export function stagedFacts({ target, stages }: StagedState): ResultFacts {
     if (work === undefined) return { externalSecrets: [{ name, state: 'pending' }] };
     return operationOf(work).facts?.(operationOf(work).state.parse(work.state)) ?? {};
   });
-  const lists = all
-    .flatMap((facts) => Object.entries<unknown>(facts))
-    .filter(([, value]) => Array.isArray(value));
-  const joined = [...Map.groupBy(lists, ([key]) => key)].map(([key, group]) => [
-    key,
-    group.flatMap(([, list]) => list),
-  ]);
-  return { ...(Object.fromEntries(joined) as ResultFacts), secret: target };
+  return { ...joinFacts(all), secret: target };
 }

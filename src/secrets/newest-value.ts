@@ -146,7 +146,7 @@ function isCreatedAfterOnlyVersion(
   { isOnlyVersion, writtenAt }: NewestValue,
 ): boolean {
   const createdAfterMs = Date.parse(workload.createdAt ?? '') - Date.parse(writtenAt);
-  return isOnlyVersion === true && createdAfterMs > parseDuration(reader.refreshInterval);
+  return isOnlyVersion === true && createdAfterMs > longestSyncDelayMs(reader, workload.createdAt);
 }
 
 /**
@@ -171,7 +171,8 @@ function hasVersionByStartTime(
   const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);
   const isLateEnough =
     isCreatedAfterOnlyVersion({ workload, reader }, newest) ||
-    startedAfterMs > (startImpliesNewValue(workload, newest) ? 0 : longestSyncDelayMs({ workload, reader }));
+    startedAfterMs >
+      (startImpliesNewValue(workload, newest) ? 0 : longestSyncDelayMs(reader, workload.rolledOutAt));
   // A workload can't have a value that its ExternalSecret hasn't read, however late it started.
   if (isLateEnough) return hasRead(reader, newest) ? 'yes' : 'no';
   if (startedAfterMs > 0) return 'unknown';
@@ -184,9 +185,8 @@ function hasVersionByStartTime(
  * How long a value may have taken to reach the Secret. There is no limit if the ExternalSecret only became Ready after
  * the pods started, because it may have been failing ever since the write.
  */
-function longestSyncDelayMs({ workload, reader: { ready, refreshInterval } }: Consumer): number {
-  const isReadyAfterStart =
-    ready.status === 'True' && Date.parse(ready.since ?? '') > Date.parse(workload.rolledOutAt ?? '');
+function longestSyncDelayMs({ ready, refreshInterval }: SyncedSecret, startedAt = ''): number {
+  const isReadyAfterStart = ready.status === 'True' && Date.parse(ready.since ?? '') > Date.parse(startedAt);
   return isReadyAfterStart ? Number.POSITIVE_INFINITY : parseDuration(refreshInterval);
 }
 

@@ -83,6 +83,11 @@ export function readVerifiedVersion(custom: CustomMetadata): number | undefined 
   return version === undefined ? undefined : Number(version);
 }
 
+export function withoutVerifiedVersion(custom: CustomMetadata): CustomMetadata {
+  const { [verifiedKey]: _version, ...rest } = custom;
+  return rest;
+}
+
 const previousVerifiedKey = 'chatelaine-proven-before';
 
 /** The verified version before the last one. An undo restores it. */

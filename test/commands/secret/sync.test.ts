@@ -152,6 +152,17 @@ describe('secret sync', () => {
     expect(house.cluster.restarted).toEqual([]);
   });
 
+  test('does not trust a StatefulSet that was created before its ExternalSecret became Ready', async () => {
+    const house = openHouse();
+    house.vault.put('media/plex', { token: 'old' }, {}, 1);
+    const { updatedTime } = await house.vault.metadata(VaultPath.parse('media/plex'));
+    const after = (hours) => new Date(Date.parse(updatedTime) + hours * 3_600_000).toISOString();
+    const ready = { status: 'True', reason: 'SecretSynced', message: '', since: after(4) } as const;
+    house.cluster.add(externalSecret('media/plex', ['media/plex#token'], { ready }));
+    house.cluster.run(workload('media/plex', { kind: 'StatefulSet', createdAt: after(3) }));
+    expect((await house.ask('secret sync media/plex')).state).toBe('info');
+  });
+
   test("says why a reader can't be synced", async () => {
     const house = openHouse();
     house.cluster.add(

@@ -1,0 +1,67 @@
+/** Collects what `secret list` shows from every mount in which the user may read secrets. */
+
+import { clusterOf, withoutCluster } from '../../src/core/cluster-names.ts';
+import type { Namespace } from '../../src/core/names.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { clusterNamedBy } from '../../src/dispatcher/route.ts';
+import type { Cluster } from '../../src/ports/cluster.ts';
+import { viewOfMount } from '../../src/ports/fleet.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
+
+export interface MountSecrets {
+  readonly context: CommandContext;
+  readonly secrets: readonly SyncedSecret[];
+}
+
+export interface ListSources {
+  /** The mounts whose clusters are loaded. */
+  readonly mounts: readonly MountSecrets[];
+  /** An ExternalSecret that reads several mounts is listed once. */
+  readonly all: readonly SyncedSecret[];
+  /** The health of all the clusters that were asked for. */
+  readonly cluster: Pick<Cluster, 'health'>;
+}
+
+/** `filter` is a namespace, with or without a cluster, or only a cluster (`staging:`). Throws cache-not-ready. */
+export function listSources(context: CommandContext, filter: string | undefined): ListSources {
+  const { fleet, actor } = context;
+  const only = clusterNamedBy(fleet ?? { clusters: [] }, filter ?? '');
+  const namespace = (withoutCluster(filter ?? '') || undefined) as Namespace | undefined;
+  const contexts = fleet?.mounts
+    .filter(({ clusters }) => only === undefined || clusters.includes(only))
+    .map((mount) => context.inView(viewOfMount(mount)))
+    .filter(({ permissions }) => permissions.allows(actor, 'read', {})) ?? [context];
+  const loaded = contexts.filter(({ cluster }) => cluster.health().ready);
+  const mounts = (loaded.length > 0 ? loaded : contexts).map((each) => {
+    const secrets = each.secrets.all(namespace);
+    return {
+      context: each,
+      secrets: only ? secrets.filter((one) => clusterOf(one.namespace) === only) : secrets,
+    };
+  });
+  return {
+    mounts,
+    all: distinct(mounts),
+    cluster: fleet === undefined ? context.cluster : joinHealth(contexts),
+  };
+}
+
+function distinct(mounts: readonly MountSecrets[]): readonly SyncedSecret[] {
+  if (mounts.length < 2) return mounts[0]?.secrets ?? [];
+  return [
+    ...new Map(
+      mounts.flatMap(({ secrets }) => secrets.map((each) => [each.namespace + each.uid, each])),
+    ).values(),
+  ];
+}
+
+function joinHealth(contexts: readonly CommandContext[]): Pick<Cluster, 'health'> {
+  const all = contexts.map(({ cluster }) => cluster.health());
+  const health = {
+    ready: all.every(({ ready }) => ready),
+    problems: [...new Set(all.flatMap(({ problems }) => problems))],
+    unseen: [...new Set(all.flatMap(({ unseen = [] }) => unseen))],
+    externalSecrets: all.reduce((sum, { externalSecrets }) => sum + externalSecrets, 0),
+  };
+  return { health: () => health };
+}

@@ -1,0 +1,75 @@
+/** Joins the answers of a read-only command for a secret that has its own value in each cluster. */
+
+import type { Answer, Card, CardState, Text } from '../core/card.ts';
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
+import { errorCard } from '../core/error-card.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
+import type { ResultFacts } from '../core/result.ts';
+import { joinFacts } from '../core/result.ts';
+import type { Stage } from '../ports/fleet.ts';
+
+interface StageAnswer extends Pick<Answer, 'facts'> {
+  readonly stage: Stage;
+  readonly card: Card;
+}
+
+/** From the worst to the best. Any other state is better than these. */
+const statesByConcern: readonly CardState[] = ['failure', 'warning', 'waiting', 'info'];
+
+/** One cluster's outage doesn't hide the answers of the others. Any other error is thrown. */
+export async function answerEachStage(
+  stages: readonly Stage[],
+  run: (stage: Stage) => Promise<Answer>,
+): Promise<Answer> {
+  const answers = await Promise.all(
+    stages.map(async (stage): Promise<StageAnswer> => {
+      try {
+        const { card = { state: 'info', title: stage.target }, facts } = await run(stage);
+        return { stage, card, facts };
+      } catch (error) {
+        if (!isTransient(error)) throw error;
+        const card = errorCard(error, undefined, `Can’t check ${stage.target}`);
+        const source = isKnownError(error, 'kubernetes-unreachable', 'cache-not-ready') ? 'cluster' : 'vault';
+        return {
+          stage,
+          card: { ...card, state: 'warning' },
+          facts: () => ({ unchecked: [source], upToDate: false }),
+        };
+      }
+    }),
+  );
+  const name = withoutCluster(stages[0]?.target ?? '');
+  return { card: joinCards(name, answers), facts: () => joinStageFacts(name, answers) };
+}
+
+/** The card has the worst of the states, so it is green only if every cluster's verdict is a success. */
+function joinCards(name: string, answers: readonly StageAnswer[]): Card {
+  const states = answers.map(({ card }) => card.state);
+  const labelled = (stage: Stage, text: Text): Text => [`${clusterOf(stage.target)}: `, ...[text].flat()];
+  return {
+    state: statesByConcern.find((state) => states.includes(state)) ?? states[0] ?? 'info',
+    title: `${name} has its own value in each of ${answers.length} clusters`,
+    lines: answers.flatMap(({ card: { title, lines = [] } }) => [title, ...lines]),
+    details: answers.flatMap(({ stage, card: { fields = [], details = [] } }) =>
+      [...fields.map(({ label, value }): Text => [`${label}: `, ...[value].flat()]), ...details].map((each) =>
+        labelled(stage, each),
+      ),
+    ),
+    actions: answers.flatMap(({ stage, card: { actions = [] } }) =>
+      actions
+        .slice(0, 1)
+        .map((action) => ({ ...action, label: `${action.label} (${clusterOf(stage.target)})` })),
+    ),
+  };
+}
+
+function joinStageFacts(secret: string, answers: readonly StageAnswer[]): ResultFacts {
+  const all = answers.map(({ facts }) => facts?.() ?? {});
+  const hasVerdict =
+    all.some(({ upToDate }) => upToDate === true) || all.every(({ upToDate }) => upToDate === false);
+  return {
+    ...joinFacts(all),
+    secret,
+    ...(hasVerdict && { upToDate: all.every(({ upToDate }) => upToDate === true) }),
+  };
+}

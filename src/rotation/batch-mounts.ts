@@ -1,0 +1,100 @@
+/** Plans a batch over every configured mount, and names its items so that they are unambiguous there. */
+
+import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import { uniqueHolders } from '../delivery/other-holders.ts';
+import type { OtherHolder } from '../delivery/state.ts';
+import type { RequestContext, View } from '../engine/operation.ts';
+import type { FreezeScope } from '../permissions/freeze-scope.ts';
+import { appliesInCluster } from '../permissions/freeze-scope.ts';
+import { secretsIn } from '../permissions/visible-secrets.ts';
+import { mountOf, viewOfMount } from '../ports/fleet.ts';
+import { unseenCluster } from '../ports/other-holders.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+
+/** The mounts whose clusters can be searched, in rollout order, and the clusters in the scopes that can't. */
+export function mountsToSearch(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+): { readonly contexts: readonly RequestContext[]; readonly unseen: readonly OtherHolder[] } {
+  const { fleet, actor } = context;
+  if (fleet === undefined) return { contexts: [context], unseen: [] };
+  for (const scope of scopes) assertKnownCluster(fleet.clusters, scope);
+  const isInScope = (cluster: string): boolean => scopes.some((scope) => appliesInCluster(scope, cluster));
+  const views = fleet.mounts
+    .filter(({ clusters }) => clusters.length === 0 || clusters.some(isInScope))
+    .map((mount) => fleet.viewOf(viewOfMount(mount)));
+  const loaded = views.filter(({ cluster }) => cluster.health().ready);
+  const unseen = views.flatMap(({ cluster }) => {
+    const { unseen: names = [], problems } = cluster.health();
+    const problemOf = (name: string) =>
+      problems.find((each) => each.startsWith(`${name}: `))?.slice(name.length + 2);
+    return names.filter(isInScope).map((name) => unseenCluster(name, problemOf(name) ?? ''));
+  });
+  return {
+    // If nothing is loaded, planning fails with the reason.
+    contexts: (loaded.length > 0 ? loaded : views).map((view) => ({
+      ...context,
+      ...view,
+      secrets: secretsIn(view, actor),
+    })),
+    unseen: uniqueHolders(unseen.map((each) => ({ ...each, state: 'unverifiable' }))),
+  };
+}
+
+function assertKnownCluster(clusters: readonly string[], scope: FreezeScope): void {
+  if (clusterOf(scope) === undefined || clusters.some((cluster) => appliesInCluster(scope, cluster))) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    doing: `selecting the secrets in ${scope}`,
+    wrong: `no cluster matches ${clusterOf(scope)}`,
+    state: 'Nothing changed.',
+    next:
+      clusters.length === 0
+        ? 'The configuration lists no clusters.'
+        : `The clusters are ${clusters.join(', ')}.`,
+  });
+}
+
+/** The views of all mounts. With one cluster and one mount, the only view. */
+export function allMounts(context: RequestContext): readonly View[] {
+  const { fleet } = context;
+  return fleet?.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) ?? [context];
+}
+
+/** Whether a view's mount has this ExternalSecret. False while its cluster isn't loaded. */
+function hasSecret({ secretSync }: View, secret: Pick<SyncedSecret, 'namespace' | 'name'>): boolean {
+  try {
+    return secretSync.externalSecret(secret) !== undefined;
+  } catch (error) {
+    if (!isKnownError(error, 'cache-not-ready')) throw error;
+    return false;
+  }
+}
+
+/** Whether all the values of an ExternalSecret come from the view's mount. */
+export function suppliesAllValues(view: View, secret: Pick<SyncedSecret, 'namespace' | 'name'>): boolean {
+  if (!hasSecret(view, secret)) return false;
+  const owners = view.secretSync.secretOwners(secret.namespace);
+  return !owners.some(({ name, hasOtherSources }) => name === secret.name && hasOtherSources === true);
+}
+
+/**
+ * Names a secret without its cluster, unless that name stands for different values. The name appears in suggested
+ * commands, where a cluster would limit the command to that cluster.
+ */
+export function shortestName(context: RequestContext, secret: SyncedSecret): string {
+  const { fleet, view, secrets } = context;
+  const name = formatObjectName(secret);
+  if (fleet === undefined || view === undefined || clusterOf(name) === undefined) return name;
+  const plain = { namespace: withoutCluster(secret.namespace), name: secret.name };
+  const others = fleet.mounts.filter((mount) => mount !== mountOf(fleet, view));
+  if (others.some((mount) => hasSecret(fleet.viewOf(viewOfMount(mount)), plain))) return name;
+  try {
+    return secrets.identify(formatObjectName(plain), 'read').name;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return name;
+  }
+}

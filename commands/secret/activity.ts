@@ -15,7 +15,7 @@ import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { incidentActivity, issuedCertificates, removedSecrets } from './activity-sources.ts';
 
 const notListed =
-  'syncs, restarts, dynamic credentials, dual login undos, finished pull requests, or removals after their grace period';
+  'syncs, restarts, temporary credentials, switches back to a previous database user, merged or closed pull requests, or removals whose grace period has ended';
 
 const coverageNote = `Shows only the latest rotation of each database password and certificate. Doesn’t show ${notListed}.`;
 
@@ -25,7 +25,7 @@ export const activity = defineCommand({
   name: 'secret activity',
   notDone: () => 'Couldn’t list recent activity',
   summary: 'List recent changes and incidents',
-  details: `A version without an author was written outside Chatelaine. ${coverageNote}`,
+  details: `Changes that were made directly in Vault are listed without an author. ${coverageNote}`,
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
   permission: 'read',
   writes: false,
@@ -33,7 +33,7 @@ export const activity = defineCommand({
     since: timeArgument()
       .default('24h')
       .meta({ title: 'Since', description: 'How far back to list, such as 12h, 7 days or 2026-12-01 (UTC)' }),
-    by: z.string().max(100).optional().meta({ title: 'By', description: 'Only list changes by this user' }),
+    by: z.string().max(100).optional().meta({ title: 'User', description: 'Only list changes by this user' }),
   }),
   positional: [],
   async handler(context, { since, by }) {

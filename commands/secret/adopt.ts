@@ -14,7 +14,7 @@ export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t adopt the password in ${target}`,
   summary: 'Make a database read its password from a secret',
-  details: `Works with CloudNativePG, which updates a user’s password whenever its Secret changes. The Secret needs a label, a username and a password. This command adds what is missing in one pull request, and leaves the password unchanged. After the merge, ${commandExample('/secret rotate')} changes it in both places. Use --overlap for a password that the Vault database engine sets.`,
+  details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. If the Vault database secrets engine manages the password, use --overlap to set up rotation without downtime instead.`,
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',
@@ -25,22 +25,22 @@ export const adopt = defineCommand({
   args: z.object({
     target: secretTarget(),
     property: PropertyName.meta({
-      title: 'Property',
+      title: 'Key',
       description: 'Key that holds the password',
       field: 'property',
     }),
     database: z.string().min(1).max(320).optional().meta({
       title: 'Database',
-      description: 'CloudNativePG Cluster, if there are several or it is in another namespace',
+      description: 'Name of the CloudNativePG Cluster. Required if the namespace doesn’t have exactly one',
       isAskedLater: true,
     }),
     user: PostgresUser.optional().meta({
       title: 'User',
-      description: 'Database user, if the database doesn’t declare it yet',
+      description: 'Name of the database user, if the Cluster manifest doesn’t list it yet',
     }),
     overlap: z.boolean().optional().meta({
-      title: 'Overlap',
-      description: 'Alternate between two database users, so that no login fails during a rotation',
+      title: 'Two database users',
+      description: 'Alternate between two database users, so that apps can always log in during a rotation',
       isAskedLater: true,
     }),
     reason: reasonArgument('Reason to show to the reviewer'),

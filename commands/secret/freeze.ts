@@ -20,12 +20,12 @@ import { assertKnownCluster, coveredBy } from './freeze-coverage.ts';
 export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
-  summary: 'Block changes to secrets until the freeze is lifted',
+  summary: 'Temporarily block changes to secrets',
   details:
-    'The scope is a namespace (media), a secret or path (media/jellyfin), or a pattern (media/**). If several clusters are configured, it applies in all of them unless it starts with one (production:media, or production: for the whole cluster). A change is blocked if it affects anything in the scope. Running operations stop before their next change, within about a second. External Secrets keeps syncing.',
+    'You can freeze a namespace (media), a secret or Vault path (media/jellyfin), or a pattern (media/**). Chatelaine then refuses any change that affects those secrets, and stops running operations before their next write. External Secrets keeps syncing. A freeze applies to all clusters by default. To limit it to one cluster, use --cluster or a prefix such as production:media.',
   examples: [
-    'secret freeze --reason "Vault is being moved"',
-    'secret freeze media/** --reason "the backup is restored"',
+    'secret freeze --reason "migrating Vault"',
+    'secret freeze media/** --reason "restoring from a backup"',
   ],
   permission: 'freeze',
   writes: true,

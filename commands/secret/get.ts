@@ -10,7 +10,7 @@ export const get = defineCommand({
   name: 'secret get',
   aliases: ['read', 'reveal'],
   notDone: (target) => `Can’t show ${target}`,
-  summary: 'Show how to read a value with your own login',
+  summary: 'Show the Vault command that reads a secret',
   examples: ['secret get media/jellyfin'],
   permission: 'read',
   writes: false,

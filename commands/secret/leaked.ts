@@ -13,9 +13,9 @@ export const leaked = defineCommand({
   notDone: () => 'No leaked value was replaced',
   summary: 'Replace leaked values and delete their old versions',
   details:
-    'Shows a preview of what Chatelaine can replace, what needs manual action, and what it can’t fix. ' +
-    'A scope is a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a user (@U024BE7LH). ' +
-    'If you specify a user, the scope is everything that their grants cover.',
+    'First shows a preview that lists the values Chatelaine can replace and the ones you must replace yourself. ' +
+    'The scope of the leak can be a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a Slack user (@U024BE7LH). ' +
+    'If you specify a user, the scope is every secret that they have permissions for.',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,
@@ -31,19 +31,21 @@ export const leaked = defineCommand({
     }),
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
-      description: 'Treat keys that have no location yet as stored only in Vault',
+      description:
+        'Also replace values that Chatelaine would skip because no one has confirmed that they are stored only in Vault',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({
-      title: 'Before',
-      description: 'Only replace values older than this, to continue a stopped run',
+      title: 'Written before',
+      description:
+        'Only replace values that were written before this time. Use it to resume an interrupted run',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
     confirm: z
       .boolean()
       .optional()
-      .meta({ title: 'Confirm', description: 'Start without a preview', isAskedLater: true }),
+      .meta({ title: 'Confirm', description: 'Skip the preview and start immediately', isAskedLater: true }),
   }),
   positional: ['scopes'],
   handler: (context, args) => previewOrStartBatch(context, { ...args, isLeak: true }),

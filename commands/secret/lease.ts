@@ -34,10 +34,10 @@ const maxNamedApprovers = 3;
 export const lease = defineCommand({
   name: 'secret lease',
   notDone: (target) => `Access to ${target} was not requested`,
-  summary: 'Request temporary credentials, such as for a database',
+  summary: 'Request temporary credentials from Vault',
   details:
     'Works with Vault roles that generate credentials, such as `database/creds/readonly`. A teammate approves the request in Vault. You then fetch the credentials with your ' +
-    'own login, and Vault revokes them when they expire. The bot never sees them. A freeze doesn’t block this command, because the bot changes nothing.',
+    'own login, and Vault revokes them when they expire. The bot never sees them. This command works even while secret changes are frozen.',
   examples: ['secret lease database/readonly --for 1h --reason "investigate missing invoices"'],
   permission: 'lease',
   writes: true,
@@ -59,7 +59,7 @@ export const lease = defineCommand({
       .meta({ title: 'Role', description: 'Vault mount and role, such as database/readonly' }),
     for: durationArgument(formatLength)
       .default('1h')
-      .meta({ title: 'For', description: 'How long you need access, such as 30m, 1h30m or 2 hours' }),
+      .meta({ title: 'Duration', description: 'How long you need access, such as 30m, 1h30m or 2 hours' }),
     reason: z.string().min(1).max(300).meta({
       title: 'Reason',
       description: 'Why you need access (shown to the approver)',

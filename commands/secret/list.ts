@@ -28,7 +28,7 @@ export const list = defineCommand({
   name: 'secret list',
   aliases: ['ls'],
   notDone: () => 'Can’t list secrets',
-  summary: 'List secrets, failing ones first',
+  summary: 'List secrets and their sync status',
   examples: ['secret list', 'secret list media', 'secret list --overdue'],
   permission: 'read',
   writes: false,
@@ -36,11 +36,12 @@ export const list = defineCommand({
   args: z.object({
     namespace: NamespaceFilter.optional().meta({
       title: 'Namespace',
-      description: 'Only list secrets in this namespace, or in a cluster (`staging:`)',
+      description:
+        'Only list secrets in this namespace. To select a cluster instead, add a colon to its name, as in `staging:`',
     }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',
-      description: 'Only list overdue rotations, most overdue first',
+      description: 'Only list secrets that are overdue for rotation',
     }),
     failing: z
       .boolean()

@@ -28,27 +28,27 @@ import {
 import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
-  bootstrap: 'encrypted in Git, for secrets that are needed before Vault runs',
+  bootstrap: 'encrypted in Git, for secrets that are needed before Vault starts',
   infrastructure: 'in Vault, for platform services such as databases and storage',
   application: 'in Vault, for a single app’s passwords and API keys',
   certificate: 'issued by cert-manager, which also generates the key',
 };
 
 const kindMeanings: Record<ValueSourceKind, string> = {
-  password: 'letters and digits, or the alphabet you choose',
+  password: 'random letters and digits, unless you choose another character set',
   hex: 'random bytes, hex-encoded',
   base64: 'random bytes, base64-encoded',
   base64url: 'random bytes, in URL-safe base64',
   digits: '0 to 9',
   uuid: 'a random UUID',
-  ssh: 'SSH key pair, Ed25519: NAME and NAME.pub',
-  age: 'age identity and its recipient: NAME.agekey and NAME.pub',
-  wireguard: 'WireGuard key pair: NAME and NAME.pub',
-  'rsa-3072': 'RSA key pair in PEM: NAME.key and NAME.pub',
-  'rsa-4096': 'the same with a longer key, slower to generate',
-  'ec-p256': 'P-256 key pair in PEM: NAME.key and NAME.pub',
-  htpasswd: 'a password and its basic auth entry: NAME.htpasswd',
-  typed: 'a value that you enter on a one-time page, never in Slack',
+  ssh: 'an Ed25519 SSH key pair, stored as KEY and KEY.pub',
+  age: 'an age key pair, stored as KEY.agekey and KEY.pub',
+  wireguard: 'a WireGuard key pair, stored as KEY and KEY.pub',
+  'rsa-3072': 'a 3072-bit RSA key pair in PEM format, stored as KEY.key and KEY.pub',
+  'rsa-4096': 'a 4096-bit RSA key pair in PEM format, stored as KEY.key and KEY.pub',
+  'ec-p256': 'a P-256 key pair in PEM format, stored as KEY.key and KEY.pub',
+  htpasswd: 'a password, plus its basic auth entry in KEY.htpasswd',
+  typed: 'your own value, which you enter on a single-use web page',
 };
 
 /** A certificate has no keys or values for the bot to generate. */
@@ -63,7 +63,7 @@ export const newSecret = defineCommand({
   notDone: (target) => `Couldn’t open a pull request for ${target}`,
   summary: 'Open a pull request that adds a secret',
   details:
-    'The bot generates the values, or you enter them. They reach the cluster after the pull request is approved and merged. The application and infrastructure categories add an ExternalSecret, or add keys to an existing one, and write the values to Vault after the merge. The certificate category adds a cert-manager Certificate. The bootstrap category adds a SOPS-encrypted file; to change an existing file, use sops.',
+    'Chatelaine can generate the values, or you can enter your own. They reach the cluster after the pull request is approved and merged. For an application or infrastructure secret, the pull request adds an ExternalSecret or extends an existing one, and the values are written to Vault after the merge. For a certificate, it adds a cert-manager Certificate. For a bootstrap secret, it adds a SOPS-encrypted file. To change an existing encrypted file, use the sops CLI.',
   examples: [
     'secret new media/jellyseerr api-key',
     'secret new home/mealie db-password --database paperless-db',
@@ -161,7 +161,7 @@ export const newSecret = defineCommand({
       }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description: 'Vault path for the new keys, if the secret already reads several',
+      description: 'Vault path for the new keys, if the ExternalSecret already reads from more than one path',
       isAskedLater: true,
       onlyWith: { category: ['infrastructure', 'application'] },
     }),
@@ -172,8 +172,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Database',
-        description:
-          'CloudNativePG Cluster that uses this password. The pull request also adds the database user',
+        description: 'CloudNativePG Cluster in which to create a database user with this password',
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),

@@ -9,7 +9,7 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { durationArgument } from '../../src/dispatcher/time-arguments.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import { findSecretToChange } from '../../src/secrets/choose-path.ts';
-import { locations } from '../../src/secrets/locations.ts';
+import { locationMeanings, locations } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { maxDays } from '../../src/secrets/rotation-policy.ts';
 import { intervalLines, locationLines, policyTitle, undoLines } from './policy-cards.ts';
@@ -27,18 +27,20 @@ const args = z
   .object({
     target: secretTarget(),
     properties: secretProperties().default([]),
-    location: z
-      .enum(locations)
-      .optional()
-      .meta({ title: 'Location', description: 'Where else the value is stored' }),
+    location: z.enum(locations).optional().meta({
+      title: 'Location',
+      description: 'Whether the value is also used outside Vault',
+      meanings: locationMeanings,
+    }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
-      title: 'Every',
+      title: 'Rotation interval',
       description:
-        'Rotation interval, such as 90d, 12 weeks, 1y or never. Without keys, it applies to the whole secret',
+        'Rotation interval, such as 90d, 12 weeks, 1y or never. If you specify no keys, it applies to the whole secret',
     }),
     auto: z.boolean().optional().meta({
       title: 'Automatic rotation',
-      description: 'Rotate overnight when due, using your permissions. Skips values that need manual action',
+      description:
+        'Rotate the secret automatically on your behalf, the night after it becomes due. Values that need manual steps are skipped',
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
@@ -65,11 +67,11 @@ const args = z
 export const policy = defineCommand({
   name: 'secret policy',
   notDone: (target) => `The policy for ${target} was not changed`,
-  summary: 'Set a secret’s rotation schedule and location',
+  summary: 'Set when and how a secret can be rotated',
   details:
-    'Use vault-only if apps read the value only from their Secrets. Use shared if another system, such as a database, also stores it. Use external if a vendor issued it. ' +
-    'Use encryption-key if an app encrypts stored data with it or keeps its own copy; such a key is never rotated. ' +
-    `To list overdue rotations, run ${commandExample('/secret list --overdue')}. They are also posted weekly in the alerts channel.`,
+    'Use --every to set a rotation schedule. Use --location to record whether a value is also used outside Vault, which determines whether it is safe to rotate. ' +
+    'Keys that you mark as encryption keys are never rotated. ' +
+    `To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts this list in the alerts channel once a week.`,
   examples: [
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin every 90d --auto',

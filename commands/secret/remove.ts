@@ -15,10 +15,10 @@ export const remove = defineCommand({
   notDone: (target) => `Couldn’t open a pull request to remove ${target}`,
   summary: 'Open a pull request that removes a secret or keys',
   details:
-    'Shows a preview, and opens the pull request with --confirm. After the merge, Vault data that only this secret used is deleted once nothing in Git or the cluster refers to it. You can restore it in Vault.',
+    'Shows a preview first. Add --confirm to open the pull request. After the merge, Chatelaine deletes the secret’s data from Vault, unless something else in Git or the cluster still uses it. This is a soft delete, so you can restore the data.',
   examples: [
     'secret remove media/jellyfin',
-    'secret remove home/paperless secret-key --confirm --reason "nothing reads it any more"',
+    'secret remove home/paperless secret-key --confirm --reason "no longer used"',
   ],
   permission: 'remove',
   writes: true,
@@ -35,7 +35,7 @@ export const remove = defineCommand({
     }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description: 'Vault path of the keys, if the secret reads several',
+      description: 'Vault path of the keys, if the ExternalSecret reads from more than one path',
       isAskedLater: true,
     }),
     confirm: z.boolean().optional().meta({

@@ -17,7 +17,7 @@ import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { RotateArguments } from '../../src/rotation/rotate-target.ts';
 import { isBatchTarget, rotateTarget } from '../../src/rotation/rotate-target.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
-import { rotationLocations } from '../../src/secrets/locations.ts';
+import { locationMeanings, rotationLocations } from '../../src/secrets/locations.ts';
 
 const args = z.object({
   target: secretTargets(),
@@ -38,29 +38,32 @@ const args = z.object({
     .meta({ title: 'Alphabet', description: 'Character set for a password' }),
   restart: z.boolean().optional().meta({
     title: 'Restart',
-    description: 'Restart all workloads or none (default: only those that need it)',
+    description: 'Whether to restart the workloads (default: restart only those that need it)',
   }),
   overlap: z.boolean().optional().meta({
-    title: 'Overlap',
-    description: 'Switch the apps to a second database user, and keep the current one valid',
+    title: 'Two database users',
+    description:
+      'Rotate without downtime by switching the apps to a second database user. The current user’s password stays valid',
     isAskedLater: true,
   }),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
-    description: 'Where else the value is stored, for keys that have no location yet (saved with the secret)',
+    description:
+      'Whether the value is also used outside Vault. You are asked once for each key, and the answer is saved',
+    meanings: locationMeanings,
     isAskedLater: true,
   }),
   path: pathArgument(),
   before: timeArgument().optional().meta({
-    title: 'Before',
-    description: 'Only rotate values older than this (bulk rotation only)',
+    title: 'Written before',
+    description: 'When rotating several secrets, only rotate values that were written before this time',
     isAskedLater: true,
   }),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Start a bulk rotation without a preview',
+    description: 'Skip the preview when rotating several secrets',
     isAskedLater: true,
   }),
 });
@@ -72,7 +75,7 @@ export const rotate = defineCommand({
   notDone: (target) => `${target} was not rotated`,
   summary: 'Rotate a secret and restart its workloads',
   details:
-    'Generates new values, syncs them, and verifies that the workloads use them. The other keys of the secret are not read or changed. For a certificate, cert-manager issues a new one.',
+    'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. Other keys are not read or changed. If you specify a certificate, cert-manager reissues it. To rotate several secrets at once, list them or use a pattern such as `media/*`.',
   examples: [
     'secret rotate media/jellyfin api-key',
     'secret rotate jellyfin --kind hex --length 64 --reason "laptop lost"',

@@ -36,9 +36,9 @@ const byHandTimeoutMs = 60 * 60_000;
 export const set = defineCommand({
   name: 'secret set',
   notDone: (target) => `${target} was not changed`,
-  summary: 'Enter a value yourself and verify that it is live',
+  summary: 'Set a secret to a value that you provide',
   details:
-    'Replies with a private link to a one-time page, so the value never passes through Slack. If no page is configured, it shows the command that writes the value, and waits for the new version.',
+    'Sends you a single-use link to a web page where you enter the value, so that it never passes through Slack. If that page isn’t configured, you get a Vault command to run instead. Chatelaine then syncs the new value and verifies that the workloads use it.',
   examples: [
     'secret set media/plex claim-token',
     'secret set media/jellyfin api-key --reason "vendor issued a new key"',
@@ -51,7 +51,7 @@ export const set = defineCommand({
     properties: secretProperties().default([]),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'Restart all workloads, or none (default: only those that need it)',
+      description: 'Whether to restart the workloads (default: restart only those that need it)',
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),

@@ -20,7 +20,7 @@ export const status = defineCommand({
   aliases: ['show'],
   notDone: (target) => `Can’t show the status of ${target}`,
   summary: 'Check whether every workload has the latest version',
-  details: 'Also shows the status of a certificate. Specify the name of the Certificate or its Secret.',
+  details: 'To check a certificate instead, specify the name of the Certificate or its Secret.',
   examples: ['secret status media/jellyfin', 'secret status network/envoy-gateway'],
   permission: 'read',
   writes: false,

@@ -16,7 +16,7 @@ export const sync = defineCommand({
   notDone: (target) => `${target} was not synced`,
   summary: 'Force a sync and restart outdated workloads',
   details:
-    'Also finishes an incomplete rotation: restarts the workloads that still use an older version, and verifies the result.',
+    'Syncs the secret from Vault, restarts the workloads that still use an older version, and verifies the result. Use it to finish an incomplete rotation.',
   examples: ['secret sync media/jellyfin', 'secret sync media/jellyfin --restart'],
   permission: 'sync',
   writes: true,
@@ -25,7 +25,7 @@ export const sync = defineCommand({
     target: secretTarget(),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'Restart all workloads, or none (default: only those with an older version)',
+      description: 'Whether to restart the workloads (default: restart only those that use an older version)',
     }),
     regenerate: regenerateArgument(),
   }),

@@ -12,7 +12,7 @@ export const thaw = defineCommand({
   notDone: () => 'Nothing was thawed',
   summary: 'Lift a freeze',
   details:
-    'Use the same scope as in the freeze. Other freezes stay in place. Operations that the freeze stopped don’t resume automatically.',
+    'Specify the same scope that was used to create the freeze. Other freezes stay in place. If the freeze stopped an operation, run its command again.',
   examples: ['secret thaw', 'secret thaw media/**'],
   permission: 'thaw',
   writes: true,
@@ -21,9 +21,10 @@ export const thaw = defineCommand({
   args: z.object({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
-      description: 'Scope of the freeze to lift (default: the freeze on everything)',
+      description:
+        'Namespace, secret, Vault path or pattern that was frozen. Omit it to lift a freeze on all secrets',
     }),
-    cluster: freezeCluster('Cluster of the freeze to lift'),
+    cluster: freezeCluster('Cluster that was frozen, if the freeze was limited to one cluster'),
   }),
   positional: ['scope'],
   async handler(context, { scope: typedScope, cluster }) {

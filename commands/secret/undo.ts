@@ -31,8 +31,8 @@ export const undo = defineCommand({
   summary: 'Roll back to an earlier version',
   details:
     'Chatelaine can’t read values, so it shows a rollback command for you to run with your own Vault login. ' +
-    'The command restores every key of the path. Chatelaine then delivers the new version. ' +
-    'For a dual login, it switches the apps back to the previous database user. No rollback command is needed.',
+    'That command restores all keys at the secret’s Vault path. Chatelaine then syncs the secret and restarts its workloads. ' +
+    'If the secret alternates between two database users, Chatelaine switches the apps back to the previous user, and you don’t need to run anything.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,
@@ -41,11 +41,12 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description: 'Version to restore (default: the last one that was verified everywhere)',
+      description:
+        'Version to restore (default: the most recent earlier version that was verified in all workloads)',
     }),
     overlap: z.boolean().optional().meta({
-      title: 'Overlap',
-      description: 'Switch back to the previous database user (dual login only)',
+      title: 'Two database users',
+      description: 'Switch back to the previous database user, if the secret alternates between two users',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
@@ -56,8 +57,8 @@ export const undo = defineCommand({
       .regex(/^[0-9a-f]{8}$/, 'is not a request ID')
       .optional()
       .meta({
-        title: 'Cancel',
-        description: 'Request ID of a waiting rollback to cancel',
+        title: 'Request to cancel',
+        description: 'Cancel the pending rollback that has this request ID',
         isAskedLater: true,
       }),
   }),

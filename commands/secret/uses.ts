@@ -21,7 +21,7 @@ import { readersInUse, startupLines, usesCard } from './uses-cards.ts';
 export const uses = defineCommand({
   name: 'secret uses',
   notDone: (target) => `Can’t show what uses ${target}`,
-  summary: 'Show what uses a secret and what a rotation restarts',
+  summary: 'Show the workloads that use a secret',
   examples: ['secret uses media/jellyfin'],
   permission: 'read',
   writes: false,

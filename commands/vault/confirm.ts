@@ -14,9 +14,9 @@ import { selectVaults, vaultArgument } from './select-vaults.ts';
 export const confirm = defineCommand({
   name: 'vault confirm',
   notDone: () => 'Nothing was confirmed',
-  summary: 'Confirm a recovery check that the bot can’t run',
-  details: `The bot checks snapshots and Vault nodes itself. Each key holder confirms their own unseal key with \`shares\`. Never put a key or token in the note. This command works during a freeze.`,
-  examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored into a spare machine"'],
+  summary: 'Record a manual disaster recovery check',
+  details: `Some items on the disaster recovery checklist must be checked by a person. After you check one, record it with this command. Each unseal key holder must record the \`shares\` check separately. Never put a key or token in the note. This command works even while secret changes are frozen.`,
+  examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored to a test cluster"'],
   permission: 'confirm',
   writes: true,
   runsOnce: true,
@@ -24,7 +24,17 @@ export const confirm = defineCommand({
   // The command writes only the bot's own record, and disaster recovery happens during a freeze.
   allowedWhileFrozen: true,
   args: z.object({
-    item: z.enum(confirmable).meta({ title: 'What', description: confirmable.join(', ') }),
+    item: z.enum(confirmable).meta({
+      title: 'Check',
+      description: 'The check that you completed',
+      meanings: {
+        'restore-drill': 'you restored a snapshot into an empty cluster and read its data',
+        shares: 'you have your unseal key, and it is stored outside the cluster',
+        'age-key': 'a backup of the age key can decrypt the secrets in Git',
+        'root-token': 'the root token has been revoked',
+        'audit-device': 'an audit device is enabled, and its log is retained',
+      },
+    }),
     note: z.string().max(200).optional().meta({
       title: 'Note',
       description: 'Optional note, visible to everyone with read permission',

@@ -13,12 +13,15 @@ export const doctor = defineCommand({
   notDone: () => 'Couldn’t check the installation',
   summary: 'Check the installation and suggest fixes',
   details:
-    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, your GitOps controller and cert-manager. Flags missing and excessive permissions, and lists the checks you need to run yourself. Before the bot’s first start, run `chatelaine doctor` in a terminal.',
+    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, your GitOps controller and cert-manager. Reports missing or unnecessary permissions, and lists the checks that you need to run yourself. If the bot isn’t running yet, run `chatelaine doctor` in a terminal.',
   examples: ['vault doctor', 'vault doctor --all'],
   permission: 'inspect',
   writes: false,
   args: z.object({
-    all: z.boolean().optional().meta({ title: 'All', description: 'Also list the checks that passed' }),
+    all: z
+      .boolean()
+      .optional()
+      .meta({ title: 'Show passed checks', description: 'Also list the checks that passed' }),
   }),
   positional: [],
   async handler({ inspectors, call }, { all = false }) {

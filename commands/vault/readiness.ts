@@ -12,8 +12,8 @@ import { combineVaultCards, selectVaults, vaultArgument } from './select-vaults.
 export const readiness = defineCommand({
   name: 'vault readiness',
   notDone: () => 'Couldn’t check whether Vault can be restored',
-  summary: 'Check whether Vault could be restored',
-  details: `The bot checks snapshots and Vault nodes. Confirm the other prerequisites with ${commandExample('/vault confirm')}. Confirmations expire after 90 days (180 for the root token and audit device).`,
+  summary: 'Show the disaster recovery checklist for Vault',
+  details: `Checks that a recent snapshot exists and that the Vault nodes are unsealed. You must check the other items yourself, such as a test restore, and record them with ${commandExample('/vault confirm')}. Repeat these manual checks every 90 days (every 180 days for the root token and the audit device).`,
   examples: ['vault readiness'],
   permission: 'read',
   writes: false,

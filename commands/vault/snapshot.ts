@@ -16,7 +16,7 @@ export const snapshot = defineCommand({
   notDone: () => 'No snapshot was taken',
   summary: 'Take a Raft snapshot now',
   details:
-    'Starts a Job from the snapshot CronJob and waits for it. The bot can’t read the snapshot. This command works during a freeze.',
+    'Creates a Job from the snapshot CronJob and waits for it to finish. The bot has no access to the snapshot’s contents. This command works even while secret changes are frozen.',
   examples: ['vault snapshot'],
   permission: 'snapshot',
   writes: true,

@@ -7,7 +7,8 @@ import { ClusterName, PropertyName, tidyName, VaultPath } from '../core/names.ts
 export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
-    description: 'ExternalSecret as namespace/name, or just the name if it is unique',
+    description:
+      'Name of the ExternalSecret, as namespace/name. You can omit the namespace if the name is unique',
     field: 'target',
   });
 }
@@ -32,7 +33,7 @@ export function typedName(minLength: number) {
 export function secretProperties() {
   return z.array(PropertyName).max(50).meta({
     title: 'Keys',
-    description: 'Keys of the secret',
+    description: 'Names of keys in the secret, such as api-key',
     field: 'property',
   });
 }
@@ -40,7 +41,7 @@ export function secretProperties() {
 export function pathArgument() {
   return VaultPath.optional().meta({
     title: 'Path in Vault',
-    description: 'Vault path to change, if the secret reads several',
+    description: 'Vault path to change, if the ExternalSecret reads from more than one path',
     isAskedLater: true,
   });
 }

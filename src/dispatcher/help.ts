@@ -66,12 +66,11 @@ function flagForm(field: FormField): string {
 export function describeField(field: FormField, fields: readonly FormField[]): string {
   const choices = field.choices.map((each) => {
     const meaning = field.meanings[each];
-    return meaning === undefined ? each : `${each}: ${meaning}`;
+    return meaning === undefined ? each : `${each} (${meaning})`;
   });
-  const between = choices.some((each) => each.includes(':')) ? '; ' : ', ';
-  const listed = choices.length > 0 ? ` (${choices.join(between)})` : '';
+  const listed = choices.length > 0 ? `. Values: ${choices.join(', ')}` : '';
   const where = describeConditions(field, fields);
-  return `${field.hint}${listed}${where === '' ? '' : ` (${field.requiredIfApplicable ? 'needed' : 'only'} ${where})`}`;
+  return `${field.hint}${where === '' ? '' : ` (${field.requiredIfApplicable ? 'required' : 'only'} ${where})`}${listed}`;
 }
 
 /** Describes when a field applies, such as `with --category certificate`. Empty if it always applies. */

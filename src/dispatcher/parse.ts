@@ -205,7 +205,7 @@ export function resolveArguments(
     };
   }
   if (missing.length > 0) {
-    const errors = missing.map((key) => `${labelOf(command, key)} is missing`);
+    const errors = missing.map((key) => `${labelOf(command, key)} must be specified`);
     return {
       kind: 'ask',
       command,

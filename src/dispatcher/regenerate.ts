@@ -9,7 +9,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'Also replace the values that External Secrets generates on every sync. The old values are lost',
+      'Continue even if the ExternalSecret also generates values, such as random passwords. Syncing replaces those values, and they can’t be recovered',
     isAskedLater: true,
   });
 }

@@ -25,7 +25,7 @@ export interface RemovalRequest {
   readonly category: Category;
   /** If empty, the whole secret is removed. */
   readonly properties: readonly PropertyName[];
-  /** The Vault path of the keys, if the secret reads several. */
+  /** The Vault path of the keys, if the ExternalSecret reads from more than one path. */
   readonly path?: VaultPath;
   readonly reason?: string;
 }

@@ -164,3 +164,11 @@ export function locationsPatch(
     }),
   };
 }
+
+/** Explains each location in the help and in forms. */
+export const locationMeanings: Readonly<Record<Location, string>> = {
+  'vault-only': 'apps get the value only from Vault, so it is safe to rotate',
+  shared: 'another system, such as a database, also stores the value',
+  external: 'a third party issued the value',
+  'encryption-key': 'an app encrypts its data with the value, or keeps its own copy',
+};

@@ -24,7 +24,7 @@ export function overviewHelp(tree: CommandTree): string {
       ['0', 'Success'],
       ['1', 'The command failed or was refused'],
       ['2', 'Invalid arguments'],
-      ['3', 'Partly done or not verified'],
+      ['3', 'The command partly succeeded, or its result couldn’t be verified'],
     ]),
     ['Run "chatelaine COMMAND --help" for details on a command.'],
   ]);

@@ -8,7 +8,7 @@ export const playgroundSpec: CommandSpec = {
   summary: 'Try the bot against simulated servers',
   details: [
     'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page that works like Slack. Nothing leaves your machine. Requires git 2.38 or later.',
-    'With --say or --git, prints the conversation instead of serving the page. The exit code is then 1 if any of these steps was refused, failed or could not be verified.',
+    'With --say or --git, prints the conversation instead of serving the page. It then exits with 1 if any step fails, is refused or can’t be verified.',
   ],
   flags: [
     { name: 'port', value: 'N', description: 'Port of the web page (default: 4400)' },
@@ -18,24 +18,25 @@ export const playgroundSpec: CommandSpec = {
       value: 'ACTION',
       choices: ['show', 'approve', 'push', 'merge', 'close'],
       description:
-        "Act on a pull request: show, approve, push, merge or close. Can be repeated. To choose the pull request and the user, write 'merge #2 as sam' (default: the newest, as ada)",
+        "Action to perform on a pull request: show, approve, push, merge or close. Can be repeated. By default, the user ada acts on the newest pull request. To change that, use the form 'merge #2 as sam'",
     },
     {
       name: 'as',
       value: 'NAME',
       choices: ['robin', 'ada', 'sam'],
       description:
-        'User who sends the messages: robin (can rotate and propose in media and home), ada (admin) or sam (read-only). Default: robin',
+        'User who sends the messages: robin (can rotate and add secrets in the media and home namespaces), ada (admin) or sam (read-only). Default: robin',
     },
     {
       name: 'clusters',
       value: 'N',
       description:
-        'Number of clusters, up to 10 (default: 1). With 2, staging and production both read media/jellyfin',
+        'Number of clusters, up to 10 (default: 1). With 2, the clusters are named staging and production, and share the secret media/jellyfin',
     },
     {
       name: 'alone',
-      description: 'Simulate a homelab with one admin, robin, whose merge counts as approval',
+      description:
+        'Simulate a homelab where robin is the only admin, so pull requests need no second approver',
     },
     {
       name: 'deployer',
@@ -70,7 +71,10 @@ const initFlags: readonly FlagSpec[] = [
   { name: 'kubeconfig', value: 'FILE', description: 'Kubeconfig (default: $KUBECONFIG, or ~/.kube/config)' },
   { name: 'context', value: 'NAME', description: 'Kubeconfig context (default: the current context)' },
   { name: 'answers', value: 'FILE', description: 'Read answers from a YAML file. See docs/install.md' },
-  { name: 'yes', description: 'Never prompt. Use the default for anything that --answers omits' },
+  {
+    name: 'yes',
+    description: 'Don’t prompt. Use default values for any answers that aren’t in the --answers file',
+  },
   helpFlag,
 ];
 
@@ -88,7 +92,7 @@ export const initClusterSpec: CommandSpec = {
   name: 'init cluster',
   summary: 'Generate the manifest that adds a remote cluster',
   details: [
-    'Writes a HelmRelease or an Argo CD Application that creates the bot’s ServiceAccount, RBAC and admission policy in another cluster, then prints the remaining steps. Contacts no cluster, and writes no token. See docs/clusters.md.',
+    'Writes a HelmRelease or an Argo CD Application that creates the bot’s ServiceAccount, RBAC and admission policy in another cluster, then prints the remaining steps. It doesn’t connect to any cluster or write any credentials. See docs/clusters.md.',
   ],
   arguments: [
     {
@@ -118,7 +122,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'init vault',
     summary: 'Create the bot’s Vault policy and role',
     details: [
-      'Prints the Vault commands that the bot requires. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, also shows what would change, and applies it after you confirm.',
+      'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, it also shows the changes, and applies them after you confirm.',
     ],
     flags: initFlags,
     examples: ['chatelaine init vault'],
@@ -128,7 +132,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'doctor',
     summary: 'Check the installation and suggest fixes',
     details: [
-      'Works before the bot’s first start, and with an invalid configuration. Exits with 1 if it finds an error, and with 3 if it finds only warnings.',
+      'You can run it even if the bot isn’t running or its configuration is invalid. Exits with 1 if it finds an error, and with 3 if it finds only warnings.',
     ],
     flags: [
       { name: 'all', description: 'Also list the checks that passed' },
@@ -140,9 +144,9 @@ export const terminalCommands: readonly CommandSpec[] = [
   },
   {
     name: 'migrate',
-    summary: 'Review and sign the records of an older release',
+    summary: 'Migrate data stored by an older release',
     details: [
-      'Shows each unsigned record, and asks whether to sign or delete it. Nothing changes until you confirm at the end. Requires the bot’s signing key, so run it in a bot pod. See docs/upgrading.md.',
+      'Older releases didn’t sign the records that they stored in the cluster, such as freezes. This command shows each unsigned record, and asks whether to sign or delete it. Nothing changes until you confirm at the end. Run it in a bot pod, because it requires the bot’s signing key. See docs/upgrading.md.',
     ],
     flags: [
       { name: 'dry-run', description: 'Show the records without changing anything' },
@@ -153,8 +157,10 @@ export const terminalCommands: readonly CommandSpec[] = [
   },
   {
     name: 'mcp',
-    summary: 'Serve the commands to a coding agent over MCP',
-    details: ['Speaks the Model Context Protocol on standard input and output. See docs/agents.md.'],
+    summary: 'Run an MCP server for coding agents',
+    details: [
+      'Makes the commands available as Model Context Protocol tools over standard input and output. See docs/agents.md.',
+    ],
     flags: [configFlag, helpFlag],
   },
   {

@@ -73,7 +73,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret history': '/secret history SECRET',
   'secret set': '/secret set SECRET [KEYS…]',
   'secret new': '/secret new NAME [KEYS…] [--category bootstrap|infrastructure|application|certificate]',
-  'secret adopt': '/secret adopt SECRET PROPERTY',
+  'secret adopt': '/secret adopt SECRET KEY',
   'secret remove': '/secret remove NAME [KEYS…]',
   'secret lease': '/secret lease ROLE [--for TEXT] --reason TEXT',
   'secret freeze': '/secret freeze [SCOPE] --reason TEXT',
@@ -83,7 +83,7 @@ const usage: Readonly<Record<string, string>> = {
   'vault doctor': '/vault doctor',
   'vault snapshot': '/vault snapshot',
   'vault readiness': '/vault readiness',
-  'vault confirm': '/vault confirm WHAT',
+  'vault confirm': '/vault confirm CHECK',
 };
 
 test('every command is tried here', () => {
@@ -255,7 +255,7 @@ describe('nothing where something is needed', () => {
     ['/secret uses', 'Required: Secret.'],
     ['/secret sync', 'Required: Secret.'],
     ['/secret policy', 'Required: Secret.'],
-    ['/secret policy media/jellyfin', 'Required: Every.'],
+    ['/secret policy media/jellyfin', 'Required: Rotation interval.'],
     ['/secret new', 'Required: Name, Keys.'],
     ['/secret remove', 'Required: Name.'],
     ['/secret sync plex', '2 secrets have that name: home/plex, media/plex'],
@@ -268,7 +268,7 @@ describe('nothing where something is needed', () => {
     world.slack.faults.failing['views.open'] = 'expired_trigger_id';
     const text = await refused('/secret rotate');
     delete world.slack.faults.failing['views.open'];
-    expect(text).toContain('/secret rotate was not run: Secret is missing');
+    expect(text).toContain('/secret rotate was not run: Secret must be specified');
     expect(text).toContain('/secret rotate SECRET [KEYS…]');
   });
 });

@@ -95,8 +95,8 @@ describe('parsing words', () => {
   });
 
   test.each([
-    ['secret rotate', 'Secret is missing', ['target']],
-    ['secret policy home/paperless', '--every is missing', ['properties', 'location']],
+    ['secret rotate', 'Secret must be specified', ['target']],
+    ['secret policy home/paperless', '--every must be specified', ['properties', 'location']],
     ['secret sonarr', 'There is no command', []],
   ])('/%s: %s', (line, why) => {
     expect(cardOf(line).title).toContain(why);
@@ -140,7 +140,7 @@ describe('parsing words', () => {
     if (fresh === undefined) throw new Error('there is no new');
     const empty = dispatcher.parseFields(fresh, {}, admin);
     expect(empty).toMatchObject({ kind: 'ask', why: expect.stringContaining('Required: Name, Keys.') });
-    expect(cardOf('secret new').title).toContain('Name is missing');
+    expect(cardOf('secret new').title).toContain('Name must be specified');
     const rawArgs = {
       category: 'certificate',
       target: 'home/web',

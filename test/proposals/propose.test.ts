@@ -375,13 +375,13 @@ describe('refused before anything is written:', () => {
       'secret new home/smtp password --category application',
       'kv/home/smtp already exists in Vault: v7',
     ],
-    ['no property', 'secret new media/jellyseerr --category application', 'Keys is missing'],
+    ['no property', 'secret new media/jellyseerr --category application', 'Keys must be specified'],
     [
       'a name without a namespace',
       'secret new jellyseerr api-key --category application',
       'A new secret needs a namespace and a name',
     ],
-    ['a certificate without names', 'secret new media/web --category certificate', '--dns is missing'],
+    ['a certificate without names', 'secret new media/web --category certificate', '--dns must be specified'],
     [
       'a value that is easy to guess',
       'secret new media/jellyseerr pin --category application --kind digits --length 4',

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { noteProblem } from '../../src/recovery/confirmation-note.ts';
 
 test.each([
-  'restored into a spare machine, took 12 min',
+  'restored to a test cluster, took 12 min',
   'by docs/runbooks/restore.md, with vault-20261124T020000Z-pod-1-12.snap',
   'two of us, at the bank; next time in March 2027',
   'see https://wiki.example.org/recovery/2026-11',

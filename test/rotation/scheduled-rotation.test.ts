@@ -17,7 +17,7 @@ test('due secrets are rotated once, in sequence, during the window', async () =>
   const card = await house.ask('secret policy media/jellyfin every 30d --auto');
   expect(shownText(card)).toContain('will be rotated automatically every');
   await house.ask('secret policy home/paperless every 30d');
-  expect((await house.ask('secret policy media/sonarr --auto')).title).toContain('is missing');
+  expect((await house.ask('secret policy media/sonarr --auto')).title).toContain('must be specified');
   const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
   for (const name of ['apps/borrowed', 'home/linkding'])
     house.cluster.add(externalSecret(name, [], { staticRoles: [role] }));

@@ -30,10 +30,10 @@ describe('rotation policies', () => {
   });
 
   test.each([
-    ['secret policy media/jellyfin', '--every is missing'],
-    ['secret policy media/jellyfin --location external', 'Keys is missing'],
+    ['secret policy media/jellyfin', '--every must be specified'],
+    ['secret policy media/jellyfin --location external', 'Keys must be specified'],
     ['secret policy media/jellyfin every soon', '--every is not a valid duration'],
-    ['secret policy media/jellyfin every', '--location is missing'],
+    ['secret policy media/jellyfin every', '--location must be specified'],
   ])('/%s is asked for or refused', async (line, why) => {
     const house = openHouse();
     expect((await house.ask(line)).title).toContain(why);

@@ -2,6 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
+import { clusterDigest } from '../../src/core/cluster-digest.ts';
 import { grants } from '../configuration.ts';
 import { gitHostSeed, otherClusterFiles } from '../git-host/seed.ts';
 import type { Manifest } from '../kubernetes/api/kube-object.ts';
@@ -82,8 +83,16 @@ function mountOfCluster(cluster: string, { shape }: ClustersOptions): string {
   return shape === 'mount-per-cluster' ? cluster : 'kv';
 }
 
-function ownSecrets(options: ClustersOptions): VaultSeed {
-  return [...remoteSecrets, ...(options.remoteSecrets ?? [])];
+function ownSecrets(cluster: string, options: ClustersOptions): VaultSeed {
+  return verifiedIn([cluster], [...remoteSecrets, ...(options.remoteSecrets ?? [])]);
+}
+
+/** Records that the bot verified the newest versions in these clusters. */
+function verifiedIn(clusters: readonly string[], seed: VaultSeed): VaultSeed {
+  return seed.map((secret) => {
+    const stamp = { 'chatelaine-proven-clusters': `v${secret.version}|${clusterDigest(clusters)}` };
+    return secret.writtenBy === undefined ? secret : { ...secret, custom: { ...secret.custom, ...stamp } };
+  });
 }
 
 /** Returns the initial contents of the main Vault and of the Git repository. */
@@ -98,8 +107,11 @@ function seedsOf(names: readonly string[], options: ClustersOptions): WorldOptio
   const mounts = shape === 'mount-per-cluster' ? names : [];
   return {
     gitSeed: { ...gitHostSeed, files: { ...gitHostSeed.files, ...Object.fromEntries(files) } },
-    vaultSeed: shape === 'shared-vault' ? [...vaultSeed, previewSecret] : vaultSeed,
-    otherMounts: Object.fromEntries(mounts.map((name) => [name, ownSecrets(options)])),
+    vaultSeed:
+      shape === 'shared-vault'
+        ? verifiedIn([...names, 'production'], [...vaultSeed, previewSecret])
+        : vaultSeed,
+    otherMounts: Object.fromEntries(mounts.map((name) => [name, ownSecrets(name, options)])),
   };
 }
 
@@ -107,7 +119,7 @@ function seedsOf(names: readonly string[], options: ClustersOptions): WorldOptio
 function startOwnVault(world: World, cluster: string, options: ClustersOptions): Promise<VaultStandIn> {
   return startVault({
     ...withServerSuffix(options, cluster),
-    seed: ownSecrets(options),
+    seed: ownSecrets(cluster, options),
     reviewToken: async (jwt) => accountOf(world.kubernetes, jwt),
   });
 }

@@ -69,7 +69,10 @@ export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace'
  */
 export function touchedByDelivery({ target, readers, consumers }: TargetedDelivery): readonly string[] {
   const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
-  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(({ namespace }) => namespace);
+  const heldBack = new Set(readers.filter(({ isHeldBack }) => isHeldBack).map(formatObjectName));
+  const restarted = consumers
+    .filter((each) => each.by !== 'nobody' && !each.readers.some((name) => heldBack.has(name)))
+    .map(({ namespace }) => namespace);
   return [...new Set([target, namespaceOf(target), ...names, ...names.map(namespaceOf), ...restarted])];
 }
 

@@ -173,6 +173,8 @@ export interface SecretMetadata {
   readonly updatedTime: string;
   readonly versions: readonly SecretVersion[];
   readonly custom: Readonly<Record<string, string>>;
+  /** A version that was verified in only some of today's clusters. It doesn't come from Vault: see verified-clusters.ts. */
+  readonly partlyVerified?: { readonly version: number; readonly covers: (namespace: string) => boolean };
 }
 
 /** The command that restores a deleted version. `where` is a full path such as `kv/media/jellyfin`. */

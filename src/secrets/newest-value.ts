@@ -33,6 +33,8 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isOnlyVersion?: boolean;
   /** Whether the value was verified in every workload. */
   readonly isProven: boolean;
+  /** Set if the value was verified in only some clusters. Tells whether a namespace is in one of them. */
+  readonly isProvenIn?: ((namespace: string) => boolean) | undefined;
   /** Absent if any key may have changed. */
   readonly partial?: PartialChange | undefined;
 }
@@ -66,7 +68,7 @@ export function newestVersion(path: VaultPath, metadata: SecretMetadata): Newest
 
 function describeVersion(
   path: VaultPath,
-  { currentVersion: version, updatedTime, versions, custom }: SecretMetadata,
+  { currentVersion: version, updatedTime, versions, custom, partlyVerified }: SecretMetadata,
 ): NewestVersion {
   const record = readVersionRecords(custom).find((each) => each.version === version);
   return {
@@ -78,6 +80,7 @@ function describeVersion(
     isOnlyVersion: version === 1,
     mark: record?.operation,
     isProven: readVerifiedVersion(custom) === version,
+    isProvenIn: partlyVerified?.version === version ? partlyVerified.covers : undefined,
     seenBefore: record === undefined ? new Map() : readSeenSecrets(custom, version),
   };
 }
@@ -120,14 +123,18 @@ export function newestDynamicCredentials({ namespace, name, refreshTime = '' }: 
   };
 }
 
+function wasVerified({ namespace }: SyncedSecret, { isProven, isProvenIn }: NewestValue): boolean {
+  return isProven || isProvenIn?.(namespace) === true;
+}
+
 /**
  * Whether a workload's pods have the newest value. For pods that only read values at startup, the last start time
  * decides.
  */
 function hasVersion(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'unknown' {
   const { workload } = consumer;
-  const { isWrittenByBot, mark, isProven } = newest;
-  if (isProven || !keepsPreviousValue(workload, newest)) return 'yes';
+  const { isWrittenByBot, mark } = newest;
+  if (wasVerified(consumer.reader, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
   // Only a restart that was made for this value is known to have happened after the Secret changed.
   if (mark !== undefined && baseRestartMark(workload) === mark) return 'yes';
   if (isWrittenByBot && isRestartedByHand(consumer)) return 'unknown';
@@ -222,7 +229,7 @@ function hasUsedKeys(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'u
 
 /** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */
 export function hasRead(reader: SyncedSecret, newest: NewestValue): boolean {
-  if (newest.isProven || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
+  if (wasVerified(reader, newest) || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
   if (newest.partial?.changes(reader) === false) return hasRead(reader, newest.partial.base);
   const read = Date.parse(reader.refreshTime ?? '');
   return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;

@@ -3,12 +3,12 @@
  * a cluster was added says nothing about the workloads in that cluster.
  */
 
-import { createHash } from 'node:crypto';
+import { clusterDigest } from '../core/cluster-digest.ts';
 import { clusterOf } from '../core/cluster-names.ts';
 import type { ClusterName, VaultPath } from '../core/names.ts';
 import type { Ports } from '../engine/operation.ts';
 import { isFullyVisible } from '../ports/cluster.ts';
-import type { Vault } from '../ports/vault.ts';
+import type { SecretMetadata, Vault } from '../ports/vault.ts';
 import { loginRecordPatch, readLoginRecord } from './login-metadata.ts';
 import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 import { readVerifiedVersion, withoutVerifiedVersion } from './version-metadata.ts';
@@ -29,19 +29,17 @@ export interface VerifiedScope extends Pick<Ports, 'cluster' | 'secretSync'> {
 /** Adds the clusters to every mark that is written, and hides a mark that was written for other clusters. */
 export function withVerifiedClusters(vault: Vault, scope: VerifiedScope): Vault {
   if (scope.clusters.every((each) => each === scope.home)) return vault;
-  const digest = createHash('sha256').update(scope.clusters.toSorted().join(',')).digest('hex').slice(0, 12);
+  const digest = clusterDigest(scope.clusters);
   return {
     ...vault,
     annotate: (path, patch, call) => vault.annotate(path, { ...patch, ...stampsFor(patch, digest) }, call),
     async metadata(path, call) {
       const metadata = await vault.metadata(path, call);
-      const { custom } = metadata;
-      const stamps = stampsFor(custom, digest);
-      const isCurrent = (key: string): boolean => custom[key] === stamps[key] || stamps[key] === undefined;
-      const keepsVersion =
-        isCurrent(versionKey) || (custom[versionKey] === undefined && isReadOnlyAtHome(scope, path));
-      const checked = keepsVersion ? custom : withoutVerifiedVersion(custom);
-      return { ...metadata, custom: isCurrent(loginKey) ? checked : withUnverifiedLogin(checked) };
+      const stamps = stampsFor(metadata.custom, digest);
+      const isCurrent = (key: string): boolean =>
+        stamps[key] === undefined || metadata.custom[key] === stamps[key];
+      const checked = isCurrent(versionKey) ? metadata : withoutStaleMark(metadata, path, scope);
+      return isCurrent(loginKey) ? checked : { ...checked, custom: withUnverifiedLogin(checked.custom) };
     },
   };
 }
@@ -57,11 +55,17 @@ function stampsFor(entries: MetadataPatch, digest: string): CustomMetadata {
   };
 }
 
-function isReadOnlyAtHome({ cluster, secretSync, home, focus }: VerifiedScope, path: VaultPath): boolean {
-  return (
-    isFullyVisible(cluster) &&
-    secretSync.readersOf(path).every(({ namespace }) => (clusterOf(namespace) ?? focus) === home)
-  );
+/** A mark that names no clusters still holds for the bot's own cluster, and for a path that only that cluster reads. */
+function withoutStaleMark(metadata: SecretMetadata, path: VaultPath, scope: VerifiedScope): SecretMetadata {
+  const { cluster, secretSync, home, focus } = scope;
+  const version = readVerifiedVersion(metadata.custom);
+  const unverified = { ...metadata, custom: withoutVerifiedVersion(metadata.custom) };
+  if (version === undefined || metadata.custom[versionKey]?.startsWith(`v${version}|`) === true)
+    return unverified;
+  const covers = (namespace: string): boolean => (clusterOf(namespace) ?? focus) === home;
+  const isOnlyAtHome =
+    isFullyVisible(cluster) && secretSync.readersOf(path).every(({ namespace }) => covers(namespace));
+  return isOnlyAtHome ? metadata : { ...unverified, partlyVerified: { version, covers } };
 }
 
 function withUnverifiedLogin(custom: CustomMetadata): CustomMetadata {

@@ -8,7 +8,7 @@ import { visibilityFor } from '../../src/delivery/visible-state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { staleCacheLines } from '../../src/ports/cluster.ts';
+import { isFullyVisible, staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { Inventory } from '../../src/verdict/inventory.ts';
 import type { Visibility } from '../../src/verdict/inventory-cards.ts';
@@ -162,6 +162,7 @@ export function statusCard(
   const isBroken =
     verdict.outcome === 'incomplete' ||
     inventory.sources.length > 0 ||
+    !isFullyVisible(context.cluster) ||
     secret.readers.some(({ ready }) => ready.status !== 'True');
   const isExpiring = paths.some(({ expiry }) => expiry?.isSoon === true);
   return {

@@ -28,7 +28,9 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
     return;
   }
   const unchanged =
-    progress.change === 'remove' ? 'has not been updated in the cluster' : 'has not appeared in the cluster';
+    progress.change === 'remove' || progress.change === 'add'
+      ? 'has not been updated in the cluster'
+      : 'has not appeared in the cluster';
   await saveLive(context, { state: 'failed', words: `${object.kind} ${name} ${unchanged}` });
 }
 
@@ -214,15 +216,19 @@ async function checkDatabase(
 }
 
 /**
- * Whether the ExternalSecret in the cluster already includes the change. Always true if it reads the whole path,
- * because no difference would be visible.
+ * Whether the ExternalSecret in the cluster already includes the change. Always true if it reads the whole path
+ * without a template that the bot understands, because no difference would be visible.
  */
 function readsNewProperties(secret: SyncedSecret, state: ApplyState): boolean {
   const { progress, path } = state;
   if (progress.change === 'overlap') return secret.dualLogin !== undefined;
-  if (progress.change !== 'add' || readsWholePath(secret, state)) return true;
-  return progress.properties.every((each) =>
-    secret.reads.some((read) => read.path === path && read.property === each),
+  if (progress.change !== 'add') return true;
+  const isInTemplate = (key: string): boolean =>
+    secret.template?.takes.some((name) => `${key}.`.startsWith(`${name}.`)) ?? true;
+  return progress.properties.every(
+    (each) =>
+      secret.reads.some((read) => read.path === path && read.property === each) ||
+      (readsWholePath(secret, state) && isInTemplate(each)),
   );
 }
 

@@ -55,6 +55,26 @@ describe('a new property for an existing secret', () => {
     expect(house.gitHost.did).toEqual([]);
   });
 
+  test('isn’t reported as live until the template in the cluster uses it', async () => {
+    const house = openProposingHouse();
+    const plex = (...takes: string[]) =>
+      externalSecret('media/plex', ['media/plex'], { template: { takes, settled: true } });
+    house.vault.put('media/plex', { claim: 'x' });
+    house.cluster.add(plex('claim'));
+    await house.ask('secret new media/plex token --category application');
+    house.gitHost.merge(1);
+    // A chart's Kustomization is applied before its HelmRelease is upgraded, which may never happen.
+    const { externalSecret: read } = house.cluster;
+    let reads = 0;
+    house.cluster.externalSecret = (name) => {
+      if (/… waiting for ExternalSecret/.test(shownText(lastOf(house))) && ++reads === 3)
+        house.cluster.add(plex('claim', 'token'));
+      return read.call(house.cluster, name);
+    };
+    await house.follow(() => lastOf(house).state === 'success');
+    expect(house.cluster.externalSecret(objectName('media/plex')).template.takes).toContain('token');
+  });
+
   test('is generated after the merge beside the existing properties, and goes live', async () => {
     const house = openProposingHouse();
     await house.ask(ask);

@@ -1,6 +1,7 @@
 /** Raises a chart's version when a plan changes one of its templates, if the deployer would ignore the change otherwise. */
 
 import { join } from 'node:path/posix';
+import { formatObjectName } from '../../core/names.ts';
 import { notEditable } from './errors.ts';
 import type { FluxChart } from './flux-charts.ts';
 import { isFluxChart } from './flux-charts.ts';
@@ -8,7 +9,13 @@ import type { Plan, RepositoryView } from './manifests.ts';
 import type { Survey } from './survey.ts';
 import { isRecord, parsesTo, plainDocuments } from './yaml.ts';
 
-const versionLine = /^(version:[ \t]*["']?)(v?\d{1,9}\.\d{1,9}\.)(\d{1,9})(?=["']?[ \t]*(?:#.*)?$)/m;
+const versionLine = /^(version:[ \t]*["']?)(v?\d{1,9}\.\d{1,9}\.)(\d{1,9})(["']?(?:[ \t]*#.*)?)[ \t]*$/m;
+
+/**
+ * The comment differs between pull requests, so that two of them conflict, and the second is planned again with a higher
+ * version. Otherwise both would merge with the same version, and Flux would never deploy the second.
+ */
+const ownComment = /[ \t]*# raised for \S+$/;
 
 const unknownDeployerNote =
   'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
@@ -32,9 +39,13 @@ async function withNextPatchVersion(
 ): Promise<Plan> {
   const path = join(covering.path, 'Chart.yaml');
   const before = (await repository.readFile(path)) ?? '';
-  const [, prefix = '', minor = '', patch = ''] = versionLine.exec(before) ?? [];
+  const [, prefix = '', minor = '', patch = '', rest = ''] = versionLine.exec(before) ?? [];
   const version = `${minor}${Number(patch) + 1}`;
-  const text = before.replace(versionLine, `${prefix}${version}`);
+  const comment = `# raised for ${formatObjectName(plan.object.target)}`;
+  const text = before.replace(
+    versionLine,
+    () => `${prefix}${version}${rest.trimEnd().replace(ownComment, '')} ${comment}`,
+  );
   const [chart] = plainDocuments(before) ?? [];
   const why = `HelmRelease ${covering.release} is only upgraded when the chart’s version changes`;
   if (!isRecord(chart) || !parsesTo(text, [{ ...chart, version }]))

@@ -30,12 +30,14 @@ const snapshotWith = (changed = {}) =>
     'cluster',
   );
 
+const withVersion = (text: string): string => chart('tv').replace('1.4.9', text);
+
 const add = async (changed = {}) => manifests().addProperties(await snapshotWith(changed), requestFor('KEY'));
 
 test('edits an ExternalSecret in a HelmRelease’s chart, and raises the chart’s version', async () => {
   const plan = await add();
   expect(textIn(plan, template)).toContain('secretKey: KEY');
-  expect(textIn(plan, chartYaml)).toBe(chart('tv', { version: '1.4.10' }));
+  expect(textIn(plan, chartYaml)).toBe(withVersion('1.4.10 # raised for media/jellyfin'));
   expect(plan.object.builtBy).toEqual({ namespace: 'flux-system', name: 'flux-system' });
 });
 
@@ -49,6 +51,14 @@ test('raises the version for a new and for a removed template', async () => {
     target: jellyfin,
   });
   expect(removed.files.map(({ path }) => path)).toEqual([template, chartYaml]);
+});
+
+test.each([
+  ['1.4.9 # raised for media/sonarr', '1.4.10 # raised for media/jellyfin'],
+  ['"1.4.9" # costs $1 # raised for media/sonarr', '"1.4.10" # costs $1 # raised for media/jellyfin'],
+])('names the secret next to the version %s, so that two pull requests conflict', async (before, after) => {
+  const plan = await add({ [chartYaml]: withVersion(before) });
+  expect(textIn(plan, chartYaml)).toBe(withVersion(after));
 });
 
 test('keeps the version if Flux upgrades at every revision', async () => {

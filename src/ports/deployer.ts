@@ -130,6 +130,8 @@ export interface DeployUnit {
   readonly releaseName?: string;
   /** The namespace of objects that name none. Unlike `targetNamespace`, it doesn't override a file's namespace. */
   readonly defaultNamespace?: Namespace;
+  /** Whether it creates `defaultNamespace` if that is missing. */
+  readonly createsNamespace?: boolean;
   /** The directory that it builds, relative to the repository's root. Empty for the root. */
   readonly path: string;
   /** The namespace that it sets on every object, so that its files don't need to name one. */

@@ -270,6 +270,11 @@ export interface StoreName {
 
 export interface Store extends StoreName {
   readonly ready: ReadyCondition;
+  /**
+   * Whether a namespace can use this ClusterSecretStore. Absent if all can. 'unknown' means that it depends on the
+   * namespace's labels, which the bot can't read.
+   */
+  readonly allows?: ((namespace: string) => 'yes' | 'no' | 'unknown') | undefined;
 }
 
 export interface SyncTarget extends ObjectName {

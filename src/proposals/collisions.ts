@@ -42,7 +42,7 @@ export async function assertNamespaceExists(
   if (existing?.includes(namespace) === true) return;
   const inventoried = { kind: 'Namespace', group: '', namespace: '', name: namespace };
   if ((await snapshot.appliedBy(inventoried)) !== undefined) return;
-  if (await manifests.createsNamespace(snapshot.repository, object)) return;
+  if (await manifests.createsNamespace(snapshot, object)) return;
   if (object.category === 'bootstrap' && namespace === 'talos') throw talosSecretError(object.target);
   const visible = (existing ?? []).filter((each) =>
     permissions.allows(actor, 'propose', { namespace: each as Namespace }),

@@ -22,6 +22,8 @@ export interface ApplicationSpec {
   readonly isAutomated: boolean;
   /** Whether an automated sync deletes the objects that are no longer in Git. */
   readonly prunes: boolean;
+  /** Set if a sync creates the destination namespace. */
+  readonly createsNamespace?: true;
 }
 
 export interface Application extends ObjectName, ApplicationSpec {
@@ -170,6 +172,7 @@ const Spec = z.object({
   syncPolicy: z
     .object({
       automated: z.object({ enabled: z.boolean().nullish(), prune: Flag }).nullish(),
+      syncOptions: shortList(Text),
     })
     .nullish(),
 });
@@ -269,7 +272,7 @@ export function readTrackedBy(object: unknown): string | undefined {
 }
 
 function specOf(spec: Spec): ApplicationSpec {
-  const { automated } = spec.syncPolicy ?? {};
+  const { automated, syncOptions = [] } = spec.syncPolicy ?? {};
   const isAutomated = automated != null && automated.enabled !== false;
   return {
     project: spec.project,
@@ -278,6 +281,7 @@ function specOf(spec: Spec): ApplicationSpec {
     destination: omitNullish(spec.destination),
     isAutomated,
     prunes: isAutomated && automated.prune,
+    ...(syncOptions.includes('CreateNamespace=true') && { createsNamespace: true }),
   };
 }
 

@@ -34,6 +34,7 @@ export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch):
       targetNamespace: Namespace.safeParse(source.kustomizeNamespace).data,
       renames: source.renames,
       defaultNamespace: Namespace.safeParse(spec.destination.namespace).data,
+      createsNamespace: spec.createsNamespace,
       // Argo CD needs a plugin for SOPS, and the bot can't tell whether one is set up or which files it decrypts.
       decrypts: false,
     };

@@ -83,7 +83,7 @@ export function isExact({ regexp = '' }: FindSearch): boolean {
   return regexp.length <= maxPatternLength;
 }
 
-function cachedPattern(source: string): RE2JS | 'invalid' {
+export function cachedPattern(source: string): RE2JS | 'invalid' {
   const cached = patterns.get(source);
   if (cached !== undefined) return cached;
   const pattern = compilePattern(source);

@@ -349,11 +349,12 @@ export class SecretIndex {
   stores(): readonly Store[] {
     return [...this.#stores.values()]
       .filter((store) => pointsAtMount(store, this.#identity))
-      .map(({ kind, name, namespace, ready }) => ({
+      .map(({ kind, name, namespace, ready, allows }) => ({
         kind,
         name,
         ready,
         namespace,
+        ...(allows && { allows }),
       }))
       .toSorted((a, b) => compare(a.namespace ?? '', b.namespace ?? '') || compare(a.name, b.name));
   }

@@ -6,16 +6,18 @@ import type { ResourceRef } from '../../clients/kubernetes/resources.ts';
 import { isSameVault } from '../../clients/vault/address.ts';
 import { Namespace, RoleName, VaultMount } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
-import type { ReadyCondition, StoreName } from '../../ports/secret-sync.ts';
+import type { ReadyCondition, Store, StoreName } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import type { StoreRef } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
 import { findUnknownFields, storeFields } from './spec-fields.ts';
+import { readStoreConditions } from './store-conditions.ts';
 
 /** The cached part of a SecretStore or a ClusterSecretStore. */
 export interface StoreSummary extends StoreRef {
   readonly namespace?: Namespace;
   readonly ready: ReadyCondition;
+  readonly allows?: Store['allows'];
   /** Whether the store's provider is neither Vault nor OpenBao. */
   readonly isOtherProvider: boolean;
   /** Whether only Flux has set the store's provider. */
@@ -59,6 +61,7 @@ export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary
     name: metadata.name,
     namespace: metadata.namespace,
     ready: readyCondition(status?.conditions ?? []),
+    ...(kind === 'ClusterSecretStore' && readStoreConditions(object)),
     ...(vault && { vault, unknownFields: unknownStoreFields(object) }),
   };
 }

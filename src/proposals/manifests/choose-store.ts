@@ -22,9 +22,12 @@ export function withStoreFor(
   target: ObjectName,
 ): ManifestSettings {
   const all = settings.stores?.() ?? [];
-  const usable = all.filter(({ namespace }) => namespace === undefined || namespace === target.namespace);
+  const inReach = all.filter(({ namespace }) => namespace === undefined || namespace === target.namespace);
+  const usable = inReach.filter(({ allows }) => allows?.(target.namespace) !== 'no');
   const isConfigured = ({ kind, name }: { readonly kind: string; readonly name: string }): boolean =>
     kind === settings.store.kind && name === settings.store.name;
+  if (inReach.some((each) => isConfigured(each) && !usable.includes(each)))
+    return { ...settings, store: replaceExcluded(settings.store, usable, survey, target) };
   // The configured store may be in Git, and not applied yet.
   const inGit = survey.files.flatMap(({ objects }) => objects);
   if (all.length === 0 || usable.some(isConfigured) || inGit.some(isConfigured)) return settings;
@@ -32,6 +35,34 @@ export function withStoreFor(
   const areClusterWide = usable.length > 0 && usable.every(({ kind }) => kind === 'ClusterSecretStore');
   if (areClusterWide && settings.store.kind === 'ClusterSecretStore') return settings;
   return { ...settings, store: pickStore(usable, survey, target) };
+}
+
+/** Warns if the store selects namespaces by label, because the bot can't check those. */
+export function storeNotes(
+  { store, stores }: ManifestSettings,
+  { namespace }: ObjectName,
+): readonly string[] {
+  const chosen = stores?.().find(({ kind, name }) => kind === store.kind && name === store.name);
+  return chosen?.allows?.(namespace) === 'unknown'
+    ? [
+        `${store.kind} ${store.name} selects namespaces by label. Check that its conditions match ${namespace}.`,
+      ]
+    : [];
+}
+
+function replaceExcluded(
+  { kind, name }: StoreReference,
+  usable: readonly StoreName[],
+  survey: Survey,
+  target: ObjectName,
+): StoreReference {
+  if (usable.length > 0) return pickStore(usable, survey, target);
+  throw planRefused({
+    code: 'manifest-refused',
+    doing: `choosing a secret store for ${formatObjectName(target)}`,
+    wrong: `the conditions of ${kind} ${name} don’t allow namespace ${target.namespace}`,
+    next: `Add ${target.namespace} to the store’s spec.conditions, or add a SecretStore to that namespace. Then try again.`,
+  });
 }
 
 function pickStore(usable: readonly StoreName[], survey: Survey, target: ObjectName): StoreReference {

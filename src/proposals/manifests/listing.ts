@@ -37,9 +37,14 @@ export function listFile(survey: Survey, path: string): Listing {
 function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: string): Listing {
   if (unit.id.kind !== 'ApplicationSet') return { files: [], notes: [] };
   const text = `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n  - ${basename(path)}\n`;
+  // A misspelled namespace would be created like any other, so the reviewer is told about it.
+  const namespace =
+    unit.createsNamespace === true && unit.defaultNamespace !== undefined
+      ? ` It creates the namespace ${unit.defaultNamespace} if that doesn’t exist.`
+      : '';
   return {
     files: tool === 'kustomize' ? [{ path: join(folder, 'kustomization.yaml'), text }] : [],
-    notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.`],
+    notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.${namespace}`],
   };
 }
 

@@ -12,7 +12,7 @@ import type { PathTemplate } from '../../core/path-templates.ts';
 import { fillPath } from '../../core/path-templates.ts';
 import type { AppliedObject, Applier, DeployUnit, UnitName } from '../../ports/deployer.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
-import type { StoreName } from '../../ports/secret-sync.ts';
+import type { Store } from '../../ports/secret-sync.ts';
 import type { ProposedProperty } from '../../secrets/value-sources.ts';
 
 /** The category of a secret decides where its values are stored, and what its proposal contains. */
@@ -26,7 +26,7 @@ export interface ManifestSettings {
   readonly mount: VaultMount;
   readonly store: { readonly kind: 'SecretStore' | 'ClusterSecretStore'; readonly name: string };
   /** Lists the cluster's stores for this mount. If absent or empty, `store` is always used. */
-  readonly stores?: () => readonly StoreName[];
+  readonly stores?: () => readonly Omit<Store, 'ready'>[];
   readonly key: KeyFormat;
   readonly read: 'data' | 'extract';
   readonly refreshInterval: string;
@@ -80,8 +80,8 @@ export interface Manifests {
    * file that isn't a Kubernetes object.
    */
   find(snapshot: RepositorySnapshot, name: ManifestName): Promise<FoundManifest | undefined>;
-  /** Whether a manifest near the new object's path creates its namespace. */
-  createsNamespace(repository: RepositoryView, object: NewObject): Promise<boolean>;
+  /** Whether the new object's namespace is created by a manifest near its path, or by the unit that will apply it. */
+  createsNamespace(snapshot: RepositorySnapshot, object: NewObject): Promise<boolean>;
   /**
    * Checks that a file contains this object with every value encrypted. Returns the problem, which never includes a
    * value, or undefined if there is none.

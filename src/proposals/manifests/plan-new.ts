@@ -12,7 +12,7 @@ import { withChartVersion } from './chart-version.ts';
 import { checkApplied } from './check-applied.ts';
 import { checkEncrypted } from './check-encrypted.ts';
 import { checkAgainstCluster } from './check-schema.ts';
-import { withStoreFor } from './choose-store.ts';
+import { storeNotes, withStoreFor } from './choose-store.ts';
 import { formatKey, inferConventions } from './conventions.ts';
 import { emptyValueNotes } from './edit-external-secret.ts';
 import { notEditable, planRefused } from './errors.ts';
@@ -74,6 +74,7 @@ export async function planExternalSecret(
     ...plan,
     notes: [
       ...plan.notes,
+      ...storeNotes(settings, request.target),
       ...missingValueNotes(parts),
       ...blockedKustomizationNotes(placement.survey, request.properties),
     ],

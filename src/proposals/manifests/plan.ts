@@ -5,7 +5,7 @@ import { encryptionProblem } from './check-encrypted.ts';
 import { describeProposal } from './describe.ts';
 import { findManifest } from './locate.ts';
 import type { ManifestSettings, Manifests } from './manifests.ts';
-import { configuredPath } from './manifests.ts';
+import { isNamespaceCreated } from './new-namespace.ts';
 import {
   planAddedProperties,
   planAdoptedPassword,
@@ -15,7 +15,6 @@ import {
 import { planCertificate, planEncryptedSecret, planExternalSecret, planWrittenFile } from './plan-new.ts';
 import { planRemovedObject } from './plan-removal.ts';
 import { findReferences } from './references.ts';
-import { createsNamespace } from './survey.ts';
 
 /** Plans manifests according to the configuration, and checks them against the cluster's own schemas. */
 export function createManifests(settings: ManifestSettings, schemaOf: FetchSchema): Manifests {
@@ -28,8 +27,7 @@ export function createManifests(settings: ManifestSettings, schemaOf: FetchSchem
     newEncryptedSecret: (snapshot, request) => planEncryptedSecret(settings, snapshot, request),
     newCertificate: (snapshot, request) => planCertificate(settings, schemaOf, snapshot, request),
     find: (snapshot, name) => findManifest(settings, snapshot, name),
-    createsNamespace: (repository, { category, target }) =>
-      createsNamespace(repository, configuredPath(settings, category, target), target.namespace),
+    createsNamespace: (snapshot, object) => isNamespaceCreated(settings, snapshot, object),
     encryptionProblem,
     references: (repository, path) => findReferences(settings, repository, path),
     writtenFile: planWrittenFile,

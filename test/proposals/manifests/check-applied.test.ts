@@ -384,3 +384,37 @@ describe('a new file under Flux', () => {
     });
   });
 });
+
+describe('a namespace that doesn’t exist yet', () => {
+  const syncOptions = ['CreateNamespace=true'];
+  const set = {
+    name: 'apps',
+    generates: 'apps/*',
+    namespace: '{{path.basename}}',
+    source: { path: '{{path}}' },
+  };
+  const template = 'apps/{app}/es.yaml';
+
+  test.each([
+    [
+      'its Application has CreateNamespace',
+      'media/jellyfin',
+      app({ path: 'apps/jellyfin' }, { syncOptions }),
+      true,
+    ],
+    ['its Application lacks CreateNamespace', 'media/jellyfin', app({ path: 'apps/jellyfin' }), false],
+    ['an ApplicationSet will create it', 'wiki/wiki', { ...set, syncOptions }, true],
+    ['the ApplicationSet would create another one', 'docs/wiki', { ...set, syncOptions }, false],
+    ['nothing deploys the directory', 'media/wiki', app({ path: 'apps/jellyfin' }, { syncOptions }), false],
+  ])('if %s', async (_what, name, unit, isCreated) => {
+    const object = { category: 'application', target: objectName(name) };
+    expect(await planner(template).createsNamespace(await argoSnapshot(plain, [unit]), object)).toBe(
+      isCreated,
+    );
+  });
+
+  test('is named in the pull request', async () => {
+    const { notes } = await create(plain, [{ ...set, syncOptions }], 'wiki/wiki', template);
+    expect(notes.join()).toContain('It creates the namespace wiki');
+  });
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { readStore } from '../../../src/integrations/external-secrets/stores.ts';
 import { externalSecret } from './layouts.ts';
 import { folder, manifests, requestFor, snapshotOf, textIn } from './repository.ts';
 
@@ -60,3 +61,36 @@ test.each([
     wrong: expect.stringContaining(reason),
   });
 });
+
+function planWithConditions(conditions: readonly object[], others: readonly string[] = []) {
+  const store = readStore('ClusterSecretStore', { metadata: { name: 'vault' }, spec: { conditions } });
+  const planner = manifests({ stores: () => [store, ...others.map(storeNamed)] });
+  return planner.newExternalSecret(snapshotOf({}), requestFor('KEY'));
+}
+
+const byName = (name: string) => ({
+  namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': name } },
+});
+
+test.each([
+  [[{ namespaces: ['home'] }, { namespaces: ['media'] }], false],
+  [[{ namespaceRegexes: ['edi'] }], false],
+  [[byName('media')], false],
+  [[{ namespaceSelector: {} }], false],
+  [[{ namespaces: ['home'] }, { namespaceSelector: { matchLabels: { vault: 'yes' } } }], true],
+  [[{ namespaceSelector: { matchExpressions: [{ key: 'vault', operator: 'Exists' }] } }], true],
+])('accepts a cluster store with the conditions %j (warning: %s)', async (conditions, warns) => {
+  const { notes } = await planWithConditions(conditions);
+  expect(notes.some((note) => note.includes('Check that its conditions match media'))).toBe(warns);
+});
+
+test.each([{ namespaces: ['home'] }, { namespaceRegexes: ['^edi', '('] }, byName('home'), {}])(
+  'skips a cluster store with the condition %j',
+  async (condition) => {
+    await expect(planWithConditions([condition])).rejects.toMatchObject({
+      wrong: 'the conditions of ClusterSecretStore vault don’t allow namespace media',
+    });
+    const plan = await planWithConditions([condition], ['open']);
+    expect(parse(textIn(plan, plan.object.path)).spec.secretStoreRef.name).toBe('open');
+  },
+);

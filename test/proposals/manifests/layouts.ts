@@ -23,6 +23,7 @@ export interface App {
   readonly source: object | readonly object[];
   /** The objects that it has applied, such as `Deployment jellyfin`. */
   readonly applied?: readonly string[];
+  readonly syncOptions?: readonly string[];
   /** Makes it an ApplicationSet with this directory pattern. */
   readonly generates?: string;
 }
@@ -30,10 +31,19 @@ export interface App {
 export async function argoSnapshot(files: Files, apps: readonly App[]): Promise<RepositorySnapshot> {
   const host = new FakeGitHost(files);
   const { url: repoURL } = await host.info(call);
-  const manifestOf = ({ name, namespace = 'media', source, applied = [], generates, server }: App) => {
+  const manifestOf = ({
+    name,
+    namespace = 'media',
+    source,
+    applied = [],
+    generates,
+    server,
+    syncOptions,
+  }: App) => {
     const spec = {
       project: 'default',
       destination: { server: server ?? 'https://kubernetes.default.svc', namespace },
+      syncPolicy: { syncOptions },
       sources: [source].flat().map((each) => ({ repoURL, targetRevision: 'HEAD', ...each })),
     };
     const resources = applied

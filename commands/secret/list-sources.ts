@@ -46,13 +46,22 @@ export function listSources(context: CommandContext, filter: string | undefined)
   };
 }
 
-function distinct(mounts: readonly MountSecrets[]): readonly SyncedSecret[] {
-  if (mounts.length < 2) return mounts[0]?.secrets ?? [];
-  return [
-    ...new Map(
-      mounts.flatMap(({ secrets }) => secrets.map((each) => [each.namespace + each.uid, each])),
-    ).values(),
-  ];
+type Secrets = readonly SyncedSecret[];
+
+/** The last merged list and its parts, by the first part. */
+const merged = new WeakMap<Secrets, { readonly parts: readonly Secrets[]; readonly all: Secrets }>();
+
+/** Returns the same array while the mounts' lists are the same, because `secret list` caches its sort order by it. */
+function distinct(mounts: readonly MountSecrets[]): Secrets {
+  const parts = mounts.map(({ secrets }) => secrets);
+  const [first = []] = parts;
+  if (parts.length < 2) return first;
+  const last = merged.get(first);
+  if (last?.parts.length === parts.length && last.parts.every((part, at) => part === parts[at]))
+    return last.all;
+  const all = [...new Map(parts.flat().map((each) => [each.namespace + each.uid, each])).values()];
+  merged.set(first, { parts, all });
+  return all;
 }
 
 function joinHealth(contexts: readonly CommandContext[]): Pick<Cluster, 'health'> {

@@ -14,7 +14,7 @@ import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { isReconciled } from '../../src/ports/workloads.ts';
 import { currentLocations } from '../../src/secrets/current-locations.ts';
 import type { NewestValue, NewestVersion } from '../../src/secrets/newest-value.ts';
-import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
+import { hasRead, isBehind, mayHaveReloaded } from '../../src/secrets/newest-value.ts';
 import { predictVersionEffects } from '../../src/secrets/version-effects.ts';
 import type { Holder, HolderState, Inventory } from '../../src/verdict/inventory.ts';
 import type { PathStatus } from './status-reads.ts';
@@ -116,7 +116,11 @@ function workloadState(
 ): Finding {
   const isAnyBehind = (answer: 'no' | 'unknown'): boolean =>
     uses.some((each) => newest.some((version) => isBehind(each, version, answer)));
-  if (isAnyBehind('no')) return { state: 'stale' };
+  const isStale = uses.some((each) =>
+    newest.some((version) => isBehind(each, version, 'no') && !mayHaveReloaded(each, version)),
+  );
+  if (isStale) return { state: 'stale' };
+  if (isAnyBehind('no')) return { state: 'unverifiable', why: restartedInSameSecond };
   if (isAnyBehind('unknown')) return { state: 'unverifiable', why: notSeenRestarting };
   if (uses.some(({ reader }) => unverifiedReaders.has(formatObjectName(reader))))
     return { state: 'unverifiable' };
@@ -125,6 +129,8 @@ function workloadState(
     : 'no-restart-needed';
   return { state };
 }
+
+const restartedInSameSecond = 'it restarted in the same second as the write, so it may have either value';
 
 const notSeenRestarting = 'no restart was seen since the value was written';
 

@@ -218,6 +218,15 @@ export function isBehind(consumer: Consumer, newest: NewestValue, answer: 'no' |
   return newest.isReadBy(consumer.reader) && hasUsedKeys(consumer, newest) === answer;
 }
 
+/**
+ * Whether Reloader may have restarted the workload for this value, although its rollout seems to be older. Kubernetes
+ * reports whole seconds, so a rollout that ends in the second of the write appears to precede it.
+ */
+export function mayHaveReloaded({ workload, reader }: Consumer, newest: NewestValue): boolean {
+  const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(newest.writtenAt);
+  return workload.restartedBy.who === 'reloader' && startedAfterMs > -1_000 && hasRead(reader, newest);
+}
+
 /** Whether a workload's pods have the newest value of every key that they use. */
 function hasUsedKeys(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'unknown' {
   const whole = hasVersion(consumer, newest);

@@ -1,5 +1,6 @@
 /** Plans a sync from the newest values in Vault. */
 
+import { clusterOf } from '../core/cluster-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { findDatabaseUsage, planDatabaseUsers } from '../delivery/database-usage.ts';
 import { planDelivery } from '../delivery/plan.ts';
@@ -16,6 +17,7 @@ import { currentLocations } from './current-locations.ts';
 import type { NewestValue, NewestVersion } from './newest-value.ts';
 import {
   baseRestartMark,
+  hasRead,
   isBehind,
   isRestartedByHand,
   newestPassword,
@@ -60,7 +62,17 @@ export async function planSync(
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
     return mode === 'all' && isRestartable(each);
   };
-  const consumers = all.filter(needsRestart);
+  // If the user named a cluster, the others aren't touched, so they are judged by the evidence that `status` uses.
+  const isCurrentElsewhere = (reader: SyncedSecret): boolean =>
+    isInOtherCluster(context, reader) &&
+    hasSynced(reader, [...versions, ...passwords]) &&
+    doubtAbout(reader) === undefined &&
+    all.every(
+      (each) =>
+        each.reader !== reader || (versionFor(each, 'no') ?? versionFor(each, 'unknown')) === undefined,
+    );
+  const current = new Set(secret.readers.filter(isCurrentElsewhere));
+  const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeLogin && unverifiedLogin(activeLogin);
   const delivery = await planDelivery(
     context,
@@ -71,7 +83,8 @@ export async function planSync(
       doubtAbout,
       locations: currentLocations(secret, [...versions, ...passwords]),
       hasRefreshed: (reader) =>
-        doubtAbout(reader) === undefined && hasRefreshed(reader, [...versions, ...passwords]),
+        current.has(reader) ||
+        (doubtAbout(reader) === undefined && hasRefreshed(reader, [...versions, ...passwords])),
     },
     {
       mode,
@@ -107,6 +120,18 @@ export async function planSync(
       restartable.length > 0 &&
       restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
   };
+}
+
+function isInOtherCluster({ view }: PlanContext, { namespace }: SyncedSecret): boolean {
+  return view?.only !== undefined && clusterOf(namespace) !== view.only;
+}
+
+/** Whether an ExternalSecret's own status shows that it has these values. */
+function hasSynced(reader: SyncedSecret, values: readonly NewestValue[]): boolean {
+  const { ready, unprovable, reads } = reader;
+  const isPinned = reads.some(({ version }) => version !== undefined);
+  const isComparable = ready.status === 'True' && unprovable.length === 0 && !isPinned;
+  return isComparable && values.every((each) => each.writtenAt !== '' && hasRead(reader, each));
 }
 
 /** Whether `--restart` has an effect on the workload. */

@@ -62,6 +62,17 @@ describe('a path that both clusters read', () => {
       { synced: true, restarts: 1 },
     ]);
   });
+
+  test('is synced in one cluster, and the others are only checked', async () => {
+    const { states } = await open();
+    await ask(world, '/secret rotate staging:media/jellyfin api-key');
+    expect((await ask(world, '/secret sync staging:media/jellyfin')).state).toBe('warning');
+
+    await ask(world, '/secret sync media/jellyfin');
+    const synced = await ask(world, '/secret sync staging:media/jellyfin --restart');
+    expect(synced.state, synced.text).toBe('success');
+    expect(states()).toMatchObject([{ restarts: 2 }, { restarts: 1 }]);
+  });
 });
 
 describe('a secret with its own value in each cluster', () => {

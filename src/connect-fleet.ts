@@ -14,12 +14,13 @@ import { connectCluster } from './integrations/connect.ts';
 import { DuplicateClusters } from './integrations/duplicate-clusters.ts';
 import type { VaultIdentity } from './integrations/external-secrets/stores.ts';
 import type { FleetLayout, FleetMount } from './ports/fleet.ts';
+import { clustersOfVault } from './ports/fleet.ts';
 
 type MountName = Pick<FleetMount, 'vault' | 'mount'>;
 
 export interface FleetConnections {
   vaultOf(mount: MountName): VaultAdapter;
-  /** A cluster's ports for one of the mounts that it uses. Without a name, the cluster is the bot's own. */
+  /** A cluster's ports for a mount of one of its Vaults. Without a name, the cluster is the bot's own. */
   clusterOf(name: ClusterName | undefined, mount: MountName): KubernetesAdapter;
   /** The bot's own cluster, for the main mount. Use its Leases and its clock, never those of another cluster. */
   readonly home: KubernetesAdapter;
@@ -77,7 +78,7 @@ function connectVaults(options: StartOptions) {
   return { logins, vaults, duplicates };
 }
 
-/** Creates one connection for each cluster, and one adapter for each mount that it uses. */
+/** Creates one connection for each cluster, and one adapter for each mount of its Vaults. */
 function connectClusters(
   options: StartOptions,
   layout: FleetLayout,
@@ -89,7 +90,7 @@ function connectClusters(
   // The bot's own cluster comes first: it is the only one that can fail here, and it is kept if another is the same.
   for (const remote of [undefined, ...configuration.clusters.filter(({ local }) => !local)]) {
     const name = remote?.name ?? layout.home;
-    const used = mountsUsedBy(configuration, layout, name);
+    const used = mountsOfVaults(configuration, layout, name);
     const [first, ...others] = used.map(({ mount, identity }) => ({
       vault: identity,
       replication: lookUp(vaults, keyOf(mount)).replication,
@@ -107,13 +108,15 @@ function connectClusters(
   return adapters;
 }
 
-/** Returns a cluster's mounts, each with the URLs by which its secret stores are recognised. */
-export function mountsUsedBy(
+/** Returns all mounts of a cluster's Vaults, each with the URLs by which its secret stores are recognised. */
+export function mountsOfVaults(
   configuration: Configuration,
   layout: FleetLayout,
   cluster: ClusterName | undefined,
 ): readonly { readonly mount: FleetMount; readonly identity: VaultIdentity }[] {
-  const mounts = layout.mounts.filter(({ clusters }) => cluster === undefined || clusters.includes(cluster));
+  const mounts = layout.mounts.filter(
+    ({ vault }) => cluster === undefined || clustersOfVault(layout, vault).includes(cluster),
+  );
   const sections = allVaults(configuration).filter(({ name }) => mounts.some(({ vault }) => vault === name));
   return sections.flatMap((section) => {
     const otherVaults = sections.filter((each) => each !== section).flatMap(addressesOf);

@@ -6,7 +6,7 @@ import type { Configuration } from './config/schema.ts';
 import type { VaultSection } from './config/schema-vault.ts';
 import { identityOf } from './connect.ts';
 import type { FleetConnections } from './connect-fleet.ts';
-import { mountsUsedBy } from './connect-fleet.ts';
+import { mountsOfVaults } from './connect-fleet.ts';
 import type { Call } from './core/call.ts';
 import { within } from './core/call.ts';
 import { clusterOf, withoutCluster } from './core/cluster-names.ts';
@@ -19,6 +19,7 @@ import { mergeVaultReads } from './integrations/external-secrets/vault-reads.ts'
 import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
 import { findingsFor } from './ports/doctor.ts';
 import type { FleetLayout, FleetMount } from './ports/fleet.ts';
+import { clustersOfVault } from './ports/fleet.ts';
 import { runChecks } from './ports/run-checks.ts';
 
 /** Returns the ExternalSecrets that were merged and are waiting for their first value. */
@@ -127,7 +128,7 @@ function adapterOf(
   { configuration, layout, fleet }: Omit<Context, 'awaitingValues'>,
   name: ClusterName | undefined,
 ): KubernetesAdapter {
-  return fleet.clusterOf(name, mountsUsedBy(configuration, layout, name)[0]?.mount ?? layout.main);
+  return fleet.clusterOf(name, mountsOfVaults(configuration, layout, name)[0]?.mount ?? layout.main);
 }
 
 /** Reports a cluster that can't be used with one finding, instead of one for each check that would fail. */
@@ -161,7 +162,9 @@ async function findAccessProblem(
 
 function checksIn(context: Context, name: ClusterName | undefined): readonly DoctorCheck[] {
   const { configuration, layout, fleet } = context;
-  const used = mountsUsedBy(configuration, layout, name);
+  const all = mountsOfVaults(configuration, layout, name);
+  const used = all.filter(({ mount }) => name === undefined || mount.clusters.includes(name));
+  const unlistedMounts = all.filter((each) => !used.includes(each)).map(({ identity }) => identity);
   const vaults = allVaults(configuration);
   const unlisted = vaults
     .filter((section) => !used.some(({ mount }) => mount.vault === section.name))
@@ -174,7 +177,8 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
       fleet: {
         used: used.map(({ identity }) => identity),
         unlisted,
-        isSharedRemotely: name !== layout.home && mount.clusters.length > 1,
+        unlistedMounts,
+        isSharedRemotely: name !== layout.home && clustersOfVault(layout, mount.vault).length > 1,
       },
     });
     return checks.filter(({ area }) => at === 0 || mountAreas.includes(area));

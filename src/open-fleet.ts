@@ -9,7 +9,7 @@ import { federate } from './integrations/fleet/federate.ts';
 import type { ClusterPorts } from './integrations/fleet/member.ts';
 import { permissionsFrom } from './permissions/check-permission.ts';
 import type { FleetLayout, FleetMount, ViewName } from './ports/fleet.ts';
-import { defaultView, mountOf } from './ports/fleet.ts';
+import { clustersOfVault, defaultView, mountOf } from './ports/fleet.ts';
 import type { GitHost } from './ports/git-host.ts';
 import { withVerifiedClusters } from './secrets/verified-clusters.ts';
 
@@ -63,11 +63,13 @@ function createView(
   mount: FleetMount,
   view: ViewName,
 ): View {
-  const clusters = new Map(mount.clusters.map((name) => [name, connections.clusterOf(name, mount)]));
+  const clusters = new Map(
+    clustersOfVault(layout, mount.vault).map((name) => [name, connections.clusterOf(name, mount)]),
+  );
   const ports =
     clusters.size === 0
       ? clusterPortsOf(connections.clusterOf(undefined, mount))
-      : federate(clusters, view.focus);
+      : federate(clusters, view.focus, mount.clusters);
   return {
     ...ports,
     vault: withVerifiedClusters(connections.vaultOf(mount).vault, {

@@ -96,6 +96,13 @@ test('accepts clusters that each read only one of the mounts, and repeats no fin
   expect(unsure.map(({ cluster }) => cluster)).toEqual(['staging']);
 });
 
+test('finds a store of a mount that its cluster doesn’t list', async () => {
+  const world = await startWorld({ shape: 'mount-per-cluster' });
+  world.remotes[0].kubernetes.put({ ...vaultStore, metadata: { name: 'central' } });
+  const found = (await examine(world)).filter(({ what }) => what.includes('this cluster doesn’t list'));
+  expect(found).toMatchObject([{ cluster: 'staging', what: expect.stringContaining('mount kv') }]);
+});
+
 test('suggested commands select the cluster', () => {
   const fix = [
     { code: 'helm get manifest bot | kubectl apply -f -' },

@@ -56,8 +56,8 @@ export async function startClustersWorld(options: ClustersOptions = {}): Promise
   );
   const withOwnVault = remotes.filter(({ vault }) => vault !== world.vault);
   const clusterEntries = [
-    ...remotes.map((remote) => clusterEntry(remote, withOwnVault.includes(remote))),
-    { name: 'production', local: true },
+    ...remotes.map((remote) => clusterEntry(remote, shape)),
+    { name: 'production', local: true, ...(shape === 'mount-per-cluster' && { mounts: ['kv'] }) },
   ];
   const configuration = {
     ...world.configuration,
@@ -124,7 +124,7 @@ function startOwnVault(world: World, cluster: string, options: ClustersOptions):
   });
 }
 
-function clusterEntry({ name, connection }: RemoteCluster, hasOwnVault: boolean): object {
+function clusterEntry({ name, connection, mount }: RemoteCluster, shape: FleetShape): object {
   const file = (base: string): string => `${appsDirectory(name)}/{namespace}/{app}/app/${base}.yaml`;
   const paths = {
     bootstrap: file('secret.sops'),
@@ -132,7 +132,13 @@ function clusterEntry({ name, connection }: RemoteCluster, hasOwnVault: boolean)
     application: file('externalsecret'),
     certificate: file('certificate'),
   };
-  return { name, ...connection, ...(hasOwnVault && { vaults: [name] }), gitops: { paths } };
+  return {
+    name,
+    ...connection,
+    ...(shape === 'vault-per-cluster' && { vaults: [name] }),
+    ...(shape === 'mount-per-cluster' && { mounts: [mount] }),
+    gitops: { paths },
+  };
 }
 
 function vaultSections(world: World, remotes: readonly RemoteCluster[], shape: FleetShape): object {

@@ -25,6 +25,7 @@ export function fullLayoutOf(configuration: FleetSections): FleetLayout {
     mount,
     clusters: entries
       .filter((entry) => vaultNamesOf(configuration, entry).includes(vault.name))
+      .filter(({ mounts }) => mounts?.includes(mount) ?? true)
       .map(({ name }) => name),
   });
   const main = describe(configuration.vault, configuration.vault.mount);

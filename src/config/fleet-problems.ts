@@ -5,6 +5,7 @@ import { isSameVault } from '../clients/vault/address.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { matchesPattern } from '../permissions/patterns.ts';
 import { addressesOf, allVaults, mountsOf, vaultNamesOf } from './fleet-layout.ts';
+import { mountListProblems } from './mount-problems.ts';
 import type { Configuration } from './schema.ts';
 import type { ClusterEntry } from './schema-clusters.ts';
 import type { Problem } from './schema-problems.ts';
@@ -20,6 +21,7 @@ export function fleetProblems(configuration: Configuration): readonly Problem[] 
       wrong: `is already the name of clusters[${first}]`,
     })),
     ...localProblems(clusters),
+    ...mountListProblems(configuration),
     ...clusters.flatMap((entry, at) =>
       [...connectionProblems(entry), ...vaultListProblems(configuration, entry)].map(({ key, wrong }) => ({
         key: ['clusters', at, ...key],

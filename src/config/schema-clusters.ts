@@ -1,7 +1,7 @@
 /** The `kubernetes` and `clusters` sections of the configuration. */
 
 import { z } from 'zod';
-import { ClusterName, Namespace } from '../core/names.ts';
+import { ClusterName, Namespace, VaultMount } from '../core/names.ts';
 import { url } from './schema-fields.ts';
 import { GitopsOverrides } from './schema-gitops.ts';
 import { VaultName } from './schema-vault.ts';
@@ -70,6 +70,10 @@ const ClusterEntry = z.strictObject({
   vaults: z.array(VaultName).min(1).optional().meta({
     description:
       'Names of the Vaults that this cluster reads (default: the one in `vault`). The URL of a secret store is compared only with these Vaults.',
+  }),
+  mounts: z.array(VaultMount).min(1).optional().meta({
+    description:
+      'The KV mounts that this cluster reads (default: all mounts of its Vaults). Commands for other mounts don’t wait for this cluster, and can succeed while it is unreachable.',
   }),
   maxObjects: z.int().min(1).max(1_000_000).default(20_000).meta({
     description:

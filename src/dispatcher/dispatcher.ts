@@ -189,7 +189,7 @@ async function runCommand(
       },
     };
     const call = { signal: deadline.signal, requestId, actor };
-    const context = views.contextFor(
+    const context = await views.contextFor(
       { ...shared, operations, actor, requestId, replyTo, call },
       command,
       args,

@@ -9,6 +9,7 @@ import { defaultView, otherVaultName } from '../ports/fleet.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
 import type { Command, CommandContext } from './command.ts';
 import { fieldsOf } from './fields.ts';
+import { reconnectFor } from './reconnect.ts';
 import type { Route } from './route.ts';
 import { assertOneStage, routeTarget } from './route.ts';
 
@@ -29,7 +30,8 @@ export class RequestViews {
   }
 
   /** `base` has the default view. Throws bad-argument or ambiguous-secret if the target doesn't select a view. */
-  contextFor(base: BaseContext, command: Command, args: unknown): CommandContext {
+  async contextFor(base: BaseContext, command: Command, args: unknown): Promise<CommandContext> {
+    if (base.fleet !== undefined) await reconnectFor(base.fleet, () => routeOf(base, command, args));
     const route = routeOf(base, command, args);
     if (route !== undefined && (command.acceptsStages ?? command.repeatsPerStage) !== true)
       assertOneStage(route);

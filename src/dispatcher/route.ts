@@ -45,7 +45,7 @@ export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
   const lookups = fleet.mounts
     .filter(({ clusters }) => only === undefined || clusters.includes(only))
     .map((mount) => lookUp(fleet, mount, { ...viewOfMount(mount), ...(only && { only }) }, request));
-  const found = lookups.filter(({ names }) => names.length > 0);
+  const found = withoutRepeatedRoles(lookups.filter(({ names }) => names.length > 0));
   const unclear = lookups.filter(
     ({ names, error }) => names.length === 0 && error?.code === 'ambiguous-secret',
   );
@@ -90,6 +90,24 @@ function lookUp(fleet: Fleet, mount: FleetMount, view: ViewName, request: Target
     const isPerCluster = error.code === 'ambiguous-secret' && haveOneName(error.candidates ?? []);
     return { view, mount, error, names: isPerCluster ? candidatesOf({ error }) : [] };
   }
+}
+
+/**
+ * Database roles belong to a Vault, so every mount of that Vault finds the ExternalSecrets that read them. A result
+ * without a KV path is dropped if another mount has the same secret.
+ */
+function withoutRepeatedRoles(found: readonly Lookup[]): readonly Lookup[] {
+  const hasPath = ({ secret }: Lookup): boolean => secret === undefined || secret.paths.length > 0;
+  const keyOf = ({ mount, secret, names: [name = ''] }: Lookup): string =>
+    // A static role has one password for all clusters, whereas a dynamic role creates credentials for each.
+    JSON.stringify([
+      mount.vault,
+      secret?.dynamicRoles.length === 0 ? withoutCluster(name) : name,
+      secret?.staticRoles,
+    ]);
+  return [...Map.groupBy(found, keyOf).values()].flatMap((same) =>
+    same.some(hasPath) ? same.filter(hasPath) : same.slice(0, 1),
+  );
 }
 
 function candidatesOf({ error }: Pick<Lookup, 'error'>): readonly string[] {
@@ -140,7 +158,7 @@ function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: read
   const unloaded = (some: readonly Lookup[]): readonly ClusterName[] =>
     some.flatMap(({ view }) => fleet.viewOf(view).cluster.health().unloaded ?? []);
   // The delivery itself reports the unseen clusters of its own mount.
-  const reported = unloaded(lookups.filter(({ names }) => names.length > 0));
+  const reported = unloaded(lookups.filter(({ view }) => stages.some((stage) => stage.view === view)));
   const missed = unloaded(lookups).find((cluster) => !reported.includes(cluster));
   if (missed === undefined) return;
   const names = stages.map(({ target }) => target);

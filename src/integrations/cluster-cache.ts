@@ -5,7 +5,9 @@ import type { InformerContext, InformerState } from '../clients/kubernetes/infor
 import { SupervisedInformer } from '../clients/kubernetes/informer.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
+import type { Clock } from '../core/clock.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
+import { waitUntil } from '../core/poll.ts';
 import type { ClusterHealth } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import { cacheNotReady } from './cache-not-ready.ts';
@@ -42,6 +44,9 @@ const reviewKinds: readonly ResourceKind[] = ['GitRepository', 'Kustomization'];
 /** Kinds that may not be installed. Everything else works without them. */
 const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'Rollout', 'VaultDynamicSecret'];
 
+/** How long a command waits for the watches to come back. */
+const reconnectTimeoutMs = 2_000;
+
 export interface CacheOptions {
   /** The KV mounts that the cluster uses. */
   readonly mounts: readonly [VaultIdentity, ...VaultIdentity[]];
@@ -63,6 +68,8 @@ export class ClusterCache {
   readonly #informers: readonly SupervisedInformer<never>[];
   readonly #support: SupportWatch;
   readonly #kustomizations = new Set<string>();
+  readonly #clock: Clock;
+  #reconnecting: Promise<void> | undefined;
   #viewsBuilt = false;
   readonly #readyChecks = new Set<() => void>();
 
@@ -73,6 +80,7 @@ export class ClusterCache {
     this.secrets = new SecretIndex(first);
     this.indexes = [this.secrets, ...others.map((identity) => new SecretIndex(identity))];
     this.#usability = usability;
+    this.#clock = context.clock;
     usability.onDisabled(() => {
       for (const waiter of this.#readyChecks) waiter();
       this.stop();
@@ -121,6 +129,17 @@ export class ClusterCache {
   stop(): void {
     for (const informer of this.#informers) informer.stop();
     this.#readyChecks.clear();
+  }
+
+  /** Implements `Cluster.reconnect`. Callers that overlap share one attempt. */
+  reconnect(): Promise<void> {
+    const attempts = this.#informers.flatMap((informer) => informer.retryNow() ?? []);
+    if (attempts.length === 0) return this.#reconnecting ?? Promise.resolve();
+    const waiting = { clock: this.#clock, call: { signal: new AbortController().signal } };
+    this.#reconnecting = waitUntil(waiting, { intervalMs: 20, timeoutMs: reconnectTimeoutMs }, () =>
+      attempts.every((hasEnded) => hasEnded()),
+    ).then(() => undefined);
+    return this.#reconnecting;
   }
 
   health(): ClusterHealth {

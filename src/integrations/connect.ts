@@ -234,6 +234,7 @@ function createAdapter(
   return {
     cluster: {
       health: () => cache.health(),
+      reconnect: () => cache.reconnect(),
       namespaces: (call) => inventory.namespaces(call),
       policyStatus: (kind, call) => guard.check(kind, call),
     },

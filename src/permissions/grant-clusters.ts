@@ -2,7 +2,7 @@
 
 import { clusterOf } from '../core/cluster-names.ts';
 import type { FleetLayout, FleetMount, ViewName } from '../ports/fleet.ts';
-import { mountOf } from '../ports/fleet.ts';
+import { clustersOfVault, mountOf } from '../ports/fleet.ts';
 import { coversPattern } from './patterns.ts';
 import type { Grant } from './permissions.ts';
 
@@ -14,7 +14,7 @@ export interface GrantPlace {
 
 /** The clusters of one view that a grant covers. */
 export interface ClusterCoverage {
-  /** Whether the grant covers every cluster that uses the view's mount. */
+  /** Whether the grant covers every cluster that uses the view's Vault. */
   readonly isComplete: boolean;
   /** Whether the grant covers the cluster of a namespace that a user named. Without one, any cluster of the view. */
   includes(namespace: string | undefined): boolean;
@@ -36,7 +36,7 @@ export function clusterCoverage(grant: Grant, place: GrantPlace | undefined): Cl
   );
   const coversAny = all.some((cluster) => covered.has(cluster));
   return {
-    isComplete: all.every((cluster) => covered.has(cluster)),
+    isComplete: [...all, ...clustersOfVault(layout, view.vault)].every((cluster) => covered.has(cluster)),
     includes(namespace) {
       const cluster = namespace === undefined ? undefined : (clusterOf(namespace) ?? view.focus);
       return cluster === undefined ? coversAny : covered.has(cluster);

@@ -10,6 +10,11 @@ import type { WorkloadKind } from './workloads.ts';
 export interface Cluster {
   /** The state of the caches. Until they are filled, every port method that reads them throws cache-not-ready. */
   health(): ClusterHealth;
+  /**
+   * Restarts broken watches now instead of after their backoff. Resolves when they have recovered or failed again, or
+   * after a short timeout. Never rejects.
+   */
+  reconnect(): Promise<void>;
   /** Every namespace; undefined if they can't be read. Throws only if the call was aborted. */
   namespaces(call: Call): Promise<readonly string[] | undefined>;
 

@@ -13,7 +13,7 @@ export interface FleetMount {
   /** The name that the configuration gives the Vault. */
   readonly vault: string;
   readonly mount: VaultMount;
-  /** The clusters that use this Vault, in rollout order. Empty if the configuration lists no clusters. */
+  /** The clusters that use this mount, in rollout order. Empty if the configuration lists no clusters. */
   readonly clusters: readonly ClusterName[];
 }
 
@@ -64,6 +64,15 @@ export function otherVaultName(
 /** Undefined if the mount is no longer configured. */
 export function mountOf({ mounts }: FleetLayout, view: ViewName): FleetMount | undefined {
   return mounts.find(({ vault, mount }) => vault === view.vault && mount === view.mount);
+}
+
+/**
+ * The clusters that use any mount of a Vault, in rollout order. Database roles belong to the Vault and not to a KV
+ * mount, so each of these clusters may read them.
+ */
+export function clustersOfVault({ clusters, mounts }: FleetLayout, name: string): readonly ClusterName[] {
+  const used = new Set(mounts.flatMap((each) => (each.vault === name ? each.clusters : [])));
+  return clusters.filter((cluster) => used.has(cluster));
 }
 
 /** One of several secrets that have the same name in different clusters, each with its own value. */

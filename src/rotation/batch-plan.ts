@@ -13,6 +13,7 @@ import type { RequestContext } from '../engine/operation.ts';
 import { hasRoomToGrow } from '../engine/record-text.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
+import { credentialsPath } from '../ports/vault.ts';
 import { existingKeys } from '../secrets/existing-keys.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
@@ -114,7 +115,7 @@ async function findInScopes(
 ): Promise<ScopeContents> {
   const { contexts, unseen } = mountsToSearch(context, scopes);
   const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
-  const selections = contexts.map((each) => selectInMount(each, scopes));
+  const selections = withoutRepeatedRoles(contexts.map((each) => selectInMount(each, scopes)));
   const isMatched = (scope: FreezeScope): boolean =>
     unmanaged?.matched.has(scope) === true || selections.some(({ matched }) => matched.has(scope));
   // A cluster that can't be seen may have what the scope names.
@@ -150,6 +151,18 @@ function selectInMount(context: RequestContext, scopes: readonly FreezeScope[]):
     paths: targetsByPath(selected, nameOf),
     roles: targetsByRole(selected, nameOf),
   };
+}
+
+/** A role belongs to a Vault, so several of its mounts can select it. It is rotated once. */
+function withoutRepeatedRoles(selections: readonly MountSelection[]): readonly MountSelection[] {
+  const seen = new Set<string>();
+  return selections.map((selection) => {
+    const keyOf = ({ role }: PlannedRole): string =>
+      `${selection.context.view?.vault} ${credentialsPath(role)}`;
+    const roles = selection.roles.filter((each) => !seen.has(keyOf(each)));
+    for (const each of roles) seen.add(keyOf(each));
+    return { ...selection, roles };
+  });
 }
 
 async function planItems(

@@ -109,6 +109,22 @@ test.for([
     'vaults[0].address is the same as vault.address',
     { vaults: [{ ...second, address: 'http://vault-active.security.svc.cluster.local:8200' }] },
   ],
+  ['clusters[0].mounts can only have mounts of this cluster’s Vaults: kv', two({ mounts: ['team'] })],
+  [
+    'clusters[1].mounts must include the main mount',
+    { vault: { ...vault, otherMounts: ['team'] }, clusters: [staging, { ...production, mounts: ['team'] }] },
+  ],
+  [
+    'clusters[0].mounts must include a mount of Vault second',
+    { ...two({ vaults: ['vault', 'second'], mounts: ['kv'] }), vaults: [{ ...second, mount: 'team' }] },
+  ],
+  [
+    'clusters has no cluster that uses mount team of Vault vault',
+    {
+      vault: { ...vault, otherMounts: ['team'] },
+      clusters: [staging, production].map((each) => ({ ...each, mounts: ['kv'] })),
+    },
+  ],
   ['vault.otherMounts[1] repeats a mount', { vault: { ...vault, otherMounts: ['team', 'kv'] } }],
   [
     'clusters[0].vaults makes one cluster use both vault and vaults[0]',

@@ -196,6 +196,7 @@ export class Replica {
       otherHolders: async () => [],
       stores: () => [],
       failures: () => this.#call('failures', () => []),
+      reconnect: async () => undefined,
       policyStatus: () => this.#call('guard', () => ({ state: 'enforced' as const })),
       forceSync: (name, mark) =>
         this.#call(`force-sync ${name.namespace}/${name.name}`, (): SyncTicket => {

@@ -62,6 +62,8 @@ export class SupervisedInformer<T> {
   #failures = 0;
   #size = 0;
   #gotNoResponse = false;
+  /** Aborting it ends the pause before the next attempt. Undefined if the informer isn't pausing. */
+  #pause: AbortController | undefined;
 
   constructor(context: InformerContext, handler: ObjectHandler<T>) {
     this.#context = context;
@@ -103,8 +105,20 @@ export class SupervisedInformer<T> {
 
   stop(): void {
     this.#stop.abort();
+    this.#pause?.abort();
     this.#watch.close();
     void this.#informer.stop();
+  }
+
+  /**
+   * Skips the pause before the next attempt, unless retrying won't help. Returns a function that tells whether that
+   * attempt has ended, or undefined if none was started.
+   */
+  retryNow(): (() => boolean) | undefined {
+    if (this.#pause === undefined || this.#permanent) return undefined;
+    const failures = this.#failures;
+    this.#pause.abort();
+    return () => this.#failures !== failures;
   }
 
   state(): InformerState {
@@ -208,7 +222,12 @@ export class SupervisedInformer<T> {
   }
 
   async #startAfter(milliseconds: number): Promise<void> {
-    await this.#context.clock.sleep(milliseconds, this.#stop.signal).catch(() => undefined);
+    // A second failure during a pause shares the attempt that follows it.
+    if (this.#pause !== undefined || this.#stop.signal.aborted) return;
+    const pause = new AbortController();
+    this.#pause = pause;
+    await this.#context.clock.sleep(milliseconds, pause.signal).catch(() => undefined);
+    this.#pause = undefined;
     this.start();
   }
 }

@@ -47,6 +47,8 @@ export interface FleetExpectations {
   readonly used: readonly VaultIdentity[];
   /** The configured Vaults that this cluster doesn't list. */
   readonly unlisted: readonly { readonly name: string; readonly identity: VaultIdentity }[];
+  /** The mounts of this cluster's Vaults that it doesn't list. */
+  readonly unlistedMounts: readonly VaultIdentity[];
   /** Whether this is a remote cluster that shares the Vault with another cluster. */
   readonly isSharedRemotely: boolean;
 }
@@ -67,7 +69,7 @@ export function checkStores(
   const others = elsewhere.filter((store) =>
     unlisted.every(({ identity }) => layoutInOwnVault(store, identity) === undefined),
   );
-  const notListed = checkUnlistedVaults(elsewhere, unlisted);
+  const notListed = [...checkUnlistedVaults(elsewhere, unlisted), ...checkUnlistedMounts(stores, fleet)];
   const places = used.map(({ addresses, mount }) => `${addresses.join(' or ')}, mount ${mount}`);
   const expected = `the bot writes to ${listSome(places)}`;
   if (!used.some((each) => stores.some((store) => pointsAtMount(store, each)))) {
@@ -110,6 +112,22 @@ function checkUnlistedVaults(
       `some stores use the URL of Vault ${name}, which this cluster doesn’t list, so the bot doesn’t deliver to their secrets`,
       listSome(found.map(describeStore)),
       `Add ${name} to this cluster’s \`vaults\`. If the URL leads to one of this cluster’s own Vaults, add it to that Vault’s \`knownAs\` instead.`,
+    );
+  });
+}
+
+/** While this cluster is unreachable, a change in such a mount would be reported as verified without it. */
+function checkUnlistedMounts(
+  stores: readonly InspectedStore[],
+  fleet: FleetExpectations | undefined,
+): readonly Finding[] {
+  return (fleet?.unlistedMounts ?? []).flatMap((identity) => {
+    const found = stores.filter((store) => pointsAtMount(store, identity));
+    if (found.length === 0) return [];
+    return findings.warning(
+      `some stores can read mount ${identity.mount}, which this cluster doesn’t list, so the bot may miss their secrets`,
+      listSome(found.map(describeStore)),
+      `Add ${identity.mount} to this cluster’s \`mounts\`, or set the \`path\` of these stores to a mount that it lists.`,
     );
   });
 }

@@ -11,12 +11,19 @@ import type { ClusterPorts } from './member.ts';
 import { Member, unqualify } from './member.ts';
 import { askReachable, Members } from './members.ts';
 
-/** `clusters` is in rollout order, and must not be empty. The namespaces of `focus` stay unqualified. */
+/**
+ * `clusters` has every cluster of the Vault in rollout order, and `listed` names those that use the mount. Neither may
+ * be empty. The namespaces of `focus` stay unqualified.
+ */
 export function federate(
   clusters: ReadonlyMap<ClusterName, ClusterPorts>,
   focus?: ClusterName,
+  listed: readonly ClusterName[] = [...clusters.keys()],
 ): ClusterPorts {
-  const members = new Members([...clusters].map(([name, ports]) => new Member(name, ports, name === focus)));
+  const members = new Members(
+    [...clusters].map(([name, ports]) => new Member(name, ports, name === focus)),
+    listed,
+  );
   const primary = members.focus ?? members.all[0];
   if (primary === undefined) throw new Error('a view needs a cluster');
   return {
@@ -43,6 +50,9 @@ function federateCluster(members: Members, primary: Member): Cluster {
         unseen: unseen.map(({ name }) => name),
         unloaded: unseen.filter((member) => !healthOf(member).ready).map(({ name }) => name),
       };
+    },
+    async reconnect() {
+      await Promise.all(members.all.map((member) => member.request(({ cluster }) => cluster.reconnect())));
     },
     async namespaces(call) {
       const clusters = members.focus === undefined ? members.all : [members.focus];

@@ -24,18 +24,19 @@ export function federateSecretSync(members: Members): SecretSync {
       )[0],
     secretOwners: (namespace) =>
       listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace))),
-    readersOf: (path) => listIn(members.all, (port) => port.readersOf(path)),
+    readersOf: (path) => listIn(members.searchable(), (port) => port.readersOf(path)),
     foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
-    readersOfRole: (role) => listIn(members.all, (port) => port.readersOfRole(role)),
+    readersOfRole: (role) => listIn(members.searchable(), (port) => port.readersOfRole(role)),
     stores: () => collect(members.all, storesOf).flat(),
     definingObjects: (secret) =>
       listIn([members.of(secret.namespace)], (port) => port.definingObjects(unqualify(secret))),
     possibleReadersOf(path, through) {
-      members.requireAll(`looking for everything that reads ${path}`);
-      return listIn(members.all, (port) => port.possibleReadersOf(path, through));
+      const isRole = path.includes('/static-creds/');
+      members.requireAll(`looking for everything that reads ${path}`, isRole ? members.ofVault : members.all);
+      return listIn(members.searchable(), (port) => port.possibleReadersOf(path, through));
     },
     async predictEffects(write, vault, call) {
-      const loaded = collect(members.all, (member) => {
+      const loaded = collect(members.searchable(), (member) => {
         member.read(({ secretSync }) => secretSync.readersOf(write.path));
         return member;
       });

@@ -29,10 +29,12 @@ export function federateWorkloads(members: Members): Workloads {
           .map(member.qualify),
       ).flat(),
     async otherHolders(locations, call) {
-      const found = members.all.map((member) => {
+      const hasRoles = (locations.roles ?? []).length > 0;
+      const found = members.ofVault.map(async (member) => {
         const secrets = locations.secrets.filter(({ namespace }) =>
           members.candidates(namespace).includes(member),
         );
+        if (!members.all.includes(member) && !hasRoles && secrets.length === 0) return [];
         return holdersIn(member, { ...locations, secrets: secrets.map(unqualify) }, call);
       });
       return (await Promise.all(found)).flat();

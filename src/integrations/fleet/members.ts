@@ -5,19 +5,32 @@ import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Member } from './member.ts';
 
 export class Members {
-  /** In rollout order. */
+  /** The clusters that use the mount, in rollout order. */
   readonly all: readonly Member[];
+  /** The clusters that use any mount of the Vault, and may therefore read its database roles. In rollout order. */
+  readonly ofVault: readonly Member[];
   readonly focus: Member | undefined;
 
-  constructor(all: readonly Member[]) {
-    this.all = all;
-    this.focus = all.find(({ isFocus }) => isFocus);
+  constructor(ofVault: readonly Member[], listed: readonly string[]) {
+    this.ofVault = ofVault;
+    this.all = ofVault.filter(({ name }) => listed.includes(name));
+    this.focus = this.all.find(({ isFocus }) => isFocus);
+  }
+
+  /**
+   * The clusters that use the mount, and the Vault's other clusters whose caches are filled. Looking for readers there
+   * takes no request, and finds those of a cluster whose `mounts` is incomplete.
+   */
+  searchable(): readonly Member[] {
+    const isLoaded = (member: Member): boolean => member.read(({ cluster }) => cluster.health().ready);
+    if (this.all.length === this.ofVault.length || !this.all.some(isLoaded)) return this.all;
+    return this.ofVault.filter((member) => this.all.includes(member) || isLoaded(member));
   }
 
   /** The clusters that a namespace may be in. Without a focus, an unqualified namespace may be in any of them. */
   candidates(namespace: string): readonly Member[] {
     const cluster = clusterOf(namespace);
-    if (cluster !== undefined) return this.all.filter(({ name }) => name === cluster);
+    if (cluster !== undefined) return this.ofVault.filter(({ name }) => name === cluster);
     return this.focus === undefined ? this.all : [this.focus];
   }
 
@@ -45,8 +58,8 @@ export class Members {
   }
 
   /** Throws cache-not-ready unless every cluster can be seen. For answers that must not miss anything. */
-  requireAll(doing: string): void {
-    const [member] = this.unseen();
+  requireAll(doing: string, clusters: readonly Member[] = this.all): void {
+    const member = clusters.find((each) => each.problems().length > 0);
     if (member === undefined) return;
     throw new ChatelaineError({
       code: 'cache-not-ready',

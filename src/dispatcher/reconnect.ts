@@ -1,0 +1,29 @@
+/** Reconnects to clusters that were unreachable, so that a command doesn't report one that has come back. */
+
+import { isKnownError } from '../core/errors.ts';
+import type { Fleet } from '../engine/operation.ts';
+import type { ViewName } from '../ports/fleet.ts';
+import { viewOfMount } from '../ports/fleet.ts';
+import type { Route } from './route.ts';
+
+/** Waits briefly, and only for the clusters that the command involves. */
+export async function reconnectFor(fleet: Fleet, findRoute: () => Route | undefined): Promise<void> {
+  const reconnect = (view: ViewName): Promise<void> => fleet.viewOf(view).cluster.reconnect();
+  const broken = fleet.mounts
+    .map(viewOfMount)
+    .filter((view) => fleet.viewOf(view).cluster.health().problems.length > 0);
+  if (broken.length === 0) return;
+  for (const view of broken) void reconnect(view);
+  await Promise.all((viewsOf(findRoute) ?? broken).map(reconnect));
+}
+
+/** Undefined if the target can't be routed, which may be because a cluster is missing. */
+function viewsOf(findRoute: () => Route | undefined): readonly ViewName[] | undefined {
+  try {
+    const route = findRoute();
+    return route && (route.stages ?? [route]).map(({ view }) => view);
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return undefined;
+  }
+}

@@ -27,6 +27,9 @@ export interface ClaimedUser {
 /** One action causes several requests: a command, its form, and one for each letter typed into a select. */
 const memberCacheMs = 10_000;
 
+/** From this age, a request renews the cached check in the background, so that an active user never waits for one. */
+const refreshAfterMs = 7_000;
+
 /** How long an earlier successful membership check is still accepted while Slack doesn't respond. */
 const memberFallbackMs = 5 * 60_000;
 
@@ -86,6 +89,12 @@ export function createMemberCheck(options: {
     return actor;
   }
 
+  function lookUp(user: string, teamId: string): Promise<Actor> {
+    const running = pending.get(user) ?? fetchMember(user, teamId).finally(() => pending.delete(user));
+    pending.set(user, running);
+    return running;
+  }
+
   return {
     async check({ user, team }) {
       const teamId = options.teamId();
@@ -93,11 +102,14 @@ export function createMemberCheck(options: {
       // On Enterprise Grid, a payload can name any of the user's workspaces, so only `users.info` can decide.
       if (team !== undefined && team !== teamId && !options.isGrid()) throw notMember();
       const known = members.get(user);
-      if (known !== undefined && options.clock.monotonic() - known.at < memberCacheMs) return known.actor;
-      const running = pending.get(user) ?? fetchMember(user, teamId).finally(() => pending.delete(user));
-      pending.set(user, running);
-      if (known === undefined) return running;
-      return waitAtMost(options.clock, slowAnswerMs, running).then(
+      if (known === undefined) return lookUp(user, teamId);
+      const ageMs = options.clock.monotonic() - known.at;
+      if (ageMs < memberCacheMs) {
+        // A refusal removes the user from the cache, so their next request reports it.
+        if (ageMs >= refreshAfterMs) lookUp(user, teamId).catch(() => undefined);
+        return known.actor;
+      }
+      return waitAtMost(options.clock, slowAnswerMs, lookUp(user, teamId)).then(
         (actor) => actor ?? known.actor,
         (error: unknown) => {
           if (isKnownError(error, 'slack-unreachable')) return known.actor;

@@ -42,3 +42,24 @@ test('somebody who is deactivated is refused within seconds, and whom Slack knew
   };
   await expect(check()).rejects.toMatchObject({ code: 'slack-unreachable' });
 });
+
+test('renews the check of an active user in the background, and applies a refusal at once', async () => {
+  const clock = manualClock();
+  const answers = [Promise.withResolvers<object>(), Promise.withResolvers<object>()];
+  let calls = 0;
+  const members = createMemberCheck({
+    call: async () => answers[Math.min(calls++, 1)]?.promise,
+    teamId: () => 'T0HOMELAB',
+    isGrid: () => false,
+    clock,
+  });
+  const check = () => members.check({ user: 'U0ROBIN01' });
+  answers[0]?.resolve({ user: member });
+  await check();
+  await clock.advance(8_000);
+  expect(await Promise.all([check(), check()])).toMatchObject([{ id: 'U0ROBIN01' }, { id: 'U0ROBIN01' }]);
+  expect(calls).toBe(2);
+  answers[1]?.resolve({ user: { ...member, deleted: true } });
+  await clock.advance(1);
+  await expect(check()).rejects.toMatchObject({ code: 'not-permitted' });
+});

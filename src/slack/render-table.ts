@@ -11,7 +11,7 @@ const frame = '```\n\n```'.length + 24;
  * `maxTotal`. The last line counts the rows that don't fit: "… 12 more".
  */
 export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: number }): readonly string[] {
-  const rows = [table.columns, ...rowsThatMayFit(table, limits.maxTotal)].map((row) => row.map(cleanCell));
+  const rows = [table.columns.map(cleanCell), ...rowsThatMayFit(table, limits.maxTotal)];
   const widths = fitColumns(rows);
   const blocks: string[] = [];
   let current = '';
@@ -37,15 +37,17 @@ export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: 
 }
 
 /**
- * Returns an upper bound of the rows that fit, so that a table with ten thousand rows is cheap to render. The
- * estimate relies on columns never being narrowed below their minimum width.
+ * Cleans and returns at least the rows that fit, so that a table with ten thousand rows is cheap to render. The
+ * estimate relies on a column never being narrowed below an equal share of the line.
  */
-function rowsThatMayFit({ rows }: Table, maxTotal: number): readonly (readonly string[])[] {
+function rowsThatMayFit({ columns, rows }: Table, maxTotal: number): readonly (readonly string[])[] {
   const fitting: (readonly string[])[] = [];
+  const share = Math.floor(roomFor(columns.length) / columns.length);
   let length = 0;
   for (const row of rows) {
-    fitting.push(row);
-    for (const cell of row) length += Math.min(cell.trim().length, minColumnWidth);
+    const cells = row.map(cleanCell);
+    fitting.push(cells);
+    for (const cell of cells) length += Math.min(widthOf(cell), share);
     if (length > maxTotal) break;
   }
   return fitting;
@@ -68,13 +70,18 @@ function fitColumns(rows: readonly (readonly string[])[]): readonly number[] {
   for (const row of rows) {
     for (const [index, cell] of row.entries()) widths[index] = Math.max(widths[index] ?? 0, widthOf(cell));
   }
-  const room = Math.max(maxWidth - gap.length * (widths.length - 1), 0);
+  const room = roomFor(widths.length);
   for (let over = sum(widths) - room; over > 0; over -= 1) {
     const widest = Math.max(...widths);
     if (widest <= minColumnWidth) break;
     widths[widths.indexOf(widest)] = widest - 1;
   }
   return widths;
+}
+
+/** The width of a line without the gaps between its columns. */
+function roomFor(columns: number): number {
+  return Math.max(maxWidth - gap.length * (columns - 1), 0);
 }
 
 function sum(numbers: readonly number[]): number {

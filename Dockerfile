@@ -16,9 +16,19 @@ COPY src ./src
 # Without --playground, so that the image contains no simulated servers.
 RUN node scripts/build.ts
 
+# V8's code cache shortens startup. Only the Node.js that wrote it uses it, so this stage must have the same image as the
+# last one. An image for another architecture than the builder's starts without it.
+FROM --platform=$BUILDPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba AS cache
+COPY --from=build /src/package.json /src/
+COPY --from=build /src/scripts/write-code-cache.ts /src/scripts/
+COPY --from=build /src/src/code-cache.ts /src/src/
+COPY --from=build /src/dist/ /app/
+USER 0
+RUN ["/nodejs/bin/node", "/src/scripts/write-code-cache.ts", "/app"]
+
 FROM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
 WORKDIR /app
-COPY --from=build /src/dist/ ./
+COPY --from=cache /app/ ./
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml
 # glibc gives back what was needed for the start only. What V8 keeps is limited in src/main.ts.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=65536 MALLOC_TRIM_THRESHOLD_=65536

@@ -42,6 +42,19 @@ async function buildLauncher(): Promise<readonly string[]> {
   return inputs;
 }
 
+/** Builds a script instead of a module, because V8's code cache is only available for scripts. See src/code-cache.ts. */
+function buildMain(): Promise<readonly string[]> {
+  return bundle({
+    entryPoints: { main: 'src/main.ts' },
+    outdir,
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.dirname': '__dirname' },
+    banner: { js: '(function (require, __dirname) { "use strict";' },
+    footer: { js: '})' },
+  });
+}
+
 async function buildPlayground(): Promise<readonly string[]> {
   for (const path of playgroundFiles) await cp(join(root, path), join(outdir, path), { recursive: true });
   return bundle({ entryPoints: { 'playground/main': 'playground/main.ts' }, outdir });
@@ -51,7 +64,8 @@ async function buildPlayground(): Promise<readonly string[]> {
 if (positionals[0] === undefined) await rm(outdir, { recursive: true, force: true });
 const inputs = await Promise.all([
   buildLauncher(),
-  bundle({ entryPoints: { main: 'src/main.ts', 'mcp-protocol': 'src/terminal/mcp-protocol.ts' }, outdir }),
+  buildMain(),
+  bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp-protocol.ts' }, outdir }),
   values.playground ? buildPlayground() : [],
 ]);
 await writeFile(join(outdir, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(inputs.flat()));

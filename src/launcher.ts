@@ -11,6 +11,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { compileBundle } from './code-cache.ts';
 import { version } from './version.ts';
 
 /** The text of `chatelaine --help`. The build generates it from the command schemas. */
@@ -36,7 +37,7 @@ function loadBundle(isPlayground: boolean): void {
   if (isPlayground && existsSync(fileURLToPath(entry))) {
     process.argv.splice(2, 1);
     void import(entry.href);
-  } else void import(new URL('main.js', import.meta.url).href);
+  } else compileBundle(fileURLToPath(new URL('main.js', import.meta.url))).run();
 }
 
 /** Runs this file again in a child process, and ends in the same way as the child. */

@@ -295,16 +295,21 @@ for (const event of ['unhandledRejection', 'uncaughtException'] as const) {
   });
 }
 
-try {
-  process.exitCode = await main();
-} catch (error) {
-  process.exitCode = isKnownError(error)
-    ? printError(
-        plainText(withShellText(`${error.message}\n${error.state} ${error.next}`, formatCommand)),
-        exitCodes.failed,
-      )
-    : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);
+async function runMain(): Promise<void> {
+  try {
+    process.exitCode = await main();
+  } catch (error) {
+    process.exitCode = isKnownError(error)
+      ? printError(
+          plainText(withShellText(`${error.message}\n${error.state} ${error.next}`, formatCommand)),
+          exitCodes.failed,
+        )
+      : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);
+  }
+  // Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in
+  // Node 24: it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
+  setTimeout(() => process.exit(), 250).unref();
 }
-// Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in
-// Node 24: it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
-setTimeout(() => process.exit(), 250).unref();
+
+// The bundle is a script, so it can't use top-level await.
+void runMain();

@@ -54,6 +54,7 @@ describe('the bundle', () => {
       'THIRD-PARTY-LICENSES.txt',
       'chatelaine.js',
       'main.js',
+      expect.stringMatching(/^main\.js\..*\.cache$/),
       'mcp-protocol.js',
       'package.json',
     ]);
@@ -95,6 +96,13 @@ describe('the bundle', () => {
     const { err } = await run(['--import', preload, 'chatelaine.js', 'secret', '--help'], alone);
     expect(err).toContain('NativeModule http');
     expect(err).not.toContain('undici');
+  });
+
+  test('has a code cache that V8 accepts', async () => {
+    // V8 rejects a cache if its flags differ, as they do in the test runner.
+    const check = `import { compileBundle } from '${join(root, 'src/code-cache.ts')}';
+      console.log(String(compileBundle('${join(alone, 'main.js')}').script.cachedDataRejected));`;
+    expect((await run(['--input-type=module', '--eval', check], alone)).out).toBe('false\n');
   });
 
   test('is ASCII, so that it is kept at one byte a character', () => {

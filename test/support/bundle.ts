@@ -4,12 +4,12 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { withLock } from '../servers/cache.ts';
 import { lazyCollector } from '../servers/go.ts';
 
-/** The bot as one file with a compile cache. It starts eight times as fast as the sources. */
+/** The bot as one file with a code cache. It starts eight times as fast as the sources. */
 export interface Bundle {
   readonly program: string;
   readonly env: Readonly<Record<string, string>>;
@@ -36,11 +36,12 @@ export async function buildBundle(): Promise<Bundle> {
   await withLock(join(folder, 'lock'), async () => {
     const done = join(folder, 'done');
     if (existsSync(done)) return;
-    const script = join(import.meta.dirname, '..', '..', 'scripts', 'build.ts');
-    const { stderr } = await run(process.execPath, [script, join(folder, 'program')], { env: lazyCollector });
+    const scripts = join(import.meta.dirname, '..', '..', 'scripts');
+    const { stderr } = await run(process.execPath, [join(scripts, 'build.ts'), dirname(program)], {
+      env: lazyCollector,
+    });
     if (stderr !== '') throw new Error(`the build complained:\n${stderr}`);
-    // Node writes the cache only on a normal exit, so bots that tests kill would never fill it.
-    await run(process.execPath, [program, 'secret', '--help'], { env });
+    await run(process.execPath, [join(scripts, 'write-code-cache.ts'), dirname(program)], { env: {} });
     await writeFile(done, '');
   });
   const remove = async (): Promise<void> => {

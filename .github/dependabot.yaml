@@ -1,4 +1,4 @@
-# Raises what is pinned by a hash: actions, base images, packages.
+# Updates the pinned actions, base images and npm packages.
 version: 2
 updates:
   - package-ecosystem: github-actions

@@ -1,5 +1,6 @@
 # A tag v1.2.3 publishes the image ghcr.io/OWNER/chatelaine:1.2.3 and the chart ghcr.io/OWNER/charts/chatelaine:1.2.3, where OWNER
-# has this repository. Both are signed with the identity of this workflow: there is no key that could be stolen.
+# owns this repository. Both are signed with the identity of this workflow, so there is no signing key to steal. The npm
+# package is attached to the GitHub release.
 name: Release
 on:
   push:
@@ -8,7 +9,7 @@ permissions:
   contents: read
 defaults:
   run:
-    # With `pipefail`, which the usual shell has not.
+    # Unlike the default shell, this enables `pipefail`.
     shell: bash
 jobs:
   tests:
@@ -26,10 +27,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        # Nothing that another workflow could have put into a cache.
+        # Don't use a cache, because another workflow could have tampered with it.
         with: { node-version: 24, package-manager-cache: false }
       - run: npm ci
-      # Registries take lower case only.
+      # Registries accept only lowercase names.
       - id: names
         run: |
           registry=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}
@@ -38,10 +39,12 @@ jobs:
             echo "image=$registry/chatelaine"
             echo "charts=$registry/charts"
           } >> "$GITHUB_OUTPUT"
-      # Fails here, before anything is published, where the CHANGELOG has nothing to say of this version.
+      # If the changelog has no section for this version, this step fails before anything is published.
       - run: npm run release -- "$VERSION" "$GITHUB_REPOSITORY"
         env:
           VERSION: ${{ steps.names.outputs.version }}
+      # The packaged chart has the same file name, so the npm package gets its own directory.
+      - run: npm pack --pack-destination "$RUNNER_TEMP"
 
       - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
       - uses: docker/login-action@4907a6ddec9925e35a0a9e82d7399ccc52663121 # v4.1.0
@@ -77,7 +80,7 @@ jobs:
           DIGEST: ${{ steps.image.outputs.digest }}
           CHARTS: ${{ steps.names.outputs.charts }}
 
-      - name: Sign both, and verify them as somebody who installs them does
+      - name: Sign and verify the image and the chart
         run: |
           for artifact in "$IMAGE" "$CHART"; do
             cosign sign --yes "$artifact"
@@ -102,6 +105,9 @@ jobs:
           subject-digest: ${{ steps.chart.outputs.digest }}
           push-to-registry: true
 
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" --notes-file dist/release/notes.md dist/release/ocirepository.yaml
+      - run: |
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" --notes-file dist/release/notes.md \
+            dist/release/ocirepository.yaml "$RUNNER_TEMP/chatelaine-$VERSION.tgz#npm package"
         env:
+          VERSION: ${{ steps.names.outputs.version }}
           GH_TOKEN: ${{ github.token }}

@@ -3,7 +3,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # A release runs them first.
+  # The release workflow runs these tests first.
   workflow_call:
 permissions:
   contents: read
@@ -21,6 +21,8 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
       - run: npm ci
+      # The completion scripts are tested in these shells.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends zsh fish
       - run: npm run check
       - run: npm test
       - run: npm run test:storm
@@ -40,7 +42,7 @@ jobs:
   real-servers:
     name: On real servers
     runs-on: ubuntu-24.04
-    # The first run builds them, which takes most of an hour.
+    # The first run builds the servers that conda-forge doesn't have.
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -49,6 +51,9 @@ jobs:
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: { go-version: stable, cache: false }
+      # Argo CD comes only from conda-forge. Without micromamba, its tests would be skipped.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: { micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false }
       - id: servers
         uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:

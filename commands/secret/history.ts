@@ -57,13 +57,14 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
     verifiedVersion: readVerifiedVersion(custom),
     versions: versions
       .toSorted((a, b) => b.version - a.version)
-      .map(({ version, createdTime, state }) => {
+      .map(({ version, createdTime, createdBy, state }) => {
         const { actor, operation } = records.get(version) ?? {};
         return {
           version,
           createdAt: createdTime,
           state,
           actor: actor === '?' ? undefined : actor,
+          vaultUser: createdBy,
           requestId: operation,
         };
       }),

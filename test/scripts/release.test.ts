@@ -65,3 +65,19 @@ test('the release workflow skips attestations in a private repository, where the
   expect(attestations).toHaveLength(2);
   for (const step of attestations) expect(step.if).toContain('!github.event.repository.private');
 });
+
+function commandsOf(workflow: string, job: string): string {
+  const file = join(import.meta.dirname, '../../.github/workflows', workflow);
+  const { steps } = parse(readFileSync(file, 'utf8')).jobs[job];
+  return steps.map(({ run, uses }) => run ?? uses).join('\n');
+}
+
+test('the release workflow attaches the npm package, which it builds before it publishes anything', () => {
+  expect(commandsOf('release.yaml', 'publish')).toMatch(
+    /npm pack --pack-destination "\$RUNNER_TEMP".*build-push-action.*gh release create .*"\$RUNNER_TEMP\/chatelaine-\$VERSION\.tgz/s,
+  );
+});
+
+test('the test workflow installs micromamba before the servers, so that the Argo CD tests run', () => {
+  expect(commandsOf('tests.yaml', 'real-servers')).toMatch(/setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s);
+});

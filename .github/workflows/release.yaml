@@ -30,6 +30,8 @@ jobs:
         # Don't use a cache, because another workflow could have tampered with it.
         with: { node-version: 24, package-manager-cache: false }
       - run: npm ci
+      # This empties dist/, so it must run before the release files are written there.
+      - run: npm pack --pack-destination "$RUNNER_TEMP"
       # Registries accept only lowercase names.
       - id: names
         run: |
@@ -43,8 +45,6 @@ jobs:
       - run: npm run release -- "$VERSION" "$GITHUB_REPOSITORY"
         env:
           VERSION: ${{ steps.names.outputs.version }}
-      # The packaged chart has the same file name, so the npm package gets its own directory.
-      - run: npm pack --pack-destination "$RUNNER_TEMP"
 
       - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
       - uses: docker/login-action@4907a6ddec9925e35a0a9e82d7399ccc52663121 # v4.1.0

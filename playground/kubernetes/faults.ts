@@ -14,7 +14,10 @@ export interface KubernetesFaults extends CommonFaults {
   readonly frozenExternalSecrets: Set<string>;
   /** Vault refuses the requests of External Secrets. */
   storeDenied: boolean;
-  /** External Secrets leaves Vault's error out of its Events. */
+  /**
+   * External Secrets leaves Vault's error out of its Events, which then repeat the Ready condition's message. Up to
+   * 2.9, Events contain the whole error. The 2.14 release notes mention sanitizing them, but not the exact text.
+   */
   sanitisedEvents: boolean;
   /** The admission policies exist but aren't enforced. */
   noAdmissionPolicy: boolean;

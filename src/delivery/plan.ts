@@ -10,6 +10,7 @@ import { planDatabaseUsers } from './database-usage.ts';
 import { findOtherHolders, uniqueHolders } from './other-holders.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { Recipients } from './recipients.ts';
+import { maxRefreshDelayMs } from './refresh-delay.ts';
 import type { RegenerationRequest } from './regeneration.ts';
 import { confirmRegeneration } from './regeneration.ts';
 import type { RestartRules } from './restart-decision.ts';
@@ -129,10 +130,10 @@ function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string |
   return reader.unsyncable ?? (problem === undefined ? undefined : describeSkippedSync(reader, problem));
 }
 
-function describeSkippedSync({ unsyncable, refreshInterval }: SyncedSecret, why: string): string {
+function describeSkippedSync(reader: SyncedSecret, why: string): string {
   const refresh =
-    unsyncable === undefined
-      ? `; External Secrets will sync it within ${shortDuration(refreshInterval)}`
+    reader.unsyncable === undefined && Number.isFinite(maxRefreshDelayMs(reader))
+      ? `; External Secrets will sync it within ${shortDuration(reader.refreshInterval)}`
       : '';
   return `sync not requested: ${why}${refresh}`;
 }

@@ -129,6 +129,8 @@ export interface SyncedSecret extends ObjectName {
   readonly refreshPolicy: 'Periodic' | 'OnChange' | 'CreatedOnce';
   /** As written: `1h`, `0`. */
   readonly refreshInterval: string;
+  /** Set if `spec.syncWindows` can postpone a periodic refresh. It doesn't affect a forced sync. */
+  readonly hasSyncWindows?: true;
   readonly ready: ReadyCondition;
   readonly refreshTime?: string;
   readonly syncedResourceVersion?: string;

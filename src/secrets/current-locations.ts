@@ -1,6 +1,6 @@
 /** Lists where the current values of a secret are stored, for `sync` and `status`. */
 
-import { parseDuration } from '../core/time.ts';
+import { lastSyncedBy, maxRefreshDelayMs } from '../delivery/refresh-delay.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { ValueLocations } from '../ports/other-holders.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
@@ -20,9 +20,6 @@ export function currentLocations(
   return { secrets, paths, roles: staticRoles };
 }
 
-/** Kubernetes reports times in whole seconds. */
-const roundingMs = 1_000;
-
 /**
  * The time by which the Secret had the newest values: its last sync, or one refresh interval after the write if that
  * is earlier. Undefined if it may not have them yet, or if its next sync replaces a value.
@@ -32,8 +29,6 @@ function currentSince(reader: SyncedSecret, values: readonly NewestValue[]): num
   if ((reader.dynamicRoles ?? reader.generated) !== undefined) return undefined;
   if (read.length === 0 || !read.every((each) => hasRead(reader, each))) return undefined;
   const writtenAt = Math.max(...read.map((each) => Date.parse(each.writtenAt)));
-  const intervalMs = reader.refreshPolicy === 'Periodic' ? parseDuration(reader.refreshInterval) : 0;
-  const refreshedBy = intervalMs > 0 ? writtenAt + intervalMs : Number.POSITIVE_INFINITY;
-  const since = Math.min(Date.parse(reader.refreshTime ?? '') + roundingMs, refreshedBy);
+  const since = Math.min(lastSyncedBy(reader), writtenAt + maxRefreshDelayMs(reader));
   return Number.isNaN(since) ? undefined : since;
 }

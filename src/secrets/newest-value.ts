@@ -2,7 +2,7 @@
 
 import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
-import { parseDuration } from '../core/time.ts';
+import { lastSyncedBy, maxRefreshDelayMs } from '../delivery/refresh-delay.ts';
 import type { RestartRules } from '../delivery/restart-decision.ts';
 import { keepsPreviousValue } from '../delivery/restart-decision.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
@@ -179,7 +179,9 @@ function hasVersionByStartTime(
   const isLateEnough =
     isCreatedAfterOnlyVersion({ workload, reader }, newest) ||
     startedAfterMs >
-      (startImpliesNewValue(workload, newest) ? 0 : longestSyncDelayMs(reader, workload.rolledOutAt));
+      (startImpliesNewValue(workload, newest)
+        ? 0
+        : longestSyncDelayMs(reader, writtenAt, workload.rolledOutAt));
   // A workload can't have a value that its ExternalSecret hasn't read, however late it started.
   if (isLateEnough) return hasRead(reader, newest) ? 'yes' : 'no';
   if (startedAfterMs > 0) return 'unknown';
@@ -190,11 +192,15 @@ function hasVersionByStartTime(
 
 /**
  * How long a value may have taken to reach the Secret. There is no limit if the ExternalSecret only became Ready after
- * the pods started, because it may have been failing ever since the write.
+ * the pods started, because it may have been failing ever since the write. If it has no regular refreshes, only its
+ * last sync sets a limit.
  */
-function longestSyncDelayMs({ ready, refreshInterval }: SyncedSecret, startedAt = ''): number {
-  const isReadyAfterStart = ready.status === 'True' && Date.parse(ready.since ?? '') > Date.parse(startedAt);
-  return isReadyAfterStart ? Number.POSITIVE_INFINITY : parseDuration(refreshInterval);
+function longestSyncDelayMs(reader: SyncedSecret, writtenAt: string, startedAt = ''): number {
+  const { ready } = reader;
+  if (ready.status === 'True' && Date.parse(ready.since ?? '') > Date.parse(startedAt))
+    return Number.POSITIVE_INFINITY;
+  const delayMs = maxRefreshDelayMs(reader);
+  return Number.isFinite(delayMs) ? delayMs : Math.max(0, lastSyncedBy(reader) - Date.parse(writtenAt));
 }
 
 /**

@@ -2,6 +2,7 @@
 import { readDocument } from '../../src/clients/sops/document.ts';
 import { checkFile } from '../../src/config/checked-file.ts';
 import { Configuration } from '../../src/config/schema.ts';
+import { parseTypedDuration, parseTypedTime } from '../../src/core/typed-time.ts';
 import { parseYaml } from '../../src/core/yaml.ts';
 import { readDocuments } from '../../src/proposals/manifests/yaml.ts';
 import type { Row } from './report.ts';
@@ -19,11 +20,20 @@ const aliases = (size: number): string =>
 const groups = (size: number): string =>
   `vault: { address: http://vault:8200, auth: { kubernetes: {} } }\ngroups:\n${lines(size, (index) => `  team-${index}: [U01]`)}`;
 
+const typedTimes = ['90 days', '1h30m', '1 hour and 30 minutes', '2026-12-01T14:00Z', '3 months'];
+
+/** A single duration is limited to 64 characters, so this input grows in the number of values instead. */
+const durations = (size: number): string => lines(size, (index) => typedTimes[index % typedTimes.length] ?? '');
+
+const parseDurations = (text: string): unknown =>
+  text.split('\n').map((line) => [parseTypedDuration(line), parseTypedTime(line)]);
+
 const parsers: readonly (readonly [string, (size: number) => string, (text: string) => unknown])[] = [
   ['a manifest, keys', wideMap, readDocuments],
   ['YAML, aliases', aliases, parseYaml],
   ['the configuration, groups', groups, (text) => checkFile(text, Configuration)],
   ['a document for SOPS, keys', wideMap, readDocument],
+  ['durations and dates', durations, parseDurations],
 ];
 
 export function measureParsers(): readonly Row[] {

@@ -52,6 +52,13 @@ describe('removing a secret', () => {
     expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
   });
 
+  test('is refused if the repository is too large to search for other uses of the path', async () => {
+    const house = open();
+    house.gitHost.putAll(Object.fromEntries(Array.from({ length: 2001 }, (_, at) => [`other/${at}.yaml`, ''])));
+    expect(shownText(await house.ask(ask))).toContain('more than 2000 YAML files');
+    expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
+  });
+
   test('removes its file from Git, and after the merge its path from Vault', async () => {
     const house = open();
     const card = await house.ask(ask);

@@ -72,9 +72,9 @@ function commandsOf(workflow: string, job: string): string {
   return steps.map(({ run, uses }) => run ?? uses).join('\n');
 }
 
-test('the release workflow attaches the npm package, which it builds before it publishes anything', () => {
+test('the release workflow attaches the npm package, and packs it before it writes the other files to dist/', () => {
   expect(commandsOf('release.yaml', 'publish')).toMatch(
-    /npm pack --pack-destination "\$RUNNER_TEMP".*build-push-action.*gh release create .*"\$RUNNER_TEMP\/chatelaine-\$VERSION\.tgz/s,
+    /npm pack --pack-destination "\$RUNNER_TEMP".*npm run release.*build-push-action.*gh release create .*"\$RUNNER_TEMP\/chatelaine-\$VERSION\.tgz/s,
   );
 });
 

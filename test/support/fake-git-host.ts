@@ -81,7 +81,12 @@ export class FakeGitHost implements GitHost {
 
   /** Pushes a file to the base branch, as a person would. */
   put(path: string, text: string): void {
-    this.#push('main', headOf(this.#state, 'main'), { [path]: text });
+    this.putAll({ [path]: text });
+  }
+
+  /** Pushes several files to the base branch in one commit. */
+  putAll(files: Readonly<Record<string, string>>): void {
+    this.#push('main', headOf(this.#state, 'main'), files);
   }
 
   /** Simulates a conflicting change on the base branch, so that the pull request can't be merged. */

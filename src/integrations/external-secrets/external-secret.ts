@@ -83,6 +83,7 @@ export interface SecretSummary {
   readonly isCurrent: boolean;
   readonly refreshPolicy: SyncedSecret['refreshPolicy'];
   readonly refreshInterval: string;
+  readonly hasSyncWindows?: true;
   readonly owner?: ResourceName;
   /** Whether only Flux has set the fields that determine what it reads. */
   readonly isAsApplied: boolean;
@@ -178,6 +179,7 @@ const Manifest = z.object({
   spec: ReadingSpec.extend({
     refreshPolicy: z.enum(['Periodic', 'OnChange', 'CreatedOnce']).catch('Periodic'),
     refreshInterval: boundedText().catch('1h'),
+    syncWindows: z.unknown().optional(),
     target: z
       .object({
         name: ResourceName.optional(),
@@ -220,8 +222,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     ...valueTransformsOf(spec),
     ...choiceOf(spec),
     ...targetFields(metadata, spec),
-    refreshPolicy: spec.refreshPolicy,
-    refreshInterval: intern(spec.refreshInterval),
+    ...refreshFields(spec),
     ...(ownerName.success ? { owner: ownerName.data } : {}),
     isAsApplied: isAsApplied(metadata, (field) => readingFields.includes(field)),
     deleting: metadata.deletionTimestamp !== undefined,
@@ -407,6 +408,14 @@ function tagFields(tags: Readonly<Record<string, string>> | null | undefined) {
 export function defaultStore({ secretStoreRef }: ReadingSpec, references: readonly Reference[]): StoreRef {
   if (secretStoreRef !== undefined) return toStoreRef(secretStoreRef);
   return references[0]?.store ?? { kind: 'SecretStore', name: '' };
+}
+
+function refreshFields({ refreshPolicy, refreshInterval, syncWindows }: Manifest['spec']) {
+  return {
+    refreshPolicy,
+    refreshInterval: intern(refreshInterval),
+    ...(syncWindows != null && { hasSyncWindows: true as const }),
+  };
 }
 
 function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Manifest['spec']) {

@@ -235,7 +235,7 @@ export class SecretIndex {
       .filter(({ name }) => name.namespace === namespace)
       .map((summary) => ({
         ...summary.name,
-        secret: ['Owner', 'Orphan'].includes(summary.creationPolicy) ? summary.targetSecret : undefined,
+        secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy) ? summary.targetSecret : undefined,
         ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
       }));
   }

@@ -183,6 +183,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
     refreshPolicy: summary.refreshPolicy,
     refreshInterval: summary.refreshInterval,
+    ...(summary.hasSyncWindows && { hasSyncWindows: true }),
     ready: summary.ready,
     refreshTime: summary.refreshTime,
     syncedResourceVersion: summary.syncedResourceVersion,

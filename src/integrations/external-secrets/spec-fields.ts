@@ -40,8 +40,7 @@ export const externalSecretFields: FieldTable = {
   secretStoreRef: storeRef,
   refreshInterval: modelled,
   refreshPolicy: modelled,
-  // Sync windows hold back periodic refreshes, but not a forced sync.
-  syncWindows: irrelevant,
+  syncWindows: modelled,
   data: { secretKey: modelled, remoteRef, sourceRef },
   dataFrom: {
     extract: remoteRef,

@@ -6,6 +6,7 @@ import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace } from '../../core/names.ts';
 import { hasRepositoryName } from '../../core/repository-url.ts';
 import type { NamespacedObject } from '../../ports/deployer.ts';
+import { mayKeepManualEdits } from './ignore-rules.ts';
 import type { GitSource, Kustomization } from './objects.ts';
 import { readKustomization } from './objects.ts';
 import { isAsApplied, Ownership } from './ownership.ts';
@@ -123,7 +124,9 @@ export function readCachedKustomization(object: unknown): Kustomization | undefi
   const isApproved =
     read.namespace === read.source.namespace ||
     (ownership !== undefined && isAsApplied(ownership.metadata, (field) => field !== 'f:suspend'));
-  const inventory = isApproved ? read.inventory.filter(({ kind }) => trackedKinds.includes(kind)) : [];
+  const isEditable = mayKeepManualEdits(object);
+  const kinds = isApproved ? trackedKinds.filter((kind) => !isEditable(kind)) : [];
+  const inventory = read.inventory.filter(({ kind }) => kinds.includes(kind));
   return { ...read, inventory };
 }
 

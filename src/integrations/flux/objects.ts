@@ -95,6 +95,7 @@ const KustomizationManifest = z.object({
     postBuild: z
       .object({
         substitute: StringMap,
+        substituteStrategy: boundedText().nullish(),
         substituteFrom: listOf(
           z.object({ kind: boundedText(), name: boundedText(), optional: z.boolean().nullish() }),
         ),
@@ -156,7 +157,8 @@ function variablesOf(
   postBuild: z.infer<typeof KustomizationManifest>['spec']['postBuild'],
 ): Kustomization['variables'] {
   const entries = Object.entries(postBuild?.substitute ?? {});
-  if (entries.length === 0 && (postBuild?.substituteFrom ?? []).length === 0) return undefined;
+  const hasVariables = entries.length > 0 || (postBuild?.substituteFrom ?? []).length > 0;
+  if (!hasVariables && postBuild?.substituteStrategy !== 'Always') return undefined;
   return Object.fromEntries(
     entries.flatMap(([name, value]) =>
       typeof value === 'string' && value.length <= 253 && name.length <= 253 ? [[name, value]] : [],

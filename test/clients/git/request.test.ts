@@ -269,3 +269,17 @@ test.each([
   const { gitHost } = await world(() => ref, { address });
   expect(gitHost.identity).toBe(`${api}/owner/cluster`);
 });
+
+test.each([
+  ['is an ancestor', [], true],
+  ['has commits that the other lacks', [{ sha: commit }], false],
+])('on Gitea 1.22, which can’t compare commits, finds that a commit %s', async (_what, missing, expected) => {
+  const of = CommitId.parse('b'.repeat(40));
+  const answers: Answers = ({ url }) => {
+    if (url.includes(`/git/commits/${of}`)) return { status: 200, body: { sha: of } };
+    if (url.includes(`/commits?sha=${commit}&not=${of}`)) return { status: 200, body: missing };
+    return { status: 404, body: { message: 'not found' } };
+  };
+  const { gitHost } = await world(answers, { host: 'gitea' });
+  expect(await gitHost.isDescendant({ ancestor: commit, of }, call)).toBe(expected);
+});

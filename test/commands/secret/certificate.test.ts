@@ -32,6 +32,14 @@ describe('the status of a certificate', () => {
     expect(text).toContain('Renew: /secret rotate media/web');
   });
 
+  test('shows no renewal time if automatic renewal is disabled', async () => {
+    const { certificates, ask } = house();
+    const fieldsOf = async () => (await ask('secret status media/web')).fields ?? [];
+    const before = await fieldsOf();
+    certificates.add(certificate('media/web', { renewalTime: undefined }));
+    expect(await fieldsOf()).toHaveLength(before.length - 1);
+  });
+
   test('quotes cert-manager and its request if it fails', async () => {
     const { certificates, ask } = house();
     const ready = { status: 'False', reason: 'DoesNotExist', message: 'no Secret' } as const;

@@ -94,6 +94,11 @@ test.each<[string, object, object]>([
     templated({ templateFrom: [{ configMap: { name: 'a' } }] }),
     { state: 'unknown' },
   ],
+  [
+    'a target that is not a Secret',
+    { ...from(extract('common')), target: { manifest: { apiVersion: 'v1', kind: 'ConfigMap' } } },
+    { state: 'unknown', why: 'it creates a ConfigMap instead of a Secret' },
+  ],
   ['an unknown field', { data: [entry('app/common', 'other')], future: true }, { state: 'unknown' }],
 ])('predicts the effect of a write on an ExternalSecret with %s', async (_title, spec, expected) => {
   const call = { signal: new AbortController().signal };

@@ -123,6 +123,11 @@ describe('readers of a path', () => {
       { path: 'media', tags: { app: 'x' } },
       ['media/jellyfin', 'media/jellyfin/deep'],
     ],
+    [
+      'a folder that starts with the mount, which External Secrets 2.14 removes',
+      { path: 'kv/data/media' },
+      ['media/jellyfin', 'media/jellyfin/deep'],
+    ],
     ['a pattern that does not compile', { name: { regexp: '(?<!x)' } }, []],
   ])('are found by a search for %s', (_words, find, expected) => {
     const all = index(secretSummary('apps/finder', { spec: { dataFrom: [{ find }] } }));
@@ -442,4 +447,9 @@ describe('whether a sync is possible and proves anything', () => {
   ])('%o proves nothing', (overrides, why) => {
     expect(words(overrides).unprovable).toEqual([expect.stringMatching(why)]);
   });
+});
+
+test('an ExternalSecret with creationPolicy CreateOrMerge claims the name of its Secret', () => {
+  const spec = { ...data('x'), target: { name: 'shared', creationPolicy: 'CreateOrMerge' } };
+  expect(index(secretSummary('a/one', { spec })).ownersIn(Namespace.parse('a'))).toMatchObject([{ secret: 'shared' }]);
 });

@@ -201,3 +201,19 @@ test('the cluster knows it of what Flux applies', async () => {
   await until(() => sources('media/reports').length > 0, 'its generator to be seen');
   expect(sources('media/pointed')).toEqual([]);
 });
+
+test.each([
+  [{ paths: ['/spec/data'] }, 0],
+  [{ paths: ['/spec/replicas', '/spec'], target: { kind: 'Deployment|ExternalSecret' } }, 0],
+  [{ paths: ['/spec/dataFrom/0'], target: { kind: 'External.*' } }, 0],
+  [{ paths: 'malformed' }, 0],
+  [{ paths: ['/spec/replicas', '/metadata/annotations/force-sync'] }, 1],
+  [{ paths: ['/spec'], target: { kind: 'Deployment' } }, 1],
+])('with the ignore rule %j, %i ExternalSecrets count as applied from Git', (rule, count) => {
+  const read = readCachedKustomization({
+    metadata: { namespace: 'flux-system', name: 'apps', uid: 'u' },
+    spec: { sourceRef: { kind: 'GitRepository', name: 'home-ops' }, ignore: [rule] },
+    status: { inventory: { entries: [{ id: 'media_jellyfin_external-secrets.io_ExternalSecret' }] } },
+  });
+  expect(read?.inventory).toHaveLength(count);
+});

@@ -338,3 +338,12 @@ test('what fails after its source has recovered is given its own time to retry',
   await clock.advance(5_000);
   expect(outcome).toMatchObject({ state: 'failed', what: 'Kustomization flux-system/apps' });
 });
+
+test.each([
+  [{ substituteStrategy: 'Always' }, {}],
+  [{ substituteStrategy: 'WithVariables' }, undefined],
+])('a Kustomization with postBuild %j substitutes the variables %j', (postBuild, variables) => {
+  const manifest = kustomization({ postBuild });
+  const read = readKustomization({ ...manifest, metadata: { ...manifest.metadata, uid: 'u' } });
+  expect([read?.name, read?.variables]).toEqual(['apps', variables]);
+});

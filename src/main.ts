@@ -18,6 +18,7 @@ import type { Log } from './core/log.ts';
 import { createLog, silentLog } from './core/log.ts';
 import { say, suggest } from './core/message.ts';
 import { waitUntil } from './core/poll.ts';
+import { replaceCommands } from './core/replace-commands.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
 import { migrationInterrupted, runMigrate } from './migrate.ts';
@@ -30,7 +31,7 @@ import { answerWithoutConfiguration, findHelp } from './terminal/help.ts';
 import { serveMcp } from './terminal/mcp.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
 import { reportError } from './terminal/result.ts';
-import { createShellFormatter, withShellText } from './terminal/shell-commands.ts';
+import { createShellFormatter } from './terminal/shell-commands.ts';
 import { stopSignal } from './terminal/stop-signal.ts';
 import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
@@ -301,7 +302,7 @@ async function runMain(): Promise<void> {
   } catch (error) {
     process.exitCode = isKnownError(error)
       ? printError(
-          plainText(withShellText(`${error.message}\n${error.state} ${error.next}`, formatCommand)),
+          plainText(replaceCommands(`${error.message}\n${error.state} ${error.next}`, formatCommand)),
           exitCodes.failed,
         )
       : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);

@@ -60,7 +60,9 @@ const paths = listOf('Paths in the KV engine', {
     createdAt: text('When it was written'),
     state: text('`live`, `deleted` or `destroyed`'),
     actor: text('Slack user ID, `terminal` or `agent`. Absent if the author is unknown').optional(),
-    vaultUser: text('Display name of the token that wrote it. Only HashiCorp Vault 2 records this').optional(),
+    vaultUser: text(
+      'Display name of the token that wrote it. Only HashiCorp Vault 2 records this',
+    ).optional(),
     requestId: text('Request that wrote it').optional(),
   }).optional(),
 });

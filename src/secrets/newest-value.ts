@@ -153,7 +153,7 @@ function isCreatedAfterOnlyVersion(
   { isOnlyVersion, writtenAt }: NewestValue,
 ): boolean {
   const createdAfterMs = Date.parse(workload.createdAt ?? '') - Date.parse(writtenAt);
-  return isOnlyVersion === true && createdAfterMs > longestSyncDelayMs(reader, workload.createdAt);
+  return isOnlyVersion === true && createdAfterMs > longestSyncDelayMs(reader, writtenAt, workload.createdAt);
 }
 
 /**

@@ -2,9 +2,9 @@
 
 import type { Card, Step, Table } from '../core/card.ts';
 import { plainText, stateMark, stepMark } from '../core/card.ts';
+import { replaceCommandsInCard } from '../core/replace-commands.ts';
 import { describeDuration } from '../core/time.ts';
 import type { ShellFormatter } from './shell-commands.ts';
-import { withShellCommands } from './shell-commands.ts';
 
 export interface TerminalStyle {
   readonly colours: boolean;
@@ -17,7 +17,7 @@ export interface TerminalStyle {
 /** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
 export function renderCard(original: Card, style: TerminalStyle): string {
   const card =
-    style.formatCommand === undefined ? original : withShellCommands(original, style.formatCommand);
+    style.formatCommand === undefined ? original : replaceCommandsInCard(original, style.formatCommand);
   const lines = [
     ...(card.lines ?? []).map((line) => plainText(line)),
     ...fieldLines(card),

@@ -23,7 +23,8 @@ const groups = (size: number): string =>
 const typedTimes = ['90 days', '1h30m', '1 hour and 30 minutes', '2026-12-01T14:00Z', '3 months'];
 
 /** A single duration is limited to 64 characters, so this input grows in the number of values instead. */
-const durations = (size: number): string => lines(size, (index) => typedTimes[index % typedTimes.length] ?? '');
+const durations = (size: number): string =>
+  lines(size, (index) => typedTimes[index % typedTimes.length] ?? '');
 
 const parseDurations = (text: string): unknown =>
   text.split('\n').map((line) => [parseTypedDuration(line), parseTypedTime(line)]);

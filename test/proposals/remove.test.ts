@@ -54,7 +54,9 @@ describe('removing a secret', () => {
 
   test('is refused if the repository is too large to search for other uses of the path', async () => {
     const house = open();
-    house.gitHost.putAll(Object.fromEntries(Array.from({ length: 2001 }, (_, at) => [`other/${at}.yaml`, ''])));
+    house.gitHost.putAll(
+      Object.fromEntries(Array.from({ length: 2001 }, (_, at) => [`other/${at}.yaml`, ''])),
+    );
     expect(shownText(await house.ask(ask))).toContain('more than 2000 YAML files');
     expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
   });

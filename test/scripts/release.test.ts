@@ -79,5 +79,7 @@ test('the release workflow attaches the npm package, and packs it before it writ
 });
 
 test('the test workflow installs micromamba before the servers, so that the Argo CD tests run', () => {
-  expect(commandsOf('tests.yaml', 'real-servers')).toMatch(/setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s);
+  expect(commandsOf('tests.yaml', 'real-servers')).toMatch(
+    /setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s,
+  );
 });

@@ -127,6 +127,17 @@ describe('the result of a query', () => {
     expect(path?.versions?.[0]).toMatchObject({ version: 8, state: 'live', actor: 'U0ADMIN' });
   });
 
+  test('secret history has the Vault user if the server records one', async () => {
+    const house = openHouse();
+    const metadata = house.vault.metadata.bind(house.vault);
+    house.vault.metadata = async (...args) => {
+      const found = await metadata(...args);
+      return { ...found, versions: found.versions.map((each) => ({ ...each, createdBy: 'oidc-kim' })) };
+    };
+    const [path] = (await run(house, 'secret history media/jellyfin')).result.paths ?? [];
+    expect(path?.versions?.[0]?.vaultUser).toBe('oidc-kim');
+  });
+
   test('vault status has each node', async () => {
     const { vault } = (await run(openHouse(), 'vault status')).result;
     expect(vault).toMatchObject({ available: true, login: 'logged-in' });

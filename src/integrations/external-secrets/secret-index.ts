@@ -235,7 +235,9 @@ export class SecretIndex {
       .filter(({ name }) => name.namespace === namespace)
       .map((summary) => ({
         ...summary.name,
-        secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy) ? summary.targetSecret : undefined,
+        secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy)
+          ? summary.targetSecret
+          : undefined,
         ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
       }));
   }

@@ -10,7 +10,8 @@ const Rule = z.object({
 const WithRules = z.object({ spec: z.object({ ignore: z.array(Rule).nullish() }) });
 
 /** JSON Pointers that can't affect which values an ExternalSecret reads. */
-const harmlessPath = /^\/(?:metadata|status|data|webhooks|spec\/(?:replicas|template|suspend|refreshInterval))(?:\/|$)/;
+const harmlessPath =
+  /^\/(?:metadata|status|data|webhooks|spec\/(?:replicas|template|suspend|refreshInterval))(?:\/|$)/;
 
 /**
  * Whether the Kustomization may keep a manual edit to the spec of an object of this kind. Only a rule's `kind` is
@@ -22,7 +23,9 @@ const harmlessPath = /^\/(?:metadata|status|data|webhooks|spec\/(?:replicas|temp
 export function mayKeepManualEdits(kustomization: unknown): (kind: string) => boolean {
   const { data } = WithRules.safeParse(kustomization);
   if (data === undefined) return () => true;
-  const rules = (data.spec.ignore ?? []).filter(({ paths }) => !paths.every((path) => harmlessPath.test(path)));
+  const rules = (data.spec.ignore ?? []).filter(
+    ({ paths }) => !paths.every((path) => harmlessPath.test(path)),
+  );
   return (kind) => rules.some(({ target }) => mayMatchKind(target?.kind, kind));
 }
 

@@ -152,6 +152,20 @@ describe('secret sync', () => {
     expect(house.cluster.restarted).toEqual([]);
   });
 
+  test.each([
+    ['before', 3, 'info'],
+    ['after', 5, 'success'],
+  ])('with sync windows, of a StatefulSet that was created %s the last sync', async (_, hours, state) => {
+    const house = openHouse();
+    house.vault.put('media/plex', { token: 'old' }, {}, 1);
+    const { updatedTime } = await house.vault.metadata(VaultPath.parse('media/plex'));
+    const after = (count: number) => new Date(Date.parse(updatedTime) + count * 3_600_000).toISOString();
+    const windows = { hasSyncWindows: true, refreshTime: after(4) } as const;
+    house.cluster.add(externalSecret('media/plex', ['media/plex#token'], windows));
+    house.cluster.run(workload('media/plex', { kind: 'StatefulSet', createdAt: after(hours) }));
+    expect((await house.ask('secret sync media/plex')).state).toBe(state);
+  });
+
   test('does not trust a StatefulSet that was created before its ExternalSecret became Ready', async () => {
     const house = openHouse();
     house.vault.put('media/plex', { token: 'old' }, {}, 1);

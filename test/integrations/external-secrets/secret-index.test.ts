@@ -451,5 +451,7 @@ describe('whether a sync is possible and proves anything', () => {
 
 test('an ExternalSecret with creationPolicy CreateOrMerge claims the name of its Secret', () => {
   const spec = { ...data('x'), target: { name: 'shared', creationPolicy: 'CreateOrMerge' } };
-  expect(index(secretSummary('a/one', { spec })).ownersIn(Namespace.parse('a'))).toMatchObject([{ secret: 'shared' }]);
+  expect(index(secretSummary('a/one', { spec })).ownersIn(Namespace.parse('a'))).toMatchObject([
+    { secret: 'shared' },
+  ]);
 });

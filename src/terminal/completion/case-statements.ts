@@ -1,0 +1,50 @@
+/** Generates the part of the completion function that bash and zsh have in common. */
+
+import type { FlagSpec } from '../command-spec.ts';
+import { quoteForShell } from '../shell-commands.ts';
+import type { Candidate, CompletionNode } from './nodes.ts';
+import { spellingsOf, takesPath } from './nodes.ts';
+
+/** The pieces of shell code that differ between the two shells. */
+export interface ShellSyntax {
+  /** Expands to the arguments before the cursor. */
+  readonly typedWords: string;
+  readonly completePath: string;
+  completeChoices(choices: readonly string[]): string;
+  /** Returns the right-hand side of an assignment. */
+  list(candidates: readonly Candidate[]): string;
+}
+
+/**
+ * Returns code that finds the command being typed. If `$previous` is a flag that takes a value, the code completes that
+ * value and returns. Otherwise it sets `$subcommands` and `$flags`.
+ */
+export function caseStatements(nodes: readonly CompletionNode[], syntax: ShellSyntax): string {
+  const anyCommand = nodes.map(({ command }) => quoteForShell(command)).join('|');
+  return `  local cmd=chatelaine word
+  for word in ${syntax.typedWords}; do
+    case "$cmd $word" in ${anyCommand}) cmd="$cmd $word" ;; esac
+  done
+  case "$cmd $previous" in
+${nodes.flatMap((node) => valueArms(node, syntax)).join('\n')}
+  esac
+  case "$cmd" in
+${nodes.map((node) => commandArm(node, syntax)).join('\n')}
+  esac`;
+}
+
+function valueArms({ command, flags }: CompletionNode, syntax: ShellSyntax): readonly string[] {
+  const complete = (flag: FlagSpec): string =>
+    takesPath(flag) ? syntax.completePath : syntax.completeChoices(flag.choices ?? []);
+  return flags
+    .filter(({ value }) => value !== undefined)
+    .map((flag) => {
+      const patterns = spellingsOf(flag).map((spelling) => quoteForShell(`${command} ${spelling}`));
+      return `    ${patterns.join('|')}) ${complete(flag)}; return ;;`;
+    });
+}
+
+function commandArm({ command, words, flags }: CompletionNode, syntax: ShellSyntax): string {
+  const flagWords = flags.map(({ name, description }) => ({ word: `--${name}`, description }));
+  return `    ${quoteForShell(command)}) subcommands=${syntax.list(words)}; flags=${syntax.list(flagWords)} ;;`;
+}

@@ -9,7 +9,7 @@ import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 export function namesakesOf(secretSync: SecretSync, secret: SyncedSecret): readonly SyncedSecret[] {
   if (clusterOf(secret.namespace) === undefined) return [secret];
   return secretSync
-    .secretOwners(withoutCluster(secret.namespace))
+    .secretOwners(withoutCluster(secret.namespace), secret.name)
     .flatMap((owner) => (owner.name === secret.name ? (secretSync.externalSecret(owner) ?? []) : []));
 }
 

@@ -12,8 +12,11 @@ export interface SecretSync {
   externalSecrets(): readonly SyncedSecret[];
   /** Looks up a cached ExternalSecret that reads the bot's mount. */
   externalSecret(name: ObjectName): SyncedSecret | undefined;
-  /** Every cached ExternalSecret in a namespace, whatever its store, with the Secret that it creates. */
-  secretOwners(namespace: Namespace): readonly SecretOwner[];
+  /**
+   * Every cached ExternalSecret in a namespace, whatever its store, with the Secret that it creates. With `name`, only
+   * those of that name, without searching the cache.
+   */
+  secretOwners(namespace: Namespace, name?: ResourceName): readonly SecretOwner[];
   /** The ExternalSecrets that read a path (through data, dataFrom.extract or dataFrom.find), sorted. */
   readersOf(path: VaultPath): readonly SyncedSecret[];
   /**

@@ -76,7 +76,7 @@ function hasSecret({ secretSync }: View, secret: Pick<SyncedSecret, 'namespace' 
 /** Whether all the values of an ExternalSecret come from the view's mount. */
 export function suppliesAllValues(view: View, secret: Pick<SyncedSecret, 'namespace' | 'name'>): boolean {
   if (!hasSecret(view, secret)) return false;
-  const owners = view.secretSync.secretOwners(secret.namespace);
+  const owners = view.secretSync.secretOwners(secret.namespace, secret.name);
   return !owners.some(({ name, hasOtherSources }) => name === secret.name && hasOtherSources === true);
 }
 

@@ -230,9 +230,11 @@ export class SecretIndex {
   }
 
   /** The ExternalSecrets of a namespace, including those that don't read the bot's mount. */
-  ownersIn(namespace: Namespace): readonly SecretOwner[] {
-    return [...this.#summaries.values()]
-      .filter(({ name }) => name.namespace === namespace)
+  ownersIn(namespace: Namespace, name?: ResourceName): readonly SecretOwner[] {
+    const candidates =
+      name === undefined ? [...this.#summaries.values()] : [this.summary({ namespace, name })];
+    return candidates
+      .filter((summary): summary is SecretSummary => summary?.name.namespace === namespace)
       .map((summary) => ({
         ...summary.name,
         secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy)

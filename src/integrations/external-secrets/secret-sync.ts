@@ -25,7 +25,7 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
   return {
     externalSecrets: () => completeIndex().all(),
     externalSecret: (name) => completeIndex().find(name),
-    secretOwners: (namespace) => completeIndex().ownersIn(namespace),
+    secretOwners: (namespace, name) => completeIndex().ownersIn(namespace, name),
     readersOf: (path) => completeIndex().readersOf(path),
     predictEffects: async (write, vault, call) => predictEffects(completeIndex(), write, vault, call),
     foreignReadersOf: (write) => completeIndex().foreignReadersOf(write),

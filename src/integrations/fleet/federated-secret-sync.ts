@@ -22,8 +22,8 @@ export function federateSecretSync(members: Members): SecretSync {
       listIn(members.candidates(name.namespace), (port) =>
         [port.externalSecret(unqualify(name)) ?? []].flat(),
       )[0],
-    secretOwners: (namespace) =>
-      listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace))),
+    secretOwners: (namespace, name) =>
+      listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace), name)),
     readersOf: (path) => listIn(members.searchable(), (port) => port.readersOf(path)),
     foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
     readersOfRole: (role) => listIn(members.searchable(), (port) => port.readersOfRole(role)),

@@ -369,6 +369,9 @@ test('each ExternalSecret of a namespace has its Secret, whatever store it reads
     { ...name('a/two'), secret: 'two' },
     { ...name('a/three'), secret: undefined, hasOtherSources: true },
   ]);
+  const named = (text: string) => all.ownersIn(name(text).namespace, name(text).name);
+  expect(named('a/two')).toEqual([{ ...name('a/two'), secret: 'two' }]);
+  expect(named('b/two')).toEqual([]);
 });
 
 test('an ExternalSecret that reads one key from another store has other sources', () => {

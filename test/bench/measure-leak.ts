@@ -11,7 +11,11 @@ import { withBot } from './with-bot.ts';
 const [few, many] = [100, 1_000];
 
 export async function measureLeak(bundle: string): Promise<readonly Row[]> {
-  const [small, large] = [await replaceAll(bundle, few), await replaceAll(bundle, many)];
+  const small = await replaceAll(bundle, few);
+  console.error(
+    `  ${few} paths took ${(small.ms / 1000).toFixed(0)} s and ${milliseconds(small.cpuMs)} of CPU`,
+  );
+  const large = await replaceAll(bundle, many);
   const describe = (paths: number, { ms, cpuMs, peakMb }: typeof small): Row => ({
     what: `/secret leaked, ${paths} paths`,
     measured: `${(ms / 1000).toFixed(1)} s, ${milliseconds(cpuMs / paths)} of CPU per path, peak ${peakMb.toFixed(0)} MB`,

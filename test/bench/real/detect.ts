@@ -2,10 +2,11 @@ import { vaultCall } from '../../real/support.ts';
 import type { Replica } from '../../servers/raft-vault.ts';
 import { until } from '../../servers/until.ts';
 import { milliseconds, type Row } from '../report.ts';
+import { sampleSize } from '../sample-size.ts';
 import { median, percentile } from '../statistics.ts';
 import { openWatchSite, type WatchSite } from './watch-site.ts';
 
-const rounds = 8;
+const rounds = sampleSize(8, 1);
 const sealed = 2_000;
 const crashed = 6_000;
 

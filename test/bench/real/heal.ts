@@ -1,11 +1,12 @@
 import { vaultCall } from '../../real/support.ts';
 import { until } from '../../servers/until.ts';
 import { milliseconds, type Row } from '../report.ts';
+import { sampleSize } from '../sample-size.ts';
 import { median, pairedRatio } from '../statistics.ts';
 import { openWatchSite, type WatchSite } from './watch-site.ts';
 
 const many = 100;
-const rounds = 2;
+const rounds = sampleSize(2, 1);
 const names = Array.from({ length: many }, (_, index) => `app-${index}`);
 const store = '/apis/external-secrets.io/v1/clustersecretstores/vault';
 const externalSecrets = '/apis/external-secrets.io/v1/namespaces/media/externalsecrets';

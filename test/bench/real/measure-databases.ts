@@ -11,10 +11,11 @@ import { forceSync, policyInForce, readSecretAsAdmin, vaultCall, writeBotFiles }
 import { bot, startCluster } from '../../servers/cluster.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { milliseconds, type Row } from '../report.ts';
+import { sampleSize } from '../sample-size.ts';
 import { median } from '../statistics.ts';
 
 const role = 'bench';
-const rounds = 15;
+const rounds = sampleSize(15, 3);
 
 /** From the command until somebody can log in to PostgreSQL with the new password, and the same by bare calls in turn. */
 export async function measureDatabases(): Promise<readonly Row[]> {

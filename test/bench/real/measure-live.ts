@@ -1,5 +1,6 @@
 import type { Plan } from '../plan.ts';
 import { judge, milliseconds, type Row } from '../report.ts';
+import { sampleSize } from '../sample-size.ts';
 import { median, pairedRatio, percentile } from '../statistics.ts';
 import { addSecrets, ask, openSide, type RealBench, type Side, startBot } from './open-bench.ts';
 import { leastOf } from './plan-least.ts';
@@ -7,10 +8,10 @@ import { startLoop } from './repeat.ts';
 import { prepareScript } from './run-script.ts';
 
 /** Enough for all programs to be compiled where it matters. */
-const warmUps = 10;
-const rounds = 40;
+const warmUps = sampleSize(10, 2);
+const rounds = sampleSize(40, 6);
 /** A script takes a second of a busy machine, and always as long. */
-const scriptRounds = 12;
+const scriptRounds = sampleSize(12, 2);
 
 type Who = 'bot' | 'same' | 'least' | 'script';
 

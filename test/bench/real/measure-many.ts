@@ -1,13 +1,15 @@
 import { Agent, request } from 'undici';
+import { channels, people } from '../../../playground/slack/seed.ts';
 import type { Plan } from '../plan.ts';
 import type { Row } from '../report.ts';
+import { sampleSize } from '../sample-size.ts';
 import { addSecrets, ask, openSide, type RealBench, type Side, startBot } from './open-bench.ts';
 import { leastOf } from './plan-least.ts';
 import { startLoop } from './repeat.ts';
 
 const atOnce = 32;
-const rotations = atOnce * 6;
-const writes = atOnce * 40;
+const rotations = atOnce * sampleSize(6, 1);
+const writes = atOnce * sampleSize(40, 4);
 
 /** Rotations with many at once, beside what OpenBao can write and what External Secrets can deliver at all. */
 export async function measureMany(bench: RealBench, plan: Plan): Promise<readonly Row[]> {
@@ -62,11 +64,23 @@ async function rotateAll(side: Side, names: readonly string[]): Promise<void> {
   for (let from = 0; from < names.length; from += atOnce) {
     const some = names.slice(from, from + atOnce);
     const ended = side.finals.next(some.length, 120_000);
-    await Promise.all(some.map((name) => ask(side, `/secret rotate bench/${name} api-key`)));
-    texts.push(...(await ended));
+    const asked = Promise.all(some.map((name) => ask(side, `/secret rotate bench/${name} api-key`)));
+    texts.push(...(await Promise.race([ended, asked.then(() => failOnRefusal(side, ended))])));
   }
   const wrong = texts.filter((text) => !text.startsWith('✅'));
   if (wrong.length > 0) throw new Error(`${wrong.length} rotations went wrong, such as: ${wrong[0]}`);
+}
+
+/**
+ * A refused command is answered privately and has no card to wait for. On an overloaded machine, the bot refuses the
+ * commands that it can't store within Slack's three seconds.
+ */
+async function failOnRefusal({ slack }: Side, ended: Promise<readonly string[]>): Promise<readonly string[]> {
+  const refusals = slack
+    .conversation(people.admin, channels.platform)
+    .filter(({ fromApp, text }) => fromApp && text.includes('Nothing was started'));
+  if (refusals.length > 0) throw new Error(`${refusals.length} commands were refused: ${refusals[0]?.text}`);
+  return ended;
 }
 
 function rowsOf({

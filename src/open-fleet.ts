@@ -3,10 +3,12 @@
 import { layoutOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { FleetConnections } from './connect-fleet.ts';
+import type { ClusterName } from './core/names.ts';
 import type { Fleet, View } from './engine/operation.ts';
 import { viewNotConfigured } from './engine/views.ts';
 import { federate } from './integrations/fleet/federate.ts';
 import type { ClusterPorts } from './integrations/fleet/member.ts';
+import { withoutForeignRoleReaders } from './integrations/fleet/role-readers.ts';
 import { permissionsFrom } from './permissions/check-permission.ts';
 import type { FleetLayout, FleetMount, ViewName } from './ports/fleet.ts';
 import { clustersOfVault, defaultView, mountOf } from './ports/fleet.ts';
@@ -63,13 +65,15 @@ function createView(
   mount: FleetMount,
   view: ViewName,
 ): View {
-  const clusters = new Map(
-    clustersOfVault(layout, mount.vault).map((name) => [name, connections.clusterOf(name, mount)]),
-  );
-  const ports =
-    clusters.size === 0
-      ? clusterPortsOf(connections.clusterOf(undefined, mount))
-      : federate(clusters, view.focus, mount.clusters);
+  const portsIn = (name: ClusterName | undefined): ClusterPorts => {
+    const own = clusterPortsOf(connections.clusterOf(name, mount));
+    const ofVault = layout.mounts
+      .filter((each) => each.vault === mount.vault && (name === undefined || each.clusters.includes(name)))
+      .map((each) => connections.clusterOf(name, each).secretSync);
+    return { ...own, secretSync: withoutForeignRoleReaders(own.secretSync, ofVault) };
+  };
+  const clusters = new Map(clustersOfVault(layout, mount.vault).map((name) => [name, portsIn(name)]));
+  const ports = clusters.size === 0 ? portsIn(undefined) : federate(clusters, view.focus, mount.clusters);
   return {
     ...ports,
     vault: withVerifiedClusters(connections.vaultOf(mount).vault, {

@@ -109,3 +109,11 @@ export function planDatabaseUsers(
     return { kind, namespace, name, user, operator, server, reader: formatObjectName(reader), ...progress };
   });
 }
+
+/** The keys that a database may start to check as soon as one cluster has their new values. */
+export function passwordKeys({ users, atStart }: DatabaseUsage): readonly PropertyName[] {
+  return [
+    ...users.flatMap(({ password }) => password),
+    ...Object.values<readonly PropertyName[]>({ ...atStart }).flat(),
+  ];
+}

@@ -6,7 +6,7 @@ import type { VaultWrite } from '../ports/secret-sync.ts';
 import { isVerifiedEverywhere } from './inventory.ts';
 import { prepareDelivery } from './prepare-step.ts';
 import { restartConsumers } from './restart-step.ts';
-import { deliverInStages, stagesOf } from './stages.ts';
+import { deliverInStages, reportAddedClusters, stagesOf } from './stages.ts';
 import type { DeliveryState } from './state.ts';
 import { syncReaders } from './sync-step.ts';
 
@@ -22,8 +22,6 @@ export interface DeliveryHooks<State> {
   readonly duringSync?: Work<State>;
   /** Runs once for each cluster, with that cluster's part of the state. */
   readonly beforeRestart?: Work<State>;
-  /** Set if the write makes the old value invalid at once. All clusters then get the new one at the same time. */
-  readonly revokesOldValue?: true;
   /** Runs only if the verdict is a success. */
   readonly onVerified?: Work<State>;
 }
@@ -35,7 +33,7 @@ export interface DeliveryHooks<State> {
 export function deliverySteps<State extends DeliveryState>(
   hooks: DeliveryHooks<State> = {},
 ): readonly OperationStep<State>[] {
-  const { write = [], written, duringSync, beforeRestart, onVerified, revokesOldValue = false } = hooks;
+  const { write = [], written, duringSync, beforeRestart, onVerified } = hooks;
   const syncStage: Work<State> = (stage) => syncReaders(stage, written?.(stage.state));
 
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
@@ -43,18 +41,20 @@ export function deliverySteps<State extends DeliveryState>(
 
   // External Secrets copies the value into each Kubernetes Secret of the first cluster.
   const sync: Work<State> = (context) => {
-    const syncAll = (): Promise<void> => syncStage(stagesOf(context, revokesOldValue)[0].context);
+    const syncAll = (): Promise<void> => syncStage(stagesOf(context)[0].context);
     return duringSync === undefined ? syncAll() : settleAll([duringSync(context), syncAll()]);
   };
 
   // Once their Secrets and databases have the value, workloads restart and become ready. Each further cluster is
   // then synced and restarted in turn.
-  const restart: Work<State> = (context) =>
-    deliverInStages(stagesOf(context, revokesOldValue), async (stage, isFirst) => {
+  const restart: Work<State> = (context) => {
+    reportAddedClusters(context);
+    return deliverInStages(stagesOf(context), async (stage, isFirst) => {
       if (!isFirst) await syncStage(stage);
       await beforeRestart?.(stage);
       await restartConsumers(stage);
     });
+  };
 
   const verify: Work<State> = async (context) => {
     if (isVerifiedEverywhere(context.state)) await onVerified?.(context);

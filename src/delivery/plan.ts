@@ -23,6 +23,8 @@ export interface DeliveryRules extends RestartRules {
    * be synced.
    */
   readonly maySync?: (namespace: Namespace) => boolean;
+  /** Whether a database or an API checks the value. A cluster that had to wait for its turn would be locked out. */
+  readonly isPassword?: boolean;
 }
 
 export interface DeliveryRequest extends DeliveryRules, RegenerationRequest {
@@ -51,7 +53,7 @@ export async function planDelivery(
 export async function previewDelivery(
   context: PlanContext,
   recipients: Recipients,
-  { mode, isOtherLogin, maySync = () => true }: DeliveryRules,
+  { mode, isOtherLogin, isPassword = false, maySync = () => true }: DeliveryRules,
 ): Promise<DeliveryState> {
   const { permissions, actor, settings } = context;
   const { readers, databases, updateBlockerOf, doubtAbout } = recipients;
@@ -82,9 +84,19 @@ export async function previewDelivery(
       policyStatusOf,
     }),
     ...(allOthers.length > 0 && { others: [...allOthers] }),
+    ...planClusters(context, isPassword),
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
   };
+}
+
+/** Adds nothing with a single cluster, because earlier releases reject a journal that has these fields. */
+function planClusters(
+  { cluster }: PlanContext,
+  isPassword: boolean,
+): Pick<DeliveryState, 'clusters' | 'isUnstaged'> {
+  const { clusters } = cluster.health();
+  return clusters === undefined ? {} : { clusters: [...clusters], ...(isPassword && { isUnstaged: true }) };
 }
 
 /**

@@ -3,8 +3,10 @@
 import { clusterOf } from '../core/cluster-names.ts';
 import type { ClusterName } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
-import { skippedLabel } from './restart-decision.ts';
-import type { DeliveryState } from './state.ts';
+import { clusterKind } from '../ports/other-holders.ts';
+import { uniqueHolders } from './other-holders.ts';
+import { mayRestart, skippedLabel } from './restart-decision.ts';
+import type { DeliveryState, ReaderProgress } from './state.ts';
 import { hasFailure, isUnfinished, isUpToDate } from './state.ts';
 
 type Item = { readonly namespace: string };
@@ -16,25 +18,33 @@ export interface DeliveryStage<State> {
 }
 
 /**
- * Splits a delivery by cluster. There is always at least one stage.
- *
- * A database password is delivered everywhere at once, because the database stops accepting the old one, and a cluster
- * that had to wait would be locked out. `isPassword` marks one that Vault itself sets.
+ * The clusters of a delivery in the order of their turns, or none if they all get the value at once. That is the case
+ * for a password: the database stops accepting the old one, and a cluster that had to wait would be locked out.
  */
+export function clustersInTurn(
+  { readers, databaseUsers, isUnstaged }: DeliveryState,
+  focus: ClusterName | undefined,
+  rolloutOrder: readonly ClusterName[] = [],
+): readonly (ClusterName | undefined)[] {
+  const used = new Set(readers.map(({ namespace }) => clusterOf(namespace) ?? focus));
+  if (used.size < 2 || databaseUsers.length > 0 || isUnstaged === true) return [];
+  // A cluster that was removed from the configuration comes last, so that it doesn't hold up the others.
+  return [...new Set([...rolloutOrder, ...used])].filter((cluster) => used.has(cluster));
+}
+
+/** Splits a delivery by cluster. There is always at least one stage. */
 export function stagesOf<State extends DeliveryState>(
   context: StepContext<State>,
-  isPassword: boolean,
 ): readonly [DeliveryStage<State>, ...DeliveryStage<State>[]] {
   const whole = { cluster: undefined, context };
-  if (context.fleet === undefined || isPassword) return [whole];
-  const { readers, databaseUsers } = context.state;
-  const clusterOfItem = ({ namespace }: Item) => clusterOf(namespace) ?? context.view?.focus;
-  const used = new Set(readers.map(clusterOfItem));
-  if (used.size < 2 || databaseUsers.length > 0) return [whole];
-  // A cluster that was removed from the configuration comes last, so that it doesn't hold up the others.
-  const [first = whole, ...rest] = [...new Set([...context.fleet.clusters, ...used])]
-    .filter((cluster) => used.has(cluster))
-    .map((cluster) => ({ cluster, context: narrow(context, (item) => clusterOfItem(item) === cluster) }));
+  const { fleet, view } = context;
+  if (fleet === undefined) return [whole];
+  const [first = whole, ...rest] = clustersInTurn(context.state, view?.focus, fleet.clusters).map(
+    (cluster) => ({
+      cluster,
+      context: narrow(context, ({ namespace }) => (clusterOf(namespace) ?? view?.focus) === cluster),
+    }),
+  );
   return [first, ...rest];
 }
 
@@ -81,7 +91,7 @@ export async function deliverInStages<State extends DeliveryState>(
     await deliver(context, index === 0);
     const later = stages.slice(index + 1);
     if (later.length === 0) return;
-    if (blocksLaterStages(context.state, context.view?.only)) {
+    if (blocksLaterStages(context.state, isLeftOut(context))) {
       for (const stage of later) holdBack(stage.context, cluster);
       return;
     }
@@ -89,10 +99,17 @@ export async function deliverInStages<State extends DeliveryState>(
   }
 }
 
-/** A stage in which nothing got the value hasn't tested it. That is expected if the user named another cluster. */
-export function blocksLaterStages(state: DeliveryState, only?: ClusterName): boolean {
+/** Whether the user didn't ask for this stage: they named another cluster, or may change nothing in this one. */
+function isLeftOut({ state, view, permissions, actor }: StepContext<DeliveryState>): boolean {
+  const mayChange = ({ namespace }: ReaderProgress): boolean =>
+    permissions.allows(actor, 'sync', { namespace }) || mayRestart(permissions, actor, namespace);
+  return view?.only !== undefined || !state.readers.some(mayChange);
+}
+
+/** A stage in which nothing got the value hasn't tested it. That blocks the later ones unless it `isOptional`. */
+export function blocksLaterStages(state: DeliveryState, isOptional = false): boolean {
   const isUntested = state.readers.length > 0 && !state.readers.some(isUpToDate);
-  return hasFailure(state) || (isUntested && only === undefined);
+  return hasFailure(state) || (isUntested && !isOptional);
 }
 
 function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | undefined): void {
@@ -108,4 +125,21 @@ function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | und
       isUnfinished(each) ? { ...each, state: 'skipped', why: `${skippedLabel(each)}: ${reason}` } : each,
     ),
   });
+}
+
+/**
+ * Reports the clusters that were added to the configuration after the delivery was planned, which only a pod that
+ * took over can see. Nothing was synced there, so the value must not count as verified. Safe to repeat.
+ */
+export function reportAddedClusters(context: StepContext<DeliveryState>): void {
+  const { clusters } = context.cluster.health();
+  // A journal from before `clusters` was configured belongs to the focus of the default view.
+  const focus = context.view?.focus;
+  const { clusters: planned = focus && [focus], others = [] } = context.state;
+  if (clusters === undefined || planned === undefined) return;
+  const why = 'It was added to the configuration after this work began, so Chatelaine hasn’t checked it.';
+  const added = clusters
+    .filter((name) => !planned.includes(name))
+    .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why }) as const);
+  if (added.length > 0) context.show({ others: [...uniqueHolders([...added, ...others])] });
 }

@@ -1,7 +1,13 @@
 /** The progress of a delivery, as journals store it. */
 
 import { z } from 'zod';
-import { formatObjectName, namespaceOf, QualifiedNamespace, ResourceName } from '../core/names.ts';
+import {
+  ClusterName,
+  formatObjectName,
+  namespaceOf,
+  QualifiedNamespace,
+  ResourceName,
+} from '../core/names.ts';
 import { databaseKinds } from '../ports/databases.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 
@@ -128,6 +134,10 @@ export const deliveryFields = {
   consumers: z.array(ConsumerProgress),
   /** Absent if there are none, because earlier releases reject a journal that has this field. */
   others: z.array(OtherHolder).optional(),
+  /** The clusters that the plan covers, in rollout order. Absent if the configuration lists none. */
+  clusters: z.array(ClusterName).optional(),
+  /** Set if another system may stop accepting the old value, so that no cluster can wait for its turn. */
+  isUnstaged: z.literal(true).optional(),
   /** How long External Secrets may take to sync. */
   syncMs: z.number(),
   /** How long each rollout may take. */

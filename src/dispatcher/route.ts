@@ -45,7 +45,8 @@ export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
   const lookups = fleet.mounts
     .filter(({ clusters }) => only === undefined || clusters.includes(only))
     .map((mount) => lookUp(fleet, mount, { ...viewOfMount(mount), ...(only && { only }) }, request));
-  const found = withoutRepeatedRoles(lookups.filter(({ names }) => names.length > 0));
+  const matching = lookups.filter(({ names }) => names.length > 0);
+  const found = withoutRepeatedRoles(inOwnMounts(fleet, matching));
   const unclear = lookups.filter(
     ({ names, error }) => names.length === 0 && error?.code === 'ambiguous-secret',
   );
@@ -108,6 +109,16 @@ function withoutRepeatedRoles(found: readonly Lookup[]): readonly Lookup[] {
   return [...Map.groupBy(found, keyOf).values()].flatMap((same) =>
     same.some(hasPath) ? same.filter(hasPath) : same.slice(0, 1),
   );
+}
+
+/** Keeps each ExternalSecret in the mount that lists it. For a dual login, that is the mount with its metadata. */
+function inOwnMounts(fleet: Fleet, found: readonly Lookup[]): readonly Lookup[] {
+  if (found.length < 2) return found;
+  return found.flatMap((lookup) => {
+    const listed = fleet.viewOf(lookup.view).secretSync.externalSecrets();
+    const names = lookup.names.filter((name) => listed.some((each) => formatObjectName(each) === name));
+    return names.length === 0 ? [] : { ...lookup, names };
+  });
 }
 
 function candidatesOf({ error }: Pick<Lookup, 'error'>): readonly string[] {

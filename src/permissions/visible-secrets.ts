@@ -261,7 +261,15 @@ function findByFullName(
   const makes = (each: SyncedSecret): boolean =>
     withoutCluster(each.namespace) === withoutCluster(objectName.namespace) &&
     each.targetSecret === objectName.name;
-  const found = secretSync.externalSecret(objectName) ?? visible.find(makes);
+  const named = secretSync.externalSecret(objectName);
+  // Threat: a name without a cluster reveals what exists in a cluster that the actor's grants don't cover.
+  const mayKnow = (each: SyncedSecret): boolean =>
+    [permission, 'read' as const].some((may) =>
+      permissions.allows(actor, may, { namespace: each.namespace }),
+    );
+  const found =
+    (named && clusterOf(target) === undefined ? namesakesOf(secretSync, named).find(mayKnow) : named) ??
+    visible.find(makes);
   if (found === undefined)
     throw noSuchSecret(target, similarNames(secretSync, permissions, actor, objectName));
   return found;

@@ -38,6 +38,8 @@ export interface ClusterHealth {
    * that one unreachable cluster doesn't stop work in the others.
    */
   readonly unseen?: readonly ClusterName[];
+  /** In a view of several clusters: all of them, in rollout order. */
+  readonly clusters?: readonly ClusterName[];
   /** The unseen clusters whose caches were never filled. Lists have none of their objects. */
   readonly unloaded?: readonly ClusterName[];
   /**

@@ -14,6 +14,8 @@ export interface Vault {
    * server at another URL, and an installation only holds locks for one server.
    */
   readonly identity: string;
+  /** The `identity` of the Vault's first mount, if this is another one. Database roles are locked under it. */
+  readonly mainIdentity?: string;
 
   /**
    * Returns everything about a secret except its values. Safe to repeat. Throws vault-missing if the path doesn't

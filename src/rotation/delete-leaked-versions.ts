@@ -34,8 +34,9 @@ export async function deleteLeakedVersions(
   const others = await findOtherHoldersOfPath(context, path);
   const metadata = await vault.metadata(path, call);
   const readers = secretSync.readersOf(path);
-  const otherReaders = secretSync.possibleReadersOf(path, 'other-stores');
   const isClusterVisible = isFullyVisible(cluster);
+  // The lookup throws if a cluster can't be seen, which would stop the whole batch. Every version is then kept anyway.
+  const otherReaders = isClusterVisible ? secretSync.possibleReadersOf(path, 'other-stores') : [];
   const consumers = readers.flatMap((reader) =>
     workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
   );

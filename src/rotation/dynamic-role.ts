@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import { namespaceOf, RoleName, VaultMount } from '../core/names.ts';
+import { formatObjectName, namespaceOf, RoleName, VaultMount } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { deliveryFacts } from '../delivery/facts.ts';
 import { timeToVerifyMs } from '../delivery/inventory.ts';
@@ -71,7 +71,8 @@ async function planDynamicRoleRotation(
 export const dynamicRoleRotation = defineRotation({
   applies: ({ secret, properties }) => isDynamicRoleRequested(secret, properties),
   plan: planDynamicRoleRotation,
-  locks: ({ target }) => [`users/${target}`],
+  // Unlike the target, the ExternalSecret has the same name whether or not the user typed its cluster.
+  locks: ({ readers }) => readers.map((reader) => `users/${formatObjectName(reader)}`),
   operation: {
     kind: 'rotate-user',
     state: DynamicRoleState,

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
+import { assertDatabasesVisible } from '../delivery/cluster-refusals.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
 import { timeToVerifyMs } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
@@ -118,9 +119,12 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
   );
   assertNotLockedOut(secret.name, databases, existing);
   const notSetInDatabase = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
+  const readers = context.secretSync.readersOf(path);
+  const declared = readLocations(custom, properties);
+  if (notSetInDatabase.some((name) => existing.includes(name) && !declared.has(name)))
+    assertDatabasesVisible(context, `rotating ${secret.name}`, plan.state.readers);
   assertRotatable({ target: secret.name, properties: notSetInDatabase, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
-  const readers = context.secretSync.readersOf(path);
   const arrival = {
     doing: `rotating ${secret.name}`,
     isLengthChosen: recipeOptions.length !== undefined,

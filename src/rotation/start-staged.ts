@@ -37,7 +37,7 @@ export async function startStaged(
       throw inStage(error, stage);
     }
   }
-  const [first, ...later] = stages;
+  const [first, ...later] = withoutRepeats(context, stages, plans);
   const [work] = plans;
   if (first === undefined || work === undefined) throw new Error('a staged operation needs a stage');
   const state = {
@@ -52,6 +52,26 @@ export async function startStaged(
   return {
     operationCard: await start(context, staged, state, stageLocks(context.vault, first.target, work)),
   };
+}
+
+/**
+ * Leaves out a stage that would change the same path or role as an earlier one, which delivers to both. That happens if
+ * the clusters' ExternalSecrets share some of their paths.
+ */
+function withoutRepeats(
+  context: StagedContext,
+  stages: readonly Stage[],
+  plans: readonly StageWork[],
+): readonly Stage[] {
+  const keys = stages.map(({ view, target }, index) => {
+    const work = plans[index];
+    const locks = work === undefined ? [] : stageLocks(context.inView(view).vault, target, work);
+    return locks
+      .map(({ key }) => key)
+      .toSorted()
+      .join(' ');
+  });
+  return stages.filter((_, index) => keys[index] === '' || keys.indexOf(keys[index] ?? '') === index);
 }
 
 /** Vault's errors name a path, which may be the same in every stage. */

@@ -68,6 +68,7 @@ async function planStaticRoleRotation(
   const recipients = recipientsOfCredentials(context, idleLogin === undefined ? readers : [], role);
   const delivery = await planDelivery(context, recipients, {
     mode,
+    isPassword: true,
     doing,
     regenerate,
     assertAcceptable(plan) {
@@ -115,7 +116,7 @@ export const staticRoleRotation = defineRotation({
     touches: touchedByRole,
     timeToVerifyMs,
     isPending: ({ rotation }) => rotation.state === 'waiting',
-    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }], revokesOldValue: true }),
+    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
   },
 });
 

@@ -2,7 +2,7 @@
 
 import { clusterOf } from '../core/cluster-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import { findDatabaseUsage, planDatabaseUsers } from '../delivery/database-usage.ts';
+import { findDatabaseUsage, passwordKeys, planDatabaseUsers } from '../delivery/database-usage.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
@@ -74,6 +74,7 @@ export async function planSync(
   const current = new Set(secret.readers.filter(isCurrentElsewhere));
   const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeLogin && unverifiedLogin(activeLogin);
+  const databases = await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' });
   const delivery = await planDelivery(
     context,
     {
@@ -89,6 +90,8 @@ export async function planSync(
     {
       mode,
       isOtherLogin: login !== undefined,
+      // Both users of a dual login can log in, so its clusters can take turns.
+      isPassword: databases.hasPassword || (activeLogin === undefined && roles.length > 0),
       maySync: (namespace) => permissions.allows(actor, 'sync', { namespace }),
       doing: `syncing ${secret.name}`,
       regenerate,
@@ -111,7 +114,7 @@ export async function planSync(
   return {
     target: secret.name,
     ...delivery,
-    databaseUsers: await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' }),
+    databaseUsers: databases.users,
     consumers: delivery.consumers.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
     versions: versions.filter(({ isProven }) => !isProven).map(({ path, version }) => ({ path, version })),
     login,
@@ -168,7 +171,7 @@ function unverifiedLogin({ path, active: { key, role }, record }: ActiveLogin): 
   return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
 }
 
-/** Lists the database users that may be missing a version that was never verified. */
+/** Lists the database users that may be missing a version that was never verified, and whether it changed a password. */
 async function planDatabases(
   context: PlanContext,
   { readers }: Secret,
@@ -176,19 +179,21 @@ async function planDatabases(
     versions,
     isRestartForced,
   }: { readonly versions: readonly NewestVersion[]; readonly isRestartForced: boolean },
-): Promise<DatabaseUserProgress[]> {
+): Promise<{ readonly users: DatabaseUserProgress[]; readonly hasPassword: boolean }> {
   const found = await Promise.all(
     versions
       .filter(({ isProven }) => !isProven)
-      .map(async ({ path, seenBefore }) =>
-        planDatabaseUsers(
-          await findDatabaseUsage(context, { readers, path }, context.call),
-          isRestartForced,
-        ).map((each) => {
+      .map(async ({ path, seenBefore, unverified }) => {
+        const usage = await findDatabaseUsage(context, { readers, path }, context.call);
+        const users = planDatabaseUsers(usage, isRestartForced).map((each) => {
           const before = seenBefore.get(databaseUserKey(each));
           return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };
-        }),
-      ),
+        });
+        return {
+          users,
+          hasPassword: passwordKeys(usage).some((key) => unverified?.keys.includes(key) ?? true),
+        };
+      }),
   );
-  return found.flat();
+  return { users: found.flatMap(({ users }) => users), hasPassword: found.some((each) => each.hasPassword) };
 }

@@ -6,9 +6,10 @@ import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
 import { count } from '../core/text.ts';
+import { assertNoBlockedStage } from '../delivery/cluster-refusals.ts';
 import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
 import type { DatabaseUsage } from '../delivery/database-usage.ts';
-import { findDatabaseUsage, isSetInDatabase } from '../delivery/database-usage.ts';
+import { findDatabaseUsage, isSetInDatabase, passwordKeys } from '../delivery/database-usage.ts';
 import { findOtherHolders } from '../delivery/other-holders.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
@@ -18,6 +19,7 @@ import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
+import { readLocations } from './locations.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from './nested-keys.ts';
 import { assertUnprotected } from './protected-keys.ts';
 import type { PathMetadata, VersionPlanWords } from './rate-limit.ts';
@@ -106,9 +108,11 @@ export async function planVersion(context: VersionContext, request: VersionReque
     { ...recipients, databases, holders },
     {
       mode,
+      isPassword: isCheckedElsewhere(properties, databases, metadata.custom),
       doing: `${words.doing} ${target}`,
       regenerate: request.regenerate,
       assertAcceptable(plan) {
+        if (!request.isRestore) assertNoBlockedStage(context, `${words.doing} ${target}`, plan);
         if (!properties.some((name) => isSetInDatabase(name, databases))) return;
         assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
         // An ExternalSecret or database operator that is already failing blocks only the rotation of existing keys. A
@@ -129,6 +133,16 @@ export async function planVersion(context: VersionContext, request: VersionReque
     lastProvenVersion: readVerifiedVersion(metadata.custom),
   };
   return { state, properties, existing, tree, custom: metadata.custom, databases };
+}
+
+/** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */
+function isCheckedElsewhere(
+  keys: readonly PropertyName[],
+  databases: DatabaseUsage,
+  custom: SecretMetadata['custom'],
+): boolean {
+  const locations = readLocations(custom, keys);
+  return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
 }
 
 async function readPath(

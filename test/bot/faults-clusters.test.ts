@@ -148,7 +148,7 @@ describe('a cluster that lacks', () => {
     await expect.poll(status, patiently).toMatch(/In cluster staging, .*External Secrets is not installed/);
   });
 
-  it('the admission policy gets no write', async () => {
+  it('the admission policy gets no write, and the path that it shares is not written either', async () => {
     const world = await start();
     const { faults } = world.staging.kubernetes;
     faults.noAdmissionPolicy = true;
@@ -160,9 +160,10 @@ describe('a cluster that lacks', () => {
         server === 'kubernetes-staging' && method === 'PATCH' && !url.includes('dryRun'),
     );
     expect(writes).toEqual([]);
-    expect(appState(world.production)).toMatchObject(untouched);
+    expect(appState(world.production)).toMatchObject({ version: 7, ...untouched });
     faults.noAdmissionPolicy = false;
-    await expectSyncToFinish(world);
+    await untilSucceeds(world, rotate);
+    expect([appState(world.staging), appState(world.production)]).toMatchObject([delivered, delivered]);
   });
 });
 

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { RoleName, VaultMount } from '../../src/core/names.ts';
+import { isPasswordReplaced } from '../../src/rotation/batch-item.ts';
 import { externalSecret, objectName } from '../support/fake-cluster.ts';
 import { openHouse, shownText } from '../support/house.ts';
+import { addUsersInTurn, logins } from '../support/users-in-turn.ts';
 
 const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
 const copy = { kind: 'Secret', ...objectName('home/copy'), why: 'It is a copy.' };
@@ -20,4 +22,17 @@ test.each([
   house.cluster.unverifiable = holders;
   const card = await house.ask(`secret leaked media/linkding --before ${ago(3)}`);
   expect(shownText(card).includes('the database password of media/linkding')).toBe(isListed);
+});
+
+test.each([
+  ['is replaced if nothing else reads it', [], true],
+  ['is not replaced if something reads it from Vault', [copy], false],
+])('the new password of an idle login %s', async (_, holders, isReplaced) => {
+  const { vault, cluster } = openHouse();
+  addUsersInTurn({ vault, cluster });
+  vault.rotations.set('wallabag-b', '2026-03-01T00:00:00Z');
+  cluster.unverifiable = holders;
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  const context = { vault, cluster, secretSync: cluster, workloads: cluster, call };
+  expect(await isPasswordReplaced(context as never, logins[1].role, '2026-02-01T00:00:00Z')).toBe(isReplaced);
 });

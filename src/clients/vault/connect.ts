@@ -112,9 +112,11 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
   const kv: Kv = { mount, send, clock: connection.clock };
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
+  const server = `${name === undefined ? '' : `${name}:`}${trimSlashes(options.namespace ?? '')}`;
   const vault: Vault = {
     mount,
-    identity: `${name === undefined ? '' : `${name}:`}${trimSlashes(options.namespace ?? '')}|${mount}`,
+    identity: `${server}|${mount}`,
+    ...(mount !== options.mount && { mainIdentity: `${server}|${options.mount}` }),
     metadata: (path, call) => getMetadata(kv, path, call),
     properties: (path, call) => getProperties(kv, path, call),
     versionKeys: (path, version, call) => getVersionKeys(kv, path, version, call),

@@ -47,6 +47,7 @@ function federateCluster(members: Members, primary: Member): Cluster {
         problems: unseen.flatMap((member) => member.problems().map((each) => `${member.name}: ${each}`)),
         externalSecrets: all.reduce((sum, { externalSecrets }) => sum + externalSecrets, 0),
         isUnreachable: all.every(({ isUnreachable }) => isUnreachable) || undefined,
+        clusters: members.all.map(({ name }) => name),
         unseen: unseen.map(({ name }) => name),
         unloaded: unseen.filter((member) => !healthOf(member).ready).map(({ name }) => name),
       };

@@ -1,0 +1,213 @@
+/** Several clusters must not cause a false success, a lock-out, a second write or a leaked name. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { people } from '../../playground/slack/seed.ts';
+import { addLoginsInTurn, setActiveLogin } from '../../playground/stand-in-scene.ts';
+import type { FleetWorld, FleetWorldOptions, MockCluster } from '../support/fleet-world.ts';
+import { appState, startFleetWorld } from '../support/fleet-world.ts';
+import { until } from '../support/until.ts';
+import { ask, nextCard } from './ask.ts';
+
+const rotate = '/secret rotate media/jellyfin api-key';
+
+async function start(options: FleetWorldOptions = {}): Promise<FleetWorld> {
+  const world = await startFleetWorld({ limits: { rolloutSeconds: 2, syncSeconds: 20 }, ...options });
+  onTestFinished(() => world.close());
+  await untilShown(world, '/secret list media', 'staging:media/jellyfin');
+  return world;
+}
+
+async function untilShown(world: FleetWorld, line: string, text: string): Promise<void> {
+  await expect
+    .poll(async () => (await ask(world, line)).text, { timeout: 30_000, interval: 300 })
+    .toContain(text);
+}
+
+function change({ kubernetes }: MockCluster, kind: string, edit: (spec) => void): void {
+  const object = structuredClone(kubernetes.object(kind, 'media', 'jellyfin'));
+  edit(object.spec);
+  kubernetes.put(object);
+}
+
+async function restart(world: FleetWorld, configuration?: object): Promise<void> {
+  const bot = await world.restart(configuration);
+  await until('the bot to be ready', () => bot.problems().length === 0);
+}
+
+/** Adds `media/wiki` to both clusters. Its ExternalSecret reads `data`, and its Deployment uses the whole Secret. */
+async function addWiki(world: FleetWorld, spec: object, pod: object = {}): Promise<void> {
+  const metadata = { namespace: 'media', name: 'wiki' };
+  for (const { kubernetes } of [world.staging, world.production]) {
+    const kv = kubernetes.object('ClusterSecretStore', undefined, 'vault');
+    const vault = { ...kv.spec.provider.vault, path: 'database', version: 'v1' };
+    kubernetes.put({ ...kv, metadata: { name: 'vault-database' }, spec: { provider: { vault } } });
+    kubernetes.put({ apiVersion: 'external-secrets.io/v1', kind: 'ExternalSecret', metadata, spec });
+    const containers = [{ name: 'app', image: 'wiki:1', envFrom: [{ secretRef: { name: 'wiki' } }] }];
+    const template = { metadata: { labels: { app: 'wiki' } }, spec: { containers, ...pod } };
+    kubernetes.put({
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata,
+      spec: { replicas: 1, selector: { matchLabels: { app: 'wiki' } }, template },
+    });
+  }
+  for (const cluster of ['staging', 'production'])
+    await untilShown(world, '/secret uses media/wiki', `Deployment ${cluster}:media/wiki`);
+}
+
+function wikiPassword({ kubernetes }: MockCluster, key: string): string | undefined {
+  return kubernetes.secretValue('media', 'wiki', key);
+}
+
+test('a password that an init container sets reaches production although staging is stuck', async () => {
+  const world = await start();
+  const envFrom = [{ secretRef: { name: 'wiki' } }];
+  await addWiki(
+    world,
+    {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      data: [{ secretKey: 'INIT_POSTGRES_PASS', remoteRef: { key: 'media/preview', property: 'api-key' } }],
+    },
+    { initContainers: [{ name: 'init-db', image: 'ghcr.io/home-operations/postgres-init:17', envFrom }] },
+  );
+  world.staging.kubernetes.faults.stuckRollouts.add('media/wiki');
+  world.production.kubernetes.faults.frozenExternalSecrets.add('media/wiki');
+  await restart(world, { limits: { rolloutSeconds: 2, syncSeconds: 2 } });
+  await untilShown(world, '/secret uses media/wiki', 'Deployment staging:media/wiki');
+  const rotation = await ask(world, '/secret rotate media/wiki api-key');
+  expect(rotation.text).not.toContain('were not synced or restarted');
+
+  world.production.kubernetes.faults.frozenExternalSecrets.clear();
+  await ask(world, '/secret sync media/wiki');
+  expect(appState(world.production, 'wiki').restarts).toBe(1);
+});
+
+test('a static role’s password reaches production although staging is stuck, also in a later sync', async () => {
+  const world = await start();
+  const { database } = world.vault;
+  database.create('wiki', 'wiki');
+  await addWiki(world, {
+    secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault-database' },
+    data: [{ secretKey: 'password', remoteRef: { key: 'static-creds/wiki', property: 'password' } }],
+  });
+  world.staging.kubernetes.faults.stuckRollouts.add('media/wiki');
+  expect((await ask(world, '/secret rotate staging:media/wiki')).text).toContain(
+    'would keep the old password',
+  );
+  await ask(world, '/secret rotate media/wiki');
+  expect(appState(world.production, 'wiki').restarts).toBe(1);
+
+  database.rotate('wiki');
+  await ask(world, '/secret sync media/wiki --restart');
+  expect(database.accepts('wiki', wikiPassword(world.production, 'password'))).toBe(true);
+
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/prowlarr', 'can’t see cluster staging');
+  expect((await ask(world, '/secret rotate media/wiki')).text).toContain('where an app would be locked out');
+});
+
+test('a dual login is switched once, in the mount that has its metadata', async () => {
+  const world = await start({ shape: 'mount-per-cluster' });
+  await addLoginsInTurn(world);
+  const lastRotation = world.vault.database.credentials('wallabag-a')?.['last_vault_rotation'];
+  const known = ['a', '7f3a9c2e', new Date().toISOString(), lastRotation, 'proven'].join('|');
+  await setActiveLogin(world, 'a', 'home/wallabag', { 'chatelaine-login': known });
+  await untilShown(world, '/secret uses home/wallabag', 'Deployment production:home/wallabag');
+  expect((await ask(world, '/secret list home')).text.match(/home\/wallabag/g)).toHaveLength(1);
+
+  expect((await ask(world, '/secret sync home/wallabag --restart')).state).toBe('success');
+  expect((await ask(world, '/secret rotate home/wallabag')).state).toBe('success');
+  expect(world.kubernetes.secretValue('home', 'wallabag', 'username')).toBe('wallabag_b');
+});
+
+test('an undeclared key isn’t rotated while a cluster that reads it is unreachable', async () => {
+  const world = await start();
+  await fetch(`${world.vault.url}/v1/kv/metadata/media/jellyfin`, {
+    method: 'POST',
+    headers: { 'x-vault-token': world.vault.rootToken },
+    body: '{"custom_metadata":{"owner":"media"}}',
+  });
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/prowlarr', 'can’t see cluster staging');
+  const answer = await ask(world, `${rotate} --location vault-only`);
+  expect(answer.text).toContain('whether a database there uses this value');
+  expect(appState(world.production).version).toBe(7);
+});
+
+test('a rotation that is resumed after a cluster was added is not verified there', async () => {
+  const world = await start();
+  const grants = [{ to: ['*'], may: ['read', 'rotate', 'sync'], namespaces: ['*'] }];
+  await restart(world, { clusters: undefined, grants, limits: { rolloutSeconds: 60 } });
+  const { faults } = world.kubernetes;
+  faults.stuckRollouts.add('media/jellyfin');
+  const result = nextCard(world, { about: 'api-key' });
+  void ask(world, rotate).catch(() => undefined);
+  await until('the restart', () => appState(world.production).restarts === 1);
+  await restart(world, { grants: grants.map((grant) => ({ ...grant, clusters: ['*'] })) });
+  faults.stuckRollouts.clear();
+  const resumed = await result('the resumed rotation');
+  expect(resumed.state, resumed.text).toBe('warning');
+  expect(resumed.text).toContain('cluster staging');
+
+  await untilShown(world, '/secret status media/jellyfin', 'Deployment staging:media/jellyfin');
+  expect((await ask(world, '/secret sync media/jellyfin')).state).toBe('success');
+  expect(appState(world.staging)).toMatchObject({ synced: true, restarts: 1 });
+});
+
+test('a grant for production syncs there, and reveals no name in staging', async () => {
+  const may = ['read', 'sync'];
+  const grants = [
+    { to: [people.admin], may: [...may, 'rotate'], namespaces: ['*'], clusters: ['*'] },
+    { to: [people.requester], may, namespaces: ['*'] },
+  ];
+  const world = await start({ configuration: { grants } });
+  const as = people.requester;
+  const replyFor = async (name: string) => {
+    const { text } = await ask(world, `/secret status media/${name}`, { as });
+    return /there is no secret of that name/i.test(text) && !text.includes('staging');
+  };
+  expect([await replyFor('preview'), await replyFor('nothing')]).toEqual([true, true]);
+
+  await ask(world, '/secret rotate staging:media/jellyfin api-key');
+  expect(appState(world.production).synced).toBe(false);
+  await ask(world, '/secret sync media/jellyfin', { as });
+  expect(appState(world.production).synced).toBe(true);
+});
+
+test('a path is written once if the clusters’ ExternalSecrets share only some paths', async () => {
+  const world = await start({ limits: { pauseSeconds: 0 } });
+  change(world.staging, 'ExternalSecret', ({ data }) =>
+    data.push({ secretKey: 'radarr', remoteRef: { key: 'radarr', property: 'RADARR_API_KEY' } }),
+  );
+  await untilShown(world, '/secret status media/jellyfin', 'its own value');
+  expect((await ask(world, rotate)).state).toBe('success');
+  const once = { version: 8, synced: true, restarts: 1 };
+  expect([appState(world.staging), appState(world.production)]).toEqual([once, once]);
+});
+
+test('a freeze of production stops a staged rotation before it writes there', async () => {
+  const world = await start({ shape: 'vault-per-cluster' });
+  const before = appState(world.production);
+  await ask(world, '/secret freeze production: --reason audit');
+  const answer = await ask(world, rotate, { about: 'audit' });
+  expect(answer.state).toBe('warning');
+  expect(appState(world.production)).toEqual(before);
+});
+
+test('a leak keeps the old versions and goes on if a cluster disappears before the deletion', async () => {
+  const world = await start();
+  const { faults } = world.kubernetes;
+  faults.frozenExternalSecrets.add('media/jellyfin');
+  const result = nextCard(world, { about: 'leaked value' });
+  void ask(world, '/secret leaked media/jellyfin,media/prowlarr --confirm').catch(() => undefined);
+  const annotations = () =>
+    world.kubernetes.object('ExternalSecret', 'media', 'jellyfin')?.metadata.annotations;
+  await until('production’s turn', () => annotations()?.['force-sync'] !== undefined);
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/sonarr', 'can’t see cluster staging');
+  faults.frozenExternalSecrets.clear();
+  const leak = await result('the result of the batch');
+  expect(leak.text).toContain('media/prowlarr: Couldn’t verify the new value in cluster staging');
+  expect(leak.text).toMatch(/Kept .* of kv\/media\/jellyfin/);
+  expect(world.transcript.filter(({ url }) => url.includes('/kv/delete/'))).toEqual([]);
+});

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest';
+import { ChatelaineError } from '../../../src/core/errors.ts';
+import { federate } from '../../../src/integrations/fleet/federate.ts';
+import { externalSecret, FakeCluster, workload } from '../../support/fake-cluster.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+const path = 'media/jellyfin' as never;
+const locations = { secrets: [], paths: [path] };
+
+function open(focus?: string) {
+  const [staging, production] = [new FakeCluster(), new FakeCluster()];
+  const portsOf = (cluster: FakeCluster) => {
+    cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key']));
+    cluster.run(workload('media/jellyfin'));
+    return { cluster, secretSync: cluster, workloads: cluster, databases: cluster, deployer: {} };
+  };
+  const clusters = new Map(Object.entries({ staging: portsOf(staging), production: portsOf(production) }));
+  return { staging, production, ...federate(clusters as never, focus as never) };
+}
+
+function failure(code: 'kubernetes-unreachable' | 'cache-not-ready'): ChatelaineError {
+  return new ChatelaineError({ code, doing: 'listing', wrong: 'no response', state: '', next: '' });
+}
+
+test('a cluster with a broken watch counts as a holder, and makes the possible readers unknown', async () => {
+  const { staging, workloads, secretSync, cluster } = open();
+  expect(await workloads.otherHolders(locations, call)).toEqual([]);
+  staging.problems = ['the watch is broken'];
+  expect(cluster.health().unseen).toEqual(['staging']);
+  expect(await workloads.otherHolders(locations, call)).toMatchObject([{ kind: 'cluster', name: 'staging' }]);
+  expect(() => secretSync.possibleReadersOf(path)).toThrow('can’t see cluster staging');
+});
+
+test('a cluster that fails during the search counts as a holder', async () => {
+  const { staging, workloads } = open();
+  staging.otherHolders = () => Promise.reject(failure('kubernetes-unreachable'));
+  expect(await workloads.otherHolders(locations, call)).toMatchObject([{ kind: 'cluster', name: 'staging' }]);
+});
+
+test.each([
+  ['is still loading', { ready: false, problems: [] }],
+  ['lacks External Secrets', { ready: true, problems: [], unsupported: { wrong: 'it is not installed' } }],
+])('a cluster that %s is unseen', (_, health) => {
+  const { staging, cluster } = open();
+  staging.health = () => ({ externalSecrets: 0, ...health });
+  expect(cluster.health().unseen).toEqual(['staging']);
+});
+
+test('a cluster that is not loaded is left out of a list, unless it is the focus', () => {
+  const readersWith = (focus?: string) => {
+    const { staging, secretSync } = open(focus);
+    staging.readersOf = () => {
+      throw failure('cache-not-ready');
+    };
+    return secretSync.readersOf(path);
+  };
+  expect(readersWith()).toMatchObject([{ namespace: 'production:media' }]);
+  expect(() => readersWith('staging')).toThrow('in cluster staging');
+});
+
+test('a restart never goes to a guessed cluster', async () => {
+  const { staging, production, workloads } = open();
+  await expect(workloads.restart(workload('media/jellyfin'), 'mark', call)).rejects.toMatchObject({
+    code: 'config-invalid',
+  });
+  expect([...staging.restarted, ...production.restarted]).toEqual([]);
+});

@@ -136,6 +136,7 @@ async function startPage(
     store: parts.requestStore,
     handlers: parts.valueHandlers,
     commandNames,
+    vaultProduct: parts.vault.product,
     clock,
     log,
   });

@@ -79,7 +79,7 @@ test('finds a second entry for one Vault, and a store of a Vault that its cluste
     clusters: [world.clusterEntries[0], { name: 'production', local: true, vaults: ['production', 'again'] }],
   });
   expect(errorsIn(findings, 'staging')).toEqual([
-    expect.stringContaining('the URL of Vault production, which this cluster doesn’t list'),
+    expect.stringContaining('Vault production, which isn’t configured for this cluster'),
   ]);
   expect(findings.filter(({ vault }) => vault === 'again').map(({ what }) => what)).toEqual([
     'again and staging are the same Vault, so again isn’t used',

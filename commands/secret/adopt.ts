@@ -12,7 +12,7 @@ import { startProposal } from '../../src/proposals/propose.ts';
 
 export const adopt = defineCommand({
   name: 'secret adopt',
-  notDone: (target) => `Couldn’t adopt the password in ${target}`,
+  notDone: (target) => `Couldn’t link ${target} to a database`,
   summary: 'Make a database read its password from a secret',
   details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. If the Vault database secrets engine manages the password, use --overlap to set up rotation without downtime instead.`,
   examples: [

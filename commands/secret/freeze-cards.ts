@@ -79,7 +79,7 @@ export function frozenCard(
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     details: [
-      'Running operations stop before their next change, within about a second, and report which steps they completed.',
+      'Within about a second, running operations stop making changes and report which steps they completed.',
       'Alerts and verification continue, and External Secrets keeps syncing.',
     ],
   };

@@ -70,7 +70,7 @@ export async function saveRolePolicy(
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `setting the location of the password for ${name}`,
-      wrong: 'Vault manages this database password, so its location is already known',
+      wrong: 'Vault manages this database password, so --location doesn’t apply',
       state: 'Nothing changed.',
       next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} every 90d --auto`)}.`,
     });
@@ -141,8 +141,8 @@ function notAutomaticError(
   const { wrong, next } =
     kept === undefined
       ? {
-          wrong: `${properties.join(', ')} has not been confirmed as Vault-only yet`,
-          next: say`To confirm it, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
+          wrong: `${properties.join(', ')} may also be stored outside Vault`,
+          next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
           wrong: `a database would keep the old ${kept}`,

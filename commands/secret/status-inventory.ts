@@ -148,7 +148,7 @@ async function databaseHolders(
       name: `${server} user ${user}`,
       namespace,
       state: 'unverifiable',
-      why: 'the newest version hasn’t been verified in the database. A sync checks it',
+      why: 'the newest version hasn’t been verified in the database. Run a sync to check it',
     }));
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;

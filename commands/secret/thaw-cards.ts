@@ -39,7 +39,7 @@ export function clearedCard(rejected: RejectedRecord): Card {
     ],
     details: [
       `The unsigned text is kept in the annotations of the Lease ${rejected.lease.name}.`,
-      'Unless an older version wrote it, find out who did: only the bot should write Leases in its namespace.',
+      'If it didn’t come from an older release, find out who wrote it. Only the bot should write Leases in its namespace.',
     ],
   };
 }

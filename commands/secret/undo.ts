@@ -163,7 +163,7 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
       say`Check the secret with ${suggest(`/secret status ${target}`)}.`,
     );
   const lines = [
-    'Its message will update in a few seconds. If the new version is already in Vault, it is still delivered.',
+    'Its message will update in a few seconds. If the rollback was already written to Vault, it will still be synced.',
   ];
   return { card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines } };
 }
@@ -188,7 +188,7 @@ function ambiguousUndoError(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `rolling back ${target}`,
-    wrong: 'it has both values in Vault and a database login',
+    wrong: 'it contains both KV values and a database login',
     state: 'Nothing changed.',
     next: say`To roll back the login, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the values, add \`--version N\`.`,
   });
@@ -210,7 +210,7 @@ function findVersion(
   const history = say`To list the versions, run ${suggest(`/secret history ${target}`)}.`;
   if (found !== undefined) {
     // Earlier releases deleted leaked versions without marking them.
-    const [warning = 'If it was deleted after a leak, don’t restore it.'] = leakWarnings(
+    const [warning = 'Don’t restore it if it was deleted because of a leak.'] = leakWarnings(
       custom,
       found.version,
     );

@@ -45,7 +45,8 @@ function requestCard(state: AccessState): Card {
   };
 }
 
-const unknownLogin = 'Someone logged in to this role while the request was open, and Vault doesn’t say who.';
+const unknownLogin =
+  'Someone logged in with this role while the request was open, but Vault doesn’t report who.';
 
 type Fields = Card['fields'];
 
@@ -114,7 +115,7 @@ function activeCard(state: AccessState, fields: Fields): Card {
     const why =
       fetchUntil === undefined
         ? `No approval was seen. ${unknownLogin}`
-        : 'Several people logged in at about the same time, and Vault doesn’t say which login is whose. At least one has ended, and at least one is still open.';
+        : 'Several people logged in at about the same time, and Vault doesn’t report which session belongs to whom. Some of those sessions have ended, and others are still active.';
     return {
       state: 'warning',
       title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
@@ -165,11 +166,11 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
       return login === undefined
         ? {
             title: ` may have used ${name}, but has no open login from this request`,
-            line: `The approval is gone from Vault, and no login was seen. It expired, was withdrawn, or was used for a login that has already ended. ${again}`,
+            line: `The approval no longer exists in Vault, and no login was detected. The approval may have expired, been withdrawn, or been used for a session that has already ended. ${again}`,
           }
         : {
             title: ` no longer has access to ${name}`,
-            line: 'Vault has revoked the login, and removes the credentials that were fetched with it.',
+            line: 'Vault has revoked the login, and will remove any credentials that were issued to it.',
           };
     case 'not used':
       return {

@@ -247,10 +247,10 @@ function checkCoverage(
     if (paths !== undefined || foreign.length === 0) return [];
     return [
       findings.warning(
-        `${key} has no paths, so it can’t change some secrets that its namespaces read`,
+        `${key} has no paths, so it doesn’t allow changes to some of the secrets in its namespaces`,
         `${listSome(foreign, 5)}: ${whyNotCovered(deployer)}`,
         [
-          'To allow changes to these paths, which affects everything that reads them, list all paths in the grant: ',
+          'Changing these paths affects everything that reads them. To allow it anyway, list the paths in the grant: ',
           { code: pathsToPaste([...own, ...foreign]) },
         ],
       ),

@@ -88,11 +88,13 @@ function secretProblems(configuration: Configuration, environment: Environment):
   return namedSecrets(configuration).flatMap(([key, source]) => {
     if (source === undefined) return [];
     const empty =
-      'env' in source ? 'names a variable that is empty or not set' : 'names a file that is empty';
+      'env' in source
+        ? 'refers to an environment variable that is empty or not set'
+        : 'refers to an empty file';
     try {
       return readSecret(source, environment) === '' ? [{ key, wrong: empty }] : [];
     } catch (error) {
-      return [{ key, wrong: `names a file that can’t be read: ${describeReadError(error)}` }];
+      return [{ key, wrong: `refers to a file that can’t be read: ${describeReadError(error)}` }];
     }
   });
 }

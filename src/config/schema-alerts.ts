@@ -35,7 +35,7 @@ export const AlertsSection = z.strictObject({
         .default(5)
         .meta({ description: 'Hour at which the window closes. No rotation starts after it.' }),
     })
-    .refine(({ from, to }) => from < to, 'must have a from that is earlier than its to')
+    .refine(({ from, to }) => from < to, 'must have `from` earlier than `to`')
     .prefault({})
     .meta({
       description:

@@ -38,7 +38,7 @@ export const VaultSection = z.strictObject({
     description: 'Mount path of the KV v2 secrets engine',
   }),
   otherMounts: z.array(VaultMount).max(20).default([]).meta({
-    description: 'Mount paths of further KV v2 secrets engines in this Vault',
+    description: 'Mount paths of additional KV v2 secrets engines in this Vault',
   }),
   people: z.record(slackUserId, RoleName).default({}).meta({
     description: 'Maps Slack user IDs to Vault usernames, for the people who can use `/secret lease`',
@@ -115,4 +115,4 @@ export const VaultsSection = z
   )
   .max(100)
   .default([])
-  .meta({ description: 'Further Vaults, each with the same keys as `vault`. See docs/clusters.md.' });
+  .meta({ description: 'Additional Vaults, each with the same keys as `vault`. See docs/clusters.md.' });

@@ -143,7 +143,7 @@ export function shareRefusal(): Card {
         ' for both steps.',
       ],
       ['Only enter unseal keys at the prompt of the command shown by ', { command: '/vault unseal' }, '.'],
-      'If it wasn’t an unseal key: Chatelaine rejects any random-looking text of 43 characters or more.',
+      'If this wasn’t an unseal key, it was rejected because Chatelaine refuses any random-looking text of 43 characters or more.',
     ],
   };
 }

@@ -110,7 +110,7 @@ function parseDate(text: string): Parsed<TypedTime> {
   const at = Date.parse(`${date}T${isoTime(time, zone)}`);
   // `Date.parse` turns February 30 into a day in March.
   return Number.isNaN(at) || new Date(date).getUTCDate() !== Number(day)
-    ? { problem: 'is not a date that exists' }
+    ? { problem: 'is not a valid calendar date' }
     : { resolve: () => at };
 }
 

@@ -20,7 +20,7 @@ export function commandFor(product: VaultProduct | undefined, command: string): 
 const codeInText = new RegExp(`${quotation.source}|\`([^\`]+)\``, 'g');
 
 /** Translates the code between backticks, except inside quotations. */
-function wordsFor(product: VaultProduct | undefined, words: string): string {
+export function wordsFor(product: VaultProduct | undefined, words: string): string {
   return words.replace(codeInText, (found, code?: string) =>
     code === undefined ? found : `\`${commandFor(product, code)}\``,
   );

@@ -33,7 +33,7 @@ export async function fetchPolicyStatuses(
     ),
   );
   return (kind, namespace) =>
-    statuses.get(keyOf(kind, namespace)) ?? { state: 'unknown', why: 'it was not asked for' };
+    statuses.get(keyOf(kind, namespace)) ?? { state: 'unknown', why: 'the admission policy was not checked' };
 }
 
 export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKind {

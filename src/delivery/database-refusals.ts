@@ -62,7 +62,7 @@ export function assertNotLockedOut(
   if (initialOnly !== undefined) {
     throw refuse(
       `the database server only reads \`${initialOnly}\` from its Secret when it is first initialized`,
-      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. For the root password with mariadb-operator 26.6 or later, just enter it, and the operator applies it.`,
+      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. With mariadb-operator 26.6 or later, you only need to enter a new root password, because the operator updates the database.`,
     );
   }
 }

@@ -112,7 +112,7 @@ function settlePossibleConsumers(
     [databases.users, databases.atStart.ofApps, databases.atStart.ofServers].some(({ length }) => length > 0);
   if (mode === 'all' || isPassword) return { consumers: [...consumers, ...possibleConsumers], others };
   const holders = possibleConsumers.map(({ workload: { kind, namespace, name }, reader }): OtherHolder => {
-    const why = `Chatelaine doesn’t restart it, because it can’t tell whether the keys that it uses from Secret ${reader.targetSecret} change. If they do, restart it.`;
+    const why = `Chatelaine can’t tell whether this change affects the keys that the workload uses from Secret ${reader.targetSecret}, so it won’t restart the workload. If those keys change, restart it yourself.`;
     return { kind, namespace, name, state: 'unverifiable', why };
   });
   return { consumers, others: [...others, ...uniqueHolders(holders)] };
@@ -133,7 +133,7 @@ function planReader(
 function holdBackUnnamed({ view }: PlanContext, reader: ReaderProgress): ReaderProgress {
   const only = view?.only;
   if (only === undefined || reader.state === 'skipped' || clusterOf(reader.namespace) === only) return reader;
-  const why = `sync not requested: the command names only cluster ${only}`;
+  const why = `sync not requested: the command was limited to cluster ${only}`;
   return { ...reader, state: 'skipped', why, isHeldBack: true };
 }
 

@@ -84,7 +84,7 @@ function wouldRegenerate(
     wrong: `the sync would also replace generated values in ${all.join(', ')}`,
     state: `${lossWarning(conflicts)} Nothing was changed.`,
     next: isAllowed
-      ? `To keep them, ${separateAdvice}. To replace them too, run the command for this secret with \`--regenerate\`.`
+      ? `To keep them, ${separateAdvice}. To replace them as well, run the command again for this secret with \`--regenerate\`.`
       : `You don't have permission to rotate those values. Ask an admin to ${separateAdvice}.`,
     ...(isAllowed ? { argument: 'regenerate' } : {}),
   });

@@ -114,7 +114,7 @@ export function blocksLaterStages(state: DeliveryState, isOptional = false): boo
 
 function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | undefined): void {
   const { readers, consumers } = context.state;
-  const reason = `cluster ${failed} comes first, and didn’t finish`;
+  const reason = `the rollout didn’t finish in cluster ${failed}, which is updated first`;
   context.show({
     readers: readers.map((each) =>
       isUnfinished(each)

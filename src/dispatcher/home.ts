@@ -280,7 +280,7 @@ export class HomePages implements Homes {
         {
           state: 'warning',
           title: 'All secret changes are frozen',
-          lines: ['The freeze record can’t be read, so everything counts as frozen.'],
+          lines: ['The freeze record can’t be read, so all secrets are treated as frozen.'],
         },
       ];
     // Show the start time instead of a duration, which would change the page constantly.

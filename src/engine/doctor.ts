@@ -48,7 +48,7 @@ export function createStoredRecordInspector(
     const known = checks.find(({ role }) => role === records.roleOf(lease));
     if (known !== undefined) return known.check(records, lease);
     const problem = records.isSigned(lease) ? 'unreadable' : 'unsigned';
-    return { lease, problem, reason: 'holds a kind of record that this release doesn’t know' };
+    return { lease, problem, reason: 'contains a record type that this release doesn’t support' };
   }
 
   return {
@@ -73,10 +73,10 @@ function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
   if (unsigned === undefined)
     return findings.ok('records in Leases are signed', 'all with this installation’s keys');
   return findings.error(
-    'Leases hold records that this bot did not sign; they are not trusted, and a freeze among them stops every write',
+    'some Leases contain records that this bot didn’t sign. They aren’t trusted, and an unsigned freeze record blocks all changes',
     listSome(unsigned.map(({ lease }) => lease.name)),
     [
-      'An older release left them, a signing key was removed too early, or someone else can write Leases there. To review them, run ',
+      'This happens after an upgrade from an older release, if a signing key was removed too early, or if someone else can write Leases in the bot’s namespace. To review the records, run ',
       { code: 'chatelaine migrate' },
       '.',
     ],
@@ -85,7 +85,7 @@ function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
 
 function unreadableFinding(unreadable: readonly Problem[]): Finding {
   return findings.error(
-    'Leases hold signed records that this release can’t read; they are kept, and block the actions that depend on them',
+    'some Leases contain signed records that this release can’t read, so the actions that depend on them are blocked',
     listSome(
       unreadable.map(({ lease, reason }) => `${lease.name} ${reason}`),
       maxListed,

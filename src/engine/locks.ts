@@ -149,7 +149,7 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
 function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);
   if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
-  return `The bot pod that runs that operation hasn’t reported for ${describeDuration(silent)}. Any running pod resumes it automatically. If no pod is running, start one. As a last resort, delete the Lease ${journal.name}.`;
+  return `The bot pod that is running that operation has been unresponsive for ${describeDuration(silent)}. Another pod will resume it automatically. If no pod is running, start one. As a last resort, delete the Lease ${journal.name}.`;
 }
 
 /** Releases the locks that this operation holds, and no others. Safe to repeat. */

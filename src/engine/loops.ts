@@ -11,13 +11,13 @@ import { describeDuration } from '../core/time.ts';
 
 /** A background task that runs until its signal aborts. */
 export interface Loop {
-  /** Shown to users, for example "the watch for seals". */
+  /** Shown to users, for example "seal monitoring". */
   readonly name: string;
   run(signal: AbortSignal): Promise<void>;
 }
 
 export interface LeaderTask {
-  /** Shown to users, for example "the reminders of rotations". */
+  /** Shown to users, for example "sending rotation reminders". */
   readonly name: string;
   readonly everyMs: number;
   /** The timeout of each run. */

@@ -82,10 +82,10 @@ export function whyNotResumable(
 ): string | undefined {
   if (kind === requestKind) return undefined;
   const operation = operations.find((each) => each.kind === kind);
-  if (operation === undefined) return 'holds a kind of operation that this release doesn’t know';
+  if (operation === undefined) return 'contains an operation type that this release doesn’t support';
   return safeParseStored(operation.state, state).success
     ? undefined
-    : 'holds an operation whose state this release can’t read';
+    : 'contains an operation that this release can’t read';
 }
 
 export interface OperationEnd extends Pick<OperationStatus, 'maySee'> {
@@ -156,7 +156,7 @@ export function takenOverTooOften(times: number) {
   return {
     code: 'internal',
     doing: 'resuming the operation',
-    wrong: `the bot pods working on it stopped or lost its lease more than ${times} times`,
+    wrong: `it was interrupted more than ${times} times, because bot pods stopped or lost the operation’s Lease`,
     state: 'The operation was abandoned. Completed steps were not undone.',
     next: 'Try again. If it fails again, search the bot’s logs for the request ID.',
   } as const;

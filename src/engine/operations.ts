@@ -322,7 +322,7 @@ function unreadableJournal(wrong: string): ChatelaineError {
     doing: 'resuming an operation',
     wrong,
     state: 'The operation was left unchanged.',
-    next: 'A bot pod of the release that started it can resume it.',
+    next: 'To resume it, run the Chatelaine release that started it.',
   });
 }
 
@@ -398,7 +398,7 @@ function stoppingError(isBotPod: boolean): ChatelaineError {
     wrong: isBotPod ? 'this bot pod is shutting down' : 'the command was interrupted',
     state: 'Its progress is saved.',
     next: isBotPod
-      ? 'Another pod will resume the work, or this one after it restarts.'
+      ? 'The work will resume on another pod, or when this pod restarts.'
       : 'A bot pod will resume the work.',
     outcomeUnknown: true,
   });

@@ -66,9 +66,9 @@ const replacedAnnotation = 'chatelaine.dev/replaced-record';
 
 const maxReplacedLength = 100_000;
 
-const notSigned = 'is not signed with a key of this installation';
+const notSigned = 'isn’t signed with any of the configured signing keys';
 
-const signedByTerminal = 'was signed by a terminal on behalf of someone else';
+const signedByTerminal = 'was signed with a terminal key on behalf of another user';
 
 /** Returns the labels for a Lease that holds no record. */
 export function labelsFor(role: string): Readonly<Record<string, string>> {
@@ -151,9 +151,9 @@ export class RecordStore {
     if (!isTrustedSigner && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
     const { format, content } = parseRecordText(text);
     if (format > newestFormat(kind))
-      return reject('unreadable', `has format ${format}, which needs a newer release`);
+      return reject('unreadable', `uses format version ${format}, which requires a newer release`);
     const parsed = safeParseStored(kind.schema, content);
-    if (!parsed.success) return reject('unreadable', 'has content that this release can’t read');
+    if (!parsed.success) return reject('unreadable', 'contains data that this release can’t read');
     if (isTrustedSigner || maySign(kind, parsed.data, signer)) return { lease, record: parsed.data };
     return reject('unsigned', signedByTerminal);
   }
@@ -286,7 +286,7 @@ function notSignable(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'record-rejected',
     doing: `writing the Lease ${name}`,
-    wrong: 'a terminal can only sign its own requests',
+    wrong: 'a terminal key can’t sign a request for another user',
     state: 'Nothing was changed.',
     next: 'Run the command in Slack.',
   });

@@ -36,7 +36,7 @@ const defaultIntervalMs = 3_000;
 export function announceFreezes(options: AnnounceOptions): Loop {
   const announcements = new Announcements(options.records);
   return everyWhileLeading(options, {
-    name: 'the announcement of freezes',
+    name: 'announcing freezes',
     everyMs: options.freezeMs ?? defaultIntervalMs,
     timeoutMs: 60_000,
     isLeader: () => options.role() === 'leader',

@@ -38,7 +38,7 @@ export function thawedCard(thawed: Thawed | undefined): Card {
     return {
       state: 'success',
       title: 'This freeze has ended',
-      lines: ['There is no longer a record of who ended it.'],
+      lines: ['The record of who lifted it is no longer available.'],
     };
   }
   const { freeze, by, at } = thawed;

@@ -11,7 +11,7 @@ import type { BlockingFreeze } from './state.ts';
 import { Freeze } from './state.ts';
 
 export function describeUnreadable(rejected: RejectedRecord): string {
-  return `${describeRejected(rejected)}, so everything counts as frozen`;
+  return `${describeRejected(rejected)}, so all secrets are treated as frozen`;
 }
 
 /** Explains how to lift the global freeze that a rejected record causes. */
@@ -59,7 +59,7 @@ function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
     permitted.text === ''
-      ? 'No grant gives the `thaw` permission for it. Ask an admin to add one to the configuration.'
+      ? 'No one has permission to lift it. Ask an admin to add a grant with the `thaw` permission to the configuration.'
       : say`It can be lifted by ${permitted} with ${commandExample(`/${command}`)}`;
   return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

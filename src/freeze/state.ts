@@ -8,7 +8,7 @@ import type { RejectedRecord } from '../engine/rejected-record.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import { blocks, FreezeScope, isAnythingInCluster } from '../permissions/freeze-scope.ts';
 
-/** The Lease's record is unsigned or unreadable, so everything counts as frozen. */
+/** The Lease's record is unsigned or unreadable, so all secrets are treated as frozen. */
 export interface UnreadableFreezes {
   readonly unreadable: true;
   readonly rejected: RejectedRecord;

@@ -38,6 +38,6 @@ export function duplicateCard({ number, since }: PublishableIncident, action: Ac
     title: 'Duplicate alert: you can ignore this message',
     lines: ['Another message in this channel tracks the same incident and is kept up to date.'],
     actions: [action],
-    details: [[`This copy was incident ${number}, open since `, { time: since }, '.']],
+    details: [[`This duplicate was incident ${number}, open since `, { time: since }, '.']],
   };
 }

@@ -27,7 +27,7 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
       title: `Cluster ${cluster} is unavailable`,
       lines: [
         ['Chatelaine hasn’t been able to watch it since ', { time: since }, `: ${why}.`],
-        'Until it is back, changes can’t be verified there, its failing ExternalSecrets aren’t reported, and scheduled rotations are paused for the Vault mounts that it uses.',
+        'Until the cluster is available again, Chatelaine can’t verify changes or report failing ExternalSecrets there. Scheduled rotations are paused for the Vault mounts that it uses.',
       ],
       actions: [doctorAction],
     };

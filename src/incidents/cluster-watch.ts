@@ -36,7 +36,7 @@ export function unavailableClusters(views: readonly Pick<Cluster, 'health'>[]): 
       const { unseen = [], problems } = view.health();
       return unseen.map((name) => {
         const problem = problems.find((each) => each.startsWith(`${name}: `));
-        return [name, problem?.slice(name.length + 2) ?? 'its objects are not loaded'] as const;
+        return [name, problem?.slice(name.length + 2) ?? 'its resources haven’t been loaded'] as const;
       });
     }),
   );
@@ -75,7 +75,7 @@ export class ClusterWatch {
   loops(): readonly Loop[] {
     return [
       everyWhileLeading(this.#options, {
-        name: 'the watch for unavailable clusters',
+        name: 'cluster monitoring',
         everyMs: Math.min(maxPollMs, this.#options.graceMs / 4),
         timeoutMs: maxPollMs,
         isLeader: () => this.#incidents.isLeader(),
@@ -84,7 +84,7 @@ export class ClusterWatch {
           this.#outages = new Map();
         },
       }),
-      ...this.#incidents.loops('alerts about clusters'),
+      ...this.#incidents.loops('cluster alerts'),
     ];
   }
 

@@ -104,7 +104,7 @@ function otherCauseCard(incident: FailureIncident): Card {
   return {
     state: 'warning',
     title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, now for a different reason`,
-    lines: [`The earlier error was “${says}”. The new error may be hiding it.`],
+    lines: [`The earlier error was “${says}”. That problem may still exist.`],
     actions: [only === undefined ? listFailingAction : { label: 'Status', command: `secret status ${only}` }],
     details: [...(only === undefined ? [memberLine(incident)] : []), `Failure ${number}.`],
   };

@@ -86,7 +86,7 @@ export class FailureWatch {
   loops(): readonly Loop[] {
     return [
       everyWhileLeading(this.#options, {
-        name: 'the watch for failing ExternalSecrets',
+        name: 'ExternalSecret monitoring',
         everyMs: Math.min(maxPollMs, this.#options.graceMs / 4),
         timeoutMs: checkTimeoutMs,
         isLeader: () => this.#incidents.isLeader(),
@@ -95,7 +95,7 @@ export class FailureWatch {
           this.#failing = undefined;
         },
       }),
-      ...this.#incidents.loops('alerts about failing ExternalSecrets'),
+      ...this.#incidents.loops('ExternalSecret alerts'),
     ];
   }
 

@@ -86,11 +86,11 @@ export class IncidentStore<S extends Incidents> {
     });
   }
 
-  /** `what` names the loops, for example "alerts about seals". */
+  /** `what` names the loops, for example "seal alerts". */
   loops(what: string): readonly Loop[] {
     return [
-      { name: `the publishing of ${what}`, run: (signal) => this.#publishLoop(signal) },
-      { name: `the saving of ${what}`, run: (signal) => this.#saveLoop(signal) },
+      { name: `posting ${what}`, run: (signal) => this.#publishLoop(signal) },
+      { name: `saving ${what}`, run: (signal) => this.#saveLoop(signal) },
     ];
   }
 
@@ -181,7 +181,7 @@ export class IncidentStore<S extends Incidents> {
         if (!isRecoverable(error, { signal })) throw error;
         if (this.#publishProblem === undefined)
           log.warn({ code: error.code, reason: error.wrong }, 'an alert could not be posted yet');
-        this.#publishProblem = `an alert waits to be sent: ${error.wrong}`;
+        this.#publishProblem = `an alert hasn’t been sent yet: ${error.wrong}`;
         await clock.sleep(backoff(retryBackoff, retry), signal).catch(() => undefined);
         retry += 1;
       }

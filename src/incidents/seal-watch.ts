@@ -84,9 +84,9 @@ export class SealWatch {
 
   loops(): readonly Loop[] {
     return [
-      { name: 'the watch for seals', run: (signal) => this.#poll(signal) },
-      ...this.#incidents.loops('alerts about seals'),
-      { name: 'the healing after an unseal', run: (signal) => this.#resyncLoop.run(signal) },
+      { name: 'seal monitoring', run: (signal) => this.#poll(signal) },
+      ...this.#incidents.loops('seal alerts'),
+      { name: 'resyncing after an unseal', run: (signal) => this.#resyncLoop.run(signal) },
     ];
   }
 

@@ -60,7 +60,7 @@ export class SnapshotWatch {
   loops(): readonly Loop[] {
     return [
       everyWhileLeading(this.#options, {
-        name: 'the watch for snapshots',
+        name: 'snapshot monitoring',
         everyMs: this.#options.pollMs,
         timeoutMs: checkTimeoutMs,
         isLeader: () => this.#incidents.isLeader(),
@@ -69,7 +69,7 @@ export class SnapshotWatch {
           this.#lastGood = undefined;
         },
       }),
-      ...this.#incidents.loops('alerts about snapshots'),
+      ...this.#incidents.loops('snapshot alerts'),
     ];
   }
 

@@ -144,7 +144,7 @@ function argoPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
     plan: (directory) => ({
       changes: changesFor(files, join(directory, `${name}.yaml`), [application]),
       namespace: remoteReleaseName,
-      deployStep: `Commit and push, then create and sync the Application ${name}, unless Argo CD does so automatically. It expects that Argo CD knows the cluster as ${cluster}, and that its project allows that destination.`,
+      deployStep: `Commit and push, then create and sync the Application ${name}, unless Argo CD does so automatically. The cluster must be registered in Argo CD as ${cluster}, and the project must allow it as a destination.`,
     }),
   };
 }

@@ -82,7 +82,7 @@ async function askProposals(
   // A sole admin approves by merging, so branch protection only matters with several admins.
   if (people.length > 1 && !git.plan.canProtect) {
     prompt.say(
-      `  ▲ Your plan doesn’t offer branch protection, so anyone with write access to ${remote.base} can merge without approval. The bot writes no value for an unapproved merge.`,
+      `  ▲ Your plan doesn’t offer branch protection, so anyone with write access to ${remote.base} can merge without approval. The bot won’t write any values if a pull request is merged without approval.`,
     );
   }
   const logins = people.length > 1 ? await askLogins(prompt, people, remote) : [];

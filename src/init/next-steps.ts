@@ -52,7 +52,7 @@ function missingSettings(outcome: Outcome): readonly string[] {
       configuration.vault.caFile === undefined &&
       `Mount Vault’s CA certificate with the chart’s volumes and volumeMounts, and set vault.caFile in ${plan.values.path}.`,
     isUnpinned &&
-      'Pin the chart to the commit that you built the image from. It now follows main, so it would be upgraded without its image. See docs/upgrading.md.',
+      'Pin the chart to the commit that you built the image from. The chart currently tracks main, so it could become newer than your image. See docs/upgrading.md.',
   ];
   return missing.filter((each) => each !== false);
 }

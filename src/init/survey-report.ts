@@ -87,7 +87,9 @@ export function describeStore({
 
 export function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
   if (replicas.length === 0)
-    return [`  ▲ no Vault pods were found behind ${address}. The next steps explain how to add them`];
+    return [
+      `  ▲ no Vault pods were found behind ${address}. See the next steps for how to list them in the configuration`,
+    ];
   const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
   return [
     `  ${replicas.some(({ state }) => state === 'active') ? '✓' : '▲'} Vault runs as ${describeReplicas(replicas)}`,

@@ -30,7 +30,7 @@ export async function findSiteProblem(
   const added = changes.filter(({ path }) => !before.has(path));
   const intruding = findIntrusion(context, site, added);
   if (intruding !== undefined || site.isManual) return intruding;
-  if (site.unit === undefined) return `nothing in this cluster is known to apply ${site.path}`;
+  if (site.unit === undefined) return `nothing in this cluster appears to deploy ${site.path}`;
   const files = new Map([...before, ...changes.map(({ path, text }) => [path, text] as const)]);
   if (values.keys[0] === releaseName)
     return site.unit.path === dirname(values.path) ? undefined : `nothing builds ${site.path} as a chart`;

@@ -125,7 +125,7 @@ async function signDeletedPath(store: RecordStore, deletedPath: DeletedPath, cal
 
 function unreadableDestination({ name }: Lease): ChatelaineError {
   return refused(
-    `the Lease ${name} already exists, and holds something else`,
+    `the Lease ${name} already exists with different content`,
     'Run `chatelaine doctor` to see what is wrong with it.',
   );
 }
@@ -143,7 +143,7 @@ function changedMeanwhile(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing: `migrating the Lease ${name}`,
-    wrong: 'it changed after it was shown',
+    wrong: 'it changed after you reviewed it',
     state: 'The Lease was left unchanged.',
     next: 'Make sure that no pod of the old release is running, then run the command again.',
   });

@@ -79,20 +79,20 @@ function pullRequestFields(
 
 /** Checks the rules that every record written by the old release follows. */
 function findInconsistency({ story, makings, path, object }: OldProposal): string | undefined {
-  if (story.target !== formatObjectName(object)) return 'it names two different secrets';
+  if (story.target !== formatObjectName(object)) return 'it refers to two different secrets';
   const written = propertyNames(makings);
   if (story.change === 'add' && written.toSorted().join() !== story.properties.toSorted().join())
-    return 'the keys that it would write are not the keys that it lists';
+    return 'the keys that it would write don’t match the keys that it lists';
   // If a removal has a Vault path, the whole path is deleted. So a removal of only some keys must not have one.
   const mayHavePath = story.change === 'remove' ? story.properties.length === 0 : story.change !== 'edit';
-  return path === undefined || mayHavePath ? undefined : 'it names a Vault path that it should not change';
+  return path === undefined || mayHavePath ? undefined : 'it refers to an unexpected Vault path';
 }
 
 const titleVerbs = { new: 'Add the ', add: 'Add ', remove: 'Remove ' } as const;
 
 function findMismatch(old: OldProposal, pull: Proposal | undefined, bot: string): string | undefined {
   const { change } = old.story;
-  if (pull === undefined) return change === 'edit' ? undefined : 'it names no pull request';
+  if (pull === undefined) return change === 'edit' ? undefined : 'it doesn’t refer to a pull request';
   if (pull.branch !== old.branch) return `pull request #${pull.number} is for another branch`;
   // For an edit of an encrypted file, a person opens the pull request, so its author and text can't be checked. That
   // is safe, because merging it writes nothing to Vault.

@@ -63,7 +63,7 @@ export function describeDetails(
     case 'freeze':
       return hasSignedFreezes
         ? ['This freeze is not in effect: someone has thawed it since the upgrade. Signing it restores it.']
-        : ['Signing keeps this freeze. Deleting ends it.'];
+        : ['Sign the record to keep this freeze, or delete it to lift the freeze.'];
     case 'confirmation':
       return [`It claims that ${confirmationTexts[record.confirmation.item].claim}.`];
     case 'proposal':

@@ -83,9 +83,9 @@ async function prepare(
 async function reviewBookkeeping(all: readonly OldLease[], reviewer: Reviewer): Promise<readonly Decision[]> {
   if (all.length === 0) return [];
   reviewer.show([
-    `Bookkeeping of the old release (${count(all.length, 'Lease')})`,
+    `Obsolete data from the old release (${count(all.length, 'Lease')})`,
     ...all.map(({ lease }) => `  ${lease.name}`),
-    '  These hold finished operations, one-time links, alert state and thawed freezes. The bot no longer uses them.',
+    '  These Leases contain finished operations, one-time links, alert state and thawed freezes. The bot no longer uses them.',
   ]);
   const choice = await reviewer.choose(['delete', 'skip']);
   return choice === 'delete' ? all.map((old) => ({ old, sign: [], skipped: [] })) : [];

@@ -27,10 +27,10 @@ export async function assertBotKey(options: RecordStoreOptions, call: Call): Pro
     return store.isSigned({ ...lease, annotations });
   };
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(1))))
-    throw wrongKey('signing.keys holds a terminal key or an agent key, not the bot’s key', runInBotPod);
+    throw wrongKey('signing.keys contains a terminal key or an agent key, not the bot’s key', runInBotPod);
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(0, 1)))) return;
   throw wrongKey(
-    'can’t confirm that signing.keys holds the bot’s key, because no existing record is signed with it',
+    'can’t confirm that signing.keys contains the bot’s key, because no existing record is signed with it',
     `${runInBotPod} If you are in one, open the app’s Home tab in Slack, which creates a signed record, and try again.`,
   );
 }

@@ -205,7 +205,7 @@ function whyNotExclusive(
       .some((source) => !inNamespaces(namespaces, source));
   if (readers.length > 0 && readers.every(isApproved)) return undefined;
   return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are verified to match Git, which isn’t possible in this cluster'
+    ? 'secrets that are verified to match Git, and Chatelaine can’t verify that in this cluster'
     : 'secrets that Flux deploys from Git';
 }
 

@@ -35,7 +35,7 @@ export function notPermittedError(
   grants: readonly Grant[],
   {
     reason = '',
-    remedy = `No grant gives the \`${permission}\` permission here. Ask an admin to add one to the configuration.`,
+    remedy = `No one has the \`${permission}\` permission here. Ask an admin to add a grant to the configuration.`,
   }: Partial<Explanation> = {},
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);

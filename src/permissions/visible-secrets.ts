@@ -348,7 +348,7 @@ function choosePaths(
     throw new ChatelaineError({
       code: 'no-such-secret',
       doing: `looking for ${formatObjectName(secret)}`,
-      wrong: `its ExternalSecret names no path in ${mount}`,
+      wrong: `its ExternalSecret doesn’t refer to any path in ${mount}`,
       state: 'Nothing changed.',
       next: 'It uses `find`, or reads from another store. Specify a secret that reads a fixed path.',
     });
@@ -414,9 +414,9 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `looking for ${secret.name}`,
-      wrong: `${secret.staticRoles.length > 0 ? 'Vault itself sets its password in a database' : 'Vault itself makes its user'}, so nobody can enter or change it in ${mount}`,
+      wrong: `${secret.staticRoles.length > 0 ? 'Vault manages this database password' : 'Vault generates these credentials'}, so there is no value to change in ${mount}`,
       state: 'Nothing changed.',
-      next: say`Have Vault ${secret.staticRoles.length > 0 ? 'set' : 'make'} a new one: ${suggest(`/secret rotate ${secret.name}`)}`,
+      next: say`To get ${secret.staticRoles.length > 0 ? 'a new password' : 'new credentials'}, run ${suggest(`/secret rotate ${secret.name}`)}`,
     });
   }
   const described = secret.paths.map((each) => {

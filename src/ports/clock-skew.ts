@@ -32,11 +32,11 @@ export function clockSkew({ server: theirs, before, after }: ClockReading): numb
 export function checkClock(findings: Findings, whose: string, reading: ClockReading): Finding {
   const skew = clockSkew(reading);
   const way = `${describeDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'}`;
-  const evidence = `it says ${new Date(reading.server).toISOString()}, here it is ${new Date(reading.after).toISOString()}`;
+  const evidence = `server time ${new Date(reading.server).toISOString()}, local time ${new Date(reading.after).toISOString()}`;
   const fix = 'Synchronise both clocks with NTP. Check each with chronyc tracking or timedatectl.';
   if (Math.abs(skew) > errorSkewMs)
-    return findings.error(`the clock of ${whose} is ${way} ours`, evidence, fix);
+    return findings.error(`the clock on ${whose} is ${way} the bot’s clock`, evidence, fix);
   if (Math.abs(skew) > warningSkewMs)
-    return findings.warning(`the clock of ${whose} is ${way} ours`, evidence, fix);
-  return findings.ok(`the clock of ${whose} agrees with ours`, evidence);
+    return findings.warning(`the clock on ${whose} is ${way} the bot’s clock`, evidence, fix);
+  return findings.ok(`the clock on ${whose} is in sync with the bot’s clock`, evidence);
 }

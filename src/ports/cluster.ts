@@ -82,7 +82,9 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
       `Chatelaine can’t see cluster ${unseen.join(' or ')} right now, so this may be incomplete or outdated (${first}).`,
     ];
   const others = more.length === 0 ? '' : `, and ${more.length} more`;
-  return [`The cluster can't be watched right now, so this is how it was last seen (${first}${others}).`];
+  return [
+    `Chatelaine can’t reach the cluster right now, so this information may be out of date (${first}${others}).`,
+  ];
 }
 
 /** Returns the cluster's structural OpenAPI v3 schema for a kind, or undefined if the cluster doesn't have the kind. */

@@ -32,6 +32,6 @@ async function runCheck(check: DoctorCheck, call: Call, timeoutMs: number): Prom
     );
   } catch (error) {
     const why = isKnownError(error) ? error.message : describeUnknown(error);
-    return [findingsFor(area).unknown('could not be looked at to the end', why)];
+    return [findingsFor(area).unknown('the check couldn’t be completed', why)];
   }
 }

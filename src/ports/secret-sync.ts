@@ -164,7 +164,7 @@ export interface GeneratedValue {
 /** `generator Password/database, template function uuidv4` */
 export function describeGenerated(values: readonly GeneratedValue[]): string {
   const labels = values.slice(0, 5).map(({ by, name }) => {
-    if (by === 'hidden-template') return 'possibly: Chatelaine can’t read its templateFrom';
+    if (by === 'hidden-template') return 'any that its templateFrom generates, which Chatelaine can’t check';
     return by === 'template' ? `template function \`${name}\`` : `generator \`${name}\``;
   });
   return [...labels, ...(values.length > labels.length ? ['and others'] : [])].join(', ');
@@ -317,7 +317,7 @@ export function notLiveReason(outcome: SyncOutcome): string | undefined {
     case 'unprovable':
       return outcome.why;
     case 'gone':
-      return 'it was deleted meanwhile';
+      return 'it was deleted in the meantime';
     case 'late':
       return outcome.message;
     case 'failed': {

@@ -184,14 +184,16 @@ export function undeleteCommand(where: string, version: number): string {
   return `bao kv undelete -versions=${version} ${where}`;
 }
 
-/** `10 versions`, `at least 20 versions`, `10 versions unless the mount says otherwise` */
+/** `10 versions`, `at least 20 versions`, `10 versions unless the mount sets a different limit` */
 export function describeMaxVersions({
   maxVersions,
   maxVersionsIs,
 }: Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>): string {
   const versions = count(maxVersions, 'version');
   if (maxVersionsIs === 'exact') return versions;
-  return maxVersionsIs === 'minimum' ? `at least ${versions}` : `${versions} unless the mount says otherwise`;
+  return maxVersionsIs === 'minimum'
+    ? `at least ${versions}`
+    : `${versions} unless the mount sets a different limit`;
 }
 
 /**

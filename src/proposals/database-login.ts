@@ -136,7 +136,7 @@ function loginNotes(
   if (isDeclared) return [taken];
   const role = isInUse
     ? `The operator will then manage all attributes of ${user}. Any other privileges (such as createdb or inRoles) must be declared in its role, or they will be removed.`
-    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, adopt the existing password instead.`;
+    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, use the \`adopt\` command to keep the existing password.`;
   return [taken, role];
 }
 

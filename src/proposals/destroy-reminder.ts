@@ -32,7 +32,7 @@ export interface DeletedPathOptions {
  */
 export function remindDeletedPaths(options: DeletedPathOptions): Loop {
   return everyWhileLeading(options, {
-    name: 'the reminders of removals',
+    name: 'sending removal reminders',
     everyMs: options.intervalMs,
     timeoutMs: 60_000,
     isLeader: () => options.role() === 'leader',

@@ -58,7 +58,7 @@ export async function planAdoption(
   const plan = await planLogin(context, snapshot, { ...found, target, path, property, existing });
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
-      wrong: `Git already has everything that ${found.database.operator} needs, but it has not reached the cluster`,
+      wrong: `the settings that ${found.database.operator} needs are already in Git, but haven’t been deployed yet`,
       next: say`To find out why ${context.deployer.name} hasn’t applied it, run ${suggest('/vault doctor')}.`,
     });
   }
@@ -95,7 +95,7 @@ async function findLogin(
   );
   if (done !== undefined) {
     throw loginRefused(secret.name, {
-      wrong: `the password is already adopted: ${done.operator} sets it for user ${done.user} in ${done.server}`,
+      wrong: `${done.operator} already sets this password for user ${done.user} in ${done.server}`,
       next: say`To rotate it, run ${suggest(`/secret rotate ${secret.name} ${property}`)}.`,
     });
   }

@@ -43,7 +43,7 @@ export class ProposalWatch {
     const { clock, pollMs, requestPollMs, role } = this.#options;
     let polledAt = Number.NEGATIVE_INFINITY;
     const loop = everyWhileLeading(this.#options, {
-      name: 'the watch for proposals',
+      name: 'pull request monitoring',
       everyMs: Math.min(pollMs, requestPollMs ?? pollMs),
       timeoutMs: roundTimeoutMs,
       isLeader: () => role() === 'leader',

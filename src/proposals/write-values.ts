@@ -139,7 +139,7 @@ async function writeGenerated(
           ? { state: 'done' as const, words: `Vault wrote v${version} of ${where}` }
           : {
               state: 'unsure' as const,
-              words: `${where} is v${version}: perhaps somebody else’s`,
+              words: `${where} is v${version}, but someone else may have written it`,
             };
       return { progress: { ...progress, version, written: withMissing(written, missing) } };
     },

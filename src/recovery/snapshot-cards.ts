@@ -87,7 +87,7 @@ function resultOf({
         state: 'warning',
         title: 'The Vault snapshot hasn’t finished yet',
         lines: [
-          `The Job is still running after ${describeDuration(waitMs)}. Press Readiness later to see the result.`,
+          `The Job is still running after ${describeDuration(waitMs)}. To see the result later, press Readiness.`,
           ['To see its log: ', log],
         ],
       };

@@ -34,7 +34,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   const confirmUnknown: Action[] = hasUnknownLocation
     ? [
         {
-          label: 'Mark the rest as Vault-only',
+          label: 'Mark the rest as stored only in Vault',
           command: commandFor({ ...state, location: 'vault-only' }, ...limit),
         },
       ]
@@ -206,7 +206,7 @@ function stopLines(state: BatchState, fault: OperationStatus['fault']): readonly
   if (fault !== undefined)
     return [formatWords(`${capitalise(fault.wrong)}${rest} ${fault.next}`, storedMentions(fault.next))];
   if (stopped === undefined || waiting === 0) return [];
-  return [`Stopped at ${stopped.target}, so that the failure affects no other app${rest}`];
+  return [`Stopped at ${stopped.target} to keep the failure from affecting other apps${rest}`];
 }
 
 function consequenceOfStop(state: BatchState): string {

@@ -278,7 +278,7 @@ async function planPath(
         }),
     );
     if (unnamed > 0) {
-      const next = `Chatelaine can’t address a key with unsupported characters, or a nested key with a dot. ${changeInVault(target).text}`;
+      const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
       left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));

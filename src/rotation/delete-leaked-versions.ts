@@ -98,10 +98,10 @@ function describeKept(where: string, kept: Retention['kept'], canSee: Visibility
 
 const reasonsWithoutReader = {
   'cluster-not-visible': 'Chatelaine can’t see the cluster, so it can’t tell what reads the secret.',
-  'no-readers': 'nothing in this cluster reads the secret, so something outside it may.',
+  'no-readers': 'nothing in this cluster reads the secret, so it may be in use somewhere else.',
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
   'keys-unknown': 'Vault didn’t list the keys, so Chatelaine can’t tell whether they are in use.',
-  'not-deleted': 'Vault accepted the deletion, but didn’t carry it out. Delete it in Vault.',
+  'not-deleted': 'Vault accepted the request, but didn’t delete the version. Delete it in Vault yourself.',
 } as const;
 
 function describeReason(reason: KeepReason, canSee: Visibility): string {

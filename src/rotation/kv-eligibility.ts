@@ -64,9 +64,9 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   throw new ChatelaineError({
     code: 'location-unknown',
     doing: `rotating ${target}`,
-    wrong: `${unclassified.join(', ')} has not been confirmed as Vault-only yet`,
+    wrong: `${unclassified.join(', ')} may also be stored outside Vault`,
     state: 'Nothing changed.',
-    next: 'You only need to confirm this once. The answer is saved with the secret.',
+    next: 'You only need to confirm where it is stored once. The answer is saved with the secret.',
     candidates: unclassified,
   });
 }

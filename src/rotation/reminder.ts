@@ -88,7 +88,7 @@ async function postWeeklyList(
   try {
     const card = reminderCard(report, options.clock.now());
     const unseen = (options.cluster.health().unseen ?? []).map(
-      (name) => `Cluster ${name} is unavailable, so this list may lack its secrets.`,
+      (name) => `Cluster ${name} is unavailable, so its secrets may be missing from this list.`,
     );
     await options.surface.show(options.place, { ...card, lines: [...(card.lines ?? []), ...unseen] }, call);
     options.log.info({ count: report.overdue.length }, 'rotation reminders posted');

@@ -29,7 +29,7 @@ export async function planStage(
       doing: `rotating ${target}`,
       wrong: `${target} has no value for ${names.join(', ')} yet`,
       state: 'Nothing changed.',
-      next: say`Give it its first value separately: ${suggest(`/secret rotate ${target} ${names.join(' ')}`)}`,
+      next: say`Generate the first value with a separate command: ${suggest(`/secret rotate ${target} ${names.join(' ')}`)}`,
     });
   };
   const request = { ...options, secret };

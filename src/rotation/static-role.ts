@@ -176,7 +176,7 @@ function rotationTimedOut({ target, user, role, path }: StaticRoleState): Chatel
     state: 'Vault keeps retrying, and the old password works until it succeeds.',
     next:
       path === undefined
-        ? say`Check that the database is up, then rotate again. Otherwise, apps that log in as ${user} will be locked out: ${suggest(`/secret rotate ${target}`)}`
+        ? say`Apps that log in as ${user} will be locked out unless you rotate again. Check that the database is up, then run: ${suggest(`/secret rotate ${target}`)}`
         : say`Check that the database is up, then revoke the password again: ${suggest(`/secret rotate ${target} ${role.name}`)}`,
   });
 }

@@ -114,7 +114,7 @@ function assertAllReadersAgree(
     .find((each) => dualLoginSignature(each.dualLogin) !== dualLoginSignature(dualLogin));
   if (other === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(other)} uses the same users or the same \`${activeLogin}\` differently, and could be locked out`,
+    wrong: `${formatObjectName(other)} shares these database users or the \`${activeLogin}\` setting, but is configured differently and could be locked out`,
     next: `Configure it the same way as ${target}, or give it its own users and path.`,
   });
 }

@@ -32,7 +32,7 @@ export async function compareRestored(
   try {
     const [actual, expected] = await Promise.all([keysOf(written), keysOf(restores)]);
     if (isDeepStrictEqual(actual, expected)) return undefined;
-    const why = `Its keys differ from those of v${restores}, so someone wrote something else. Check the secret’s history before you try again.`;
+    const why = `Its keys differ from those of v${restores}, so it isn’t the expected rollback. Check the secret’s history before you try again.`;
     return { ...entry, state: 'stale', why };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;

@@ -8,9 +8,9 @@ export function locationQuestion(target: string, unknown: readonly string[], rot
     state: 'info',
     title: `Before rotating ${target}: where else is ${unknown.join(', ')} stored?`,
     lines: [
-      'An app’s own API key is usually the first option, because the app reads the new value from its Secret. A database password is the second, because changing it only in Vault would lock the app out.',
-      'If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.',
-      'Nothing changed yet. Your answer is saved with the secret.',
+      'Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system also stores the value, such as a database, changing it only in Vault would lock the app out.',
+      'If the app encrypts stored data with this value or keeps its own copy, don’t rotate it, because the data could become unreadable. Choose the last option instead.',
+      'Nothing has changed yet. Your answer will be saved with the secret.',
     ],
     actions: locations.map((location) =>
       location === 'vault-only'
@@ -43,8 +43,8 @@ export function encryptionKeyQuestion({
     state: 'warning',
     title: `Does ${target} encrypt stored data with ${names.join(', ')}?`,
     lines: [
-      `${isMarked ? 'It is marked as an encryption key' : 'Its name or the workload’s image suggests that it does'}. Rotating an encryption key, salt or backup passphrase makes existing data unreadable, even if only the app has the value.`,
-      'Nothing changed. Your answer is saved with the secret.',
+      `${isMarked ? 'It is marked as an encryption key' : 'It looks like an encryption key, based on its name or the app’s image'}. Rotating an encryption key, salt or backup passphrase makes existing data unreadable, even if only the app has the value.`,
+      'Nothing has changed yet. Your answer will be saved with the secret.',
     ],
     actions: [
       {

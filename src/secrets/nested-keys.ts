@@ -184,8 +184,8 @@ function selectsPartOf(tree: KeyTree, { how, property, selector }: SecretRead, n
 export function unansweredNestedKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
-    wrong: `\`${name}\` is a nested key, so it needs a location of its own`,
-    next: say`If it is a secret that only apps have: ${suggest(`/secret policy ${target} ${name} --location vault-only`)}.`,
+    wrong: `\`${name}\` is a nested key, so you must confirm separately where it is stored`,
+    next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${name} --location vault-only`)}.`,
   };
 }
 

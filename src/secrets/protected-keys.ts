@@ -79,7 +79,7 @@ function suspectedKey(target: string, name: PropertyName): Protection {
   return {
     code: 'location-unknown',
     wrong: `\`${name}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
-    next: say`Run ${suggest(`/secret rotate ${target} ${name}`)} to say whether it is one.`,
+    next: say`Run ${suggest(`/secret rotate ${target} ${name}`)} to confirm whether it is an encryption key.`,
   };
 }
 

@@ -7,7 +7,6 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { commandExample, joinMessages, say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
-import { plural } from '../core/text.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Vault } from '../ports/vault.ts';
@@ -129,7 +128,7 @@ function noneNamed(
   const missing =
     expected.length === 0
       ? ''
-      : ` Vault has no ${expected.join(', ')} yet. Specify it to write its first value.`;
+      : ` Vault has no ${expected.join(', ')} yet. To write the first value, specify that key.`;
   return {
     wrong: `it has ${all.length} keys, and you didn’t specify one`,
     next: say`Choose a key: ${joinMessages(commands, ' or ')}.${missing}`,
@@ -139,5 +138,5 @@ function noneNamed(
 function suggestProperties(unknown: readonly PropertyName[], all: readonly PropertyName[]): string {
   const similar = unknown.flatMap((name) => closestMatch(name, all) ?? []);
   if (similar.length === unknown.length) return `Did you mean ${similar.join(', ')}? `;
-  return all.length === 0 ? '' : `There ${plural(all.length, 'is', 'are')} ${all.join(', ')}. `;
+  return all.length === 0 ? '' : `Available keys: ${all.join(', ')}. `;
 }

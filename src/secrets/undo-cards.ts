@@ -43,7 +43,7 @@ function cancelledCard({ target }: SetByHandState): Card {
     title: `Cancelled the rollback of ${target}`,
     lines: [
       [
-        'Chatelaine changed nothing. If you still run the rollback, deliver it with ',
+        'Chatelaine changed nothing. If you run the rollback command anyway, sync the result with ',
         { command: `/secret sync ${target}` },
         '.',
       ],
@@ -68,6 +68,6 @@ function instructions({ mount, path, command, until }: SetByHandState, restores:
 function limits(state: SetByHandState, restores: number): readonly Text[] {
   if (isOtherVersion(state)) return [];
   return [
-    `Chatelaine can’t read values, so it can’t confirm that v${state.write.version} has those of v${restores}. The Vault audit log shows who wrote it.`,
+    `Chatelaine can’t read values, so it can’t confirm that v${state.write.version} matches v${restores}. The Vault audit log shows who wrote it.`,
   ];
 }

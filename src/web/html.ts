@@ -193,7 +193,7 @@ export const pageTexts = {
       lines: [
         'The Kubernetes API server isn’t responding.',
         nothingWritten,
-        `Try again in a minute. If the link then shows as used, this attempt used it. ${askAgain}`,
+        `Try again in a minute. If the page then says that the link has been used, it was used by this attempt. ${askAgain}`,
       ],
     },
     failed: {

@@ -11,6 +11,8 @@ import { renameCommands } from '../core/command-names.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { PropertyName } from '../core/names.ts';
+import type { VaultProduct } from '../core/vault-cli.ts';
+import { wordsFor } from '../core/vault-cli.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { ValueHandler, ValueOutcome, ValueRequest } from '../secrets/value-request.ts';
 import { readForm, readValues } from './form.ts';
@@ -31,6 +33,8 @@ export interface PageOptions {
   readonly handlers: ReadonlyMap<string, ValueHandler>;
   /** The configured slash command names. The page needs them because users request links in Slack. */
   readonly commandNames?: CommandNames;
+  /** Decides whether the commands on the page use `bao` or `vault`. */
+  readonly vaultProduct?: () => VaultProduct | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -214,7 +218,8 @@ class Page {
   }
 
   #withCommandNames(lines: readonly string[]): readonly string[] {
-    return lines.map((line) => renameCommands(line, this.#options.commandNames ?? {}));
+    const { commandNames = {}, vaultProduct } = this.#options;
+    return lines.map((line) => wordsFor(vaultProduct?.(), renameCommands(line, commandNames)));
   }
 
   #call(request?: ValueRequest): Call {

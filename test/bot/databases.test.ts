@@ -269,7 +269,7 @@ test('is rotated by an operator that doesn’t report it, and the card says what
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
-    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in, and if it can’t, that mariadb-operator is running.',
+    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in. If it can’t, check that mariadb-operator is running.',
   );
   expect(card.text).toContain('Deployment home/photoprism restarted and ready');
 });
@@ -381,7 +381,7 @@ describe('that Vault itself sets', () => {
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('warning');
     expect(card.text).toContain(
-      'Check that the database is up, then rotate again. Otherwise, apps that log in as linkding_app will be locked out: /secret rotate home/linkding',
+      'Apps that log in as linkding_app will be locked out unless you rotate again. Check that the database is up, then run: /secret rotate home/linkding',
     );
     expect(linkdingLogsIn(old)).toBe(true);
     expect(world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.metadata.annotations).toEqual(
@@ -445,7 +445,7 @@ describe('that Vault itself sets', () => {
 
   test('can be neither entered nor read by the bot, and is shown in status and uses', async () => {
     const set = await ask(world, '/secret set home/linkding');
-    expect(set.text).toContain('Vault itself sets its password in a database');
+    expect(set.text).toContain('Vault manages this database password');
     expect((await ask(world, '/secret status home/linkding')).text).toMatch(/linkding_app/);
     expect((await ask(world, '/secret uses home/linkding')).text).toContain('Deployment home/linkding');
     const read = world.transcript.filter(({ url }) => url.includes('static-creds'));
@@ -558,6 +558,8 @@ describe('of a user that Vault makes at each read', () => {
   });
 
   test('can’t be entered', async () => {
-    expect((await ask(world, '/secret set home/reports')).text).toContain('Vault itself makes its user');
+    expect((await ask(world, '/secret set home/reports')).text).toContain(
+      'Vault generates these credentials',
+    );
   });
 });

@@ -78,7 +78,13 @@ describe('Kubernetes', () => {
       'failure',
       'Can’t tell whether /secret sync succeeded',
     );
-    await expectCard(world, '/secret list media', 'info', 'media/unread', 'this is how it was last seen');
+    await expectCard(
+      world,
+      '/secret list media',
+      'info',
+      'media/unread',
+      'this information may be out of date',
+    );
     await expectCard(
       world,
       '/vault status',
@@ -245,7 +251,7 @@ describe("what can't be proven is said, and why", () => {
   test.each([
     [
       'media/merged',
-      'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
+      'the target Secret doesn’t exist (creationPolicy: Merge)',
       'Couldn’t verify the new api-key in media/merged',
     ],
   ])('%s', async (words, why, title) => {

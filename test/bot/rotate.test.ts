@@ -200,7 +200,7 @@ describe('what is not rotated by one click', () => {
   test('an unknown location is asked once: a button says it, it rotates, and it is remembered', async () => {
     const question = await ask(world, '/secret rotate unsaid');
     expect(question.text).toContain('Before rotating media/unsaid: where else is key stored?');
-    expect(question.text).toContain('Nothing changed yet.');
+    expect(question.text).toContain('Nothing has changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 
     const card = await pressAndSee(world, question.entry, 'Only in Vault and its Secrets: rotate');

@@ -17,7 +17,7 @@ test('a sync says what to check, and the status names the missing key', async ()
   world.vault.write('media/jellyfin', { unrelated: 'value' }, 'admin');
   const { state, text } = await ask(world, '/secret sync media/jellyfin');
   expect(state).not.toBe('success');
-  expect(text).toContain('gives no reason that the bot recognises');
+  expect(text).toContain('for an unknown reason');
   expect(text).toContain('/vault status');
   expect((await ask(world, '/secret status media/jellyfin')).text).toContain(
     '/secret set media/jellyfin api-key',

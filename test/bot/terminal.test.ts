@@ -96,7 +96,7 @@ describe.concurrent('the exit code and the words', () => {
     ]);
     expect(list.code).toBe(1);
     expect(list.err).toMatch(/The bot (?:is still loading|can’t load) the cluster state/);
-    expect(status.out).toContain('be watched right now');
+    expect(status.out).toContain('reach the cluster right now');
   });
 });
 

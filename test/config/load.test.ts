@@ -175,8 +175,8 @@ ${vault}grants:
     may: [read]
 `;
     expect(errorsIn(text)).toEqual([
-      'line 2: slack.botToken names a file that can’t be read: read error',
-      'line 3: slack.appToken names a variable that is empty or not set',
+      'line 2: slack.botToken refers to a file that can’t be read: read error',
+      'line 3: slack.appToken refers to an environment variable that is empty or not set',
       'line 8: grants[0].to[0] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
       'line 8: grants[0].to[2] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
       'line 8: grants[0].to[3] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
@@ -191,7 +191,7 @@ ${vault}grants:
     ],
     [
       'slack:\n  botToken: { file: /empty }\n  appToken: { file: /a }\n',
-      'line 2: slack.botToken names a file that is empty',
+      'line 2: slack.botToken refers to an empty file',
     ],
     ['kubernetes: { kubeconfig: /a, server: "https://b" }\n', 'kubernetes.server can’t be used together'],
   ])('%j: %s', (text, fault) => {
@@ -282,7 +282,7 @@ vault: { address: http://127.0.0.1:8200, auth: { tokenFile: /token } }
 `;
   const without = { env: {}, readFile: () => '' };
   expect(() => readConfiguration(text, 'chatelaine.yaml', without)).toThrow(
-    'slack.botToken names a variable',
+    'slack.botToken refers to an environment variable',
   );
   expect(readConfiguration(text, 'chatelaine.yaml', { ...without, terminal: true }).grants).toEqual([]);
 });

@@ -59,8 +59,8 @@ test.each([
   ['01/02/2026', 'the day or the month'],
   ['1.2.26', 'the day or the month'],
   ['2026-12-01 14:00', 'no time zone'],
-  ['2026-02-30', 'not a date that exists'],
-  ['2026-13-01', 'not a date that exists'],
+  ['2026-02-30', 'not a valid calendar date'],
+  ['2026-13-01', 'not a valid calendar date'],
   ['2 months ago', 'a month has'],
   ['last Christmas', 'not a valid duration or date'],
 ])('the time %j is refused: %s', (text, reason) => {

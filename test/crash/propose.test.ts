@@ -46,10 +46,13 @@ function isWrittenAgain({ at }: Case): boolean {
 function withoutDoubt<End extends { readonly ended: readonly string[] }>(end: End, { at }: Case): End {
   if (at.name !== 'vault create') return end;
   const ended = end.ended.map((text) => {
-    expect(text).toMatch(/^warning\n[^]*unsure .* is the newest: perhaps somebody else’s/);
+    expect(text).toMatch(/^warning\n[^]*unsure .* is the newest, but someone else may have written it/);
     return text
       .replace('warning', 'success')
-      .replace(/unsure (.*) is the newest: perhaps somebody else’s/, 'done Vault wrote the newest of $1');
+      .replace(
+        /unsure (.*) is the newest, but someone else may have written it/,
+        'done Vault wrote the newest of $1',
+      );
   });
   return { ...end, ended };
 }

@@ -10,7 +10,7 @@ test('a loop that fails is reported and restarted, and stops when it is closed',
   const loops = supervise(
     [
       {
-        name: 'the watch for seals',
+        name: 'seal monitoring',
         async run(stop) {
           runs += 1;
           if (runs === 1) throw new Error('hvs.a-token-that-nobody-may-see');
@@ -22,7 +22,7 @@ test('a loop that fails is reported and restarted, and stops when it is closed',
     { clock: { ...systemClock, sleep: (_, stop) => systemClock.sleep(50, stop) }, log: silentLog },
   );
   await waitFor(() => loops.problems().length > 0, 'a problem', 5_000);
-  expect(loops.problems()).toEqual(['the watch for seals stopped (Error), and will restart within 1.0 s']);
+  expect(loops.problems()).toEqual(['seal monitoring stopped (Error), and will restart within 1.0 s']);
   await waitFor(() => runs === 2 && loops.problems().length === 0, 'a second run', 5_000);
   await loops.close();
   expect([runs, ended]).toEqual([2, true]);

@@ -120,7 +120,7 @@ test('a thaw freezes everything', async () => {
   const annotations = { ...lease.annotations, 'chatelaine.dev/record': '{"freezes":[],"thawed":[]}' };
   house.leases.stored.set('freeze', { ...lease, annotations });
   const card = await house.ask('secret rotate media/jellyfin api-key');
-  expect(JSON.stringify(card)).toContain('everything counts as frozen');
+  expect(JSON.stringify(card)).toContain('all secrets are treated as frozen');
 });
 
 test('deleting its Lease ends a freeze: no signature helps against that', async () => {

@@ -236,7 +236,7 @@ describe('an existing freeze', () => {
     world.leases.set('freeze', signed(lease!, 'freeze', 'something else'));
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30 }));
     expect(world.versions).toHaveLength(7);
-    expect(wordsOf(card)).toContain('everything counts as frozen');
+    expect(wordsOf(card)).toContain('all secrets are treated as frozen');
   });
 
   it.each(['before', 'after'] as const)(

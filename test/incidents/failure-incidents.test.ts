@@ -13,19 +13,19 @@ const rules = { graceMs: minute, calmMs: 5 * minute };
 
 const causes = {
   renamed: {
-    says: 'a key that it reads is missing in Vault',
-    fix: 'Press Status to see which key. Write it in Vault, or correct its name in the ExternalSecret',
+    says: 'a required key is missing in Vault',
+    fix: 'Press Status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
   },
   denied: {
     says: 'permission denied',
     fix: 'A Vault admin has to let External Secrets’ role read kv/data/media/app',
   },
   store: {
-    says: 'its store is not ready',
+    says: 'the secret store is not ready',
     fix: 'Look why the store can’t reach or log in to Vault: `/vault doctor`',
   },
   missing: {
-    says: 'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
+    says: 'the target Secret doesn’t exist (creationPolicy: Merge)',
     fix: 'If nothing else is supposed to create the Secret recyclarr-secret, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it',
   },
 } as const;

@@ -218,7 +218,11 @@ describe('an alert does not depend on what it alerts about', () => {
     world.slackDown = true;
     const sealedAt = Date.now();
     world.vault.seal('vault-1');
-    await waitFor(() => watch.problems().join().includes('an alert waits'), 'the alert to wait', 5_000);
+    await waitFor(
+      () => watch.problems().join().includes('an alert hasn’t been sent yet'),
+      'the alert to wait',
+      5_000,
+    );
     world.vault.unseal('vault-1');
     world.vault.seal('vault-2');
     const saved = () => JSON.stringify(world.leases.real.stored.get('incident-seals')) ?? '';

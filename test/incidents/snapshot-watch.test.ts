@@ -124,7 +124,7 @@ async function stopped(): Promise<void> {
   await world.at(1.2);
 }
 
-describe('the watch for snapshots', () => {
+describe('snapshot monitoring', () => {
   test('keeps an incident on record while it is open and after it has ended', async () => {
     const call = { signal: new AbortController().signal, requestId: 'test' };
     const recent = async () => (await readRecentIncidents(recordsIn(world.leases), call)).incidents;
@@ -217,7 +217,7 @@ describe('the watch for snapshots', () => {
     const watch = world.watch();
     await world.at(0);
     await world.at(1);
-    expect(watch.problems()).toEqual(['an alert waits to be sent: slack-unreachable']);
+    expect(watch.problems()).toEqual(['an alert hasn’t been sent yet: slack-unreachable']);
     await world.at(2);
     world.slackDown = false;
     await world.at(2.1);

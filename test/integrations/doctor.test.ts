@@ -108,7 +108,7 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
     'the snapshot CronJob exists',
     'the admission policy limits the bot to the snapshot Job',
     'Leases can be written in chatelaine',
-    'the clock of the API server agrees with ours',
+    'the clock on the API server is in sync with the bot’s clock',
     'external-secrets.io/v1 is served',
     'ClusterSecretStore vault is Ready',
     'no ExternalSecrets are failing',
@@ -233,7 +233,7 @@ describe('the inspection of the cluster reports', () => {
     expect(adapter.clock.now() - Date.now()).toBeLessThan(610_000);
     expect(problemsIn((await kubernetes?.inspect(call())) ?? [])).toEqual([
       expect.stringMatching(
-        /^error: Kubernetes: the clock of the API server is (?:9|10) min .* ahead of ours/,
+        /^error: Kubernetes: the clock on the API server is (?:9|10) min .* ahead of the bot’s clock/,
       ),
     ]);
   });

@@ -248,7 +248,7 @@ describe('concurrent changes', () => {
     ['retired-132a7616a', 'home/plex'],
     [addition, 'EXTRA_KEY'],
     ['op-0e25a8ce', 'SONARR_API_KEY'],
-  ])('%s is neither signed nor deleted if it changed after it was shown', async (name, text) => {
+  ])('%s is neither signed nor deleted if it changed after you reviewed it', async (name, text) => {
     const cluster = await upgraded();
     let forged: Lease | undefined;
     const result = await cluster.run((shown) => {
@@ -259,7 +259,7 @@ describe('concurrent changes', () => {
       return acceptAll(shown);
     });
     expect(result.code).toBe(exitCodes.partial);
-    expect(result.text).toContain(`✗ ${name}: it changed after it was shown`);
+    expect(result.text).toContain(`✗ ${name}: it changed after you reviewed it`);
     expect(cluster.get(name)).toEqual(forged);
     expect(await cluster.confirmations()).toHaveLength(name === 'attestations' ? 0 : 2);
   });
@@ -426,9 +426,9 @@ describe('forged content', () => {
     ['different secret', removal, '"kind":"ExternalSecret"', '"kind":"Secret"'],
     ['another branch', addition, '"number":2', '"number":1'],
     ['two different secrets', addition, '"target":"media/prowlarr"', '"target":"home/prowlarr"'],
-    ['not the keys that it lists', addition, '"properties":["EXTRA_KEY"]', '"properties":[]'],
-    ['path that it should not change', removal, '"change":"remove"', '"change":"edit"'],
-    ['names no pull request', removal, '"proposal":{', '"other":{'],
+    ['don’t match the keys that it lists', addition, '"properties":["EXTRA_KEY"]', '"properties":[]'],
+    ['an unexpected Vault path', removal, '"change":"remove"', '"change":"edit"'],
+    ['doesn’t refer to a pull request', removal, '"proposal":{', '"other":{'],
     ["can't be checked", removal, '"number":3', '"number":9'],
   ])('a proposal can’t be signed: %s', async (problem, name, from, to) => {
     const cluster = await upgraded();

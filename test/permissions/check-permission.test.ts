@@ -139,7 +139,7 @@ describe('permissions', () => {
   test('a refusal says if nobody has the right', () => {
     const refusal = refusalOf(() => permissionsOf([]).require(admin, 'policy', scope));
     expect(refusal.wrong).toContain('you don’t have permission to change policies');
-    expect(refusal.next).toContain('No grant gives the `policy` permission here');
+    expect(refusal.next).toContain('No one has the `policy` permission here');
   });
 });
 

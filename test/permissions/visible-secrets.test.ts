@@ -76,7 +76,7 @@ describe('find', () => {
     expect(secretsOf(admin).find('home/paperless', 'read').readers.map(formatObjectName)).toContain(
       'home/search',
     );
-    expect(faultOf('home/search').wrong).toBe('its ExternalSecret names no path in kv');
+    expect(faultOf('home/search').wrong).toBe('its ExternalSecret doesn’t refer to any path in kv');
   });
 
   test('without a right the answer is the same for existing and missing secrets', () => {

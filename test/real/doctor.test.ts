@@ -114,8 +114,8 @@ describe('a healthy installation', () => {
         'the ServiceAccount has no extra permissions',
         'the admission policy is enforced for ExternalSecret, Deployment, StatefulSet, DaemonSet, ClusterSecretStore',
         'Leases can be written in chatelaine',
-        'the clock of bao-0 agrees with ours',
-        'the clock of the API server agrees with ours',
+        'the clock on bao-0 is in sync with the bot’s clock',
+        'the clock on the API server is in sync with the bot’s clock',
         'external-secrets.io/v1 is served',
         'ClusterSecretStore vault is Ready',
       ]),
@@ -470,9 +470,9 @@ describe('the rest', () => {
     const ahead: Clock = { ...systemClock, now: () => Date.now() + 10 * 60_000 };
     const found = wrongIn(await examine({ clock: ahead }));
     expect(found).toContainEqual(
-      expect.stringMatching(/^error: Vault: the clock of bao-0 is (?:9|10) min \d+ s behind ours/),
+      expect.stringMatching(/^error: Vault: the clock on bao-0 is (?:9|10) min \d+ s behind the bot’s clock/),
     );
-    expect(found).toContainEqual(expect.stringMatching(/^error: Kubernetes: the clock of the API server is/));
+    expect(found).toContainEqual(expect.stringMatching(/^error: Kubernetes: the clock on the API server is/));
   });
 
   test('grants for namespaces that are not there, and for everybody', async () => {
@@ -481,7 +481,7 @@ describe('the rest', () => {
     expect(found).toEqual([
       expect.stringContaining('grants[0] gives every full workspace member these permissions: rotate'),
       expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
-      expect.stringContaining('grants[0] has no paths, so it can’t change some secrets'),
+      expect.stringContaining('grants[0] has no paths, so it doesn’t allow changes to some of the secrets'),
     ]);
   });
 

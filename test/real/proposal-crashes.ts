@@ -202,12 +202,15 @@ async function openLane(stage: Stage, bundle: Bundle, namespace: string): Promis
 
 function withoutDoubt(end: object): object {
   const text = JSON.stringify(end);
-  expect(text).toContain('perhaps somebody else’s');
+  expect(text).toContain('someone else may have written it');
   return JSON.parse(
     text
       .replaceAll('▲', '✓')
       .replaceAll('🟠', '✅')
-      .replace(/✓ (\S+) is the newest: perhaps somebody else’s/, '✓ Vault wrote the newest of $1')
+      .replace(
+        /✓ (\S+) is the newest, but someone else may have written it/,
+        '✓ Vault wrote the newest of $1',
+      )
       .replace(/\\n *Vault’s response was lost.*?(?=\\n)/, ''),
   ) as object;
 }

@@ -156,7 +156,7 @@ describe('keeps the old version, and is not green,', () => {
     const card = await house.ask('secret leaked shop --confirm');
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      'Kept v1 of kv/shop/web, which is still readable: Vault accepted the deletion',
+      'Kept v1 of kv/shop/web, which is still readable: Vault accepted the request',
     );
     expect(wordsOf(card) + reportOf(house)).not.toContain('Vault confirmed');
   });

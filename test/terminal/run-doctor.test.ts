@@ -119,10 +119,10 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(await configured({ slack, web: { port: 8080 } }), ['--all']);
     const lines = text.split('\n');
     expect(lines[1]).toMatch(
-      /^ {2}✗ Configuration: line \d+: slack\.botToken names a file that can’t be read/,
+      /^ {2}✗ Configuration: line \d+: slack\.botToken refers to a file that can’t be read/,
     );
     expect(lines[3]).toMatch(
-      /^ {2}✗ Configuration: line \d+: slack\.appToken names a variable that is empty/,
+      /^ {2}✗ Configuration: line \d+: slack\.appToken refers to an environment variable that is empty/,
     );
     expect(text).toContain('✓ Vault: the bot can log in');
     expect(text).toContain('✓ External Secrets: ClusterSecretStore vault is Ready');

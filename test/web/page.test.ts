@@ -287,6 +287,15 @@ describe('submitting the form', () => {
     expect(text).toContain('This link no longer works.');
   });
 
+  test('shows commands for the vault CLI if the server is HashiCorp Vault', async () => {
+    await page.close();
+    const vaultProduct = () => 'hashicorp' as const;
+    page = await servePage({ port: 0, publicUrl, store, handlers, clock, log: silentLog, vaultProduct });
+    answer = async () => ({ state: 'refused', title: 'Not written', lines: ['Run `bao kv undelete kv/a`.'] });
+    const response = await send(await link(), both);
+    expect(await response.text()).toContain('vault kv undelete kv/a');
+  });
+
   test('hides internal errors from the page', async () => {
     answer = () => Promise.reject(new Error(`body was ${canary}`));
     const text = await (await send(await link(), both)).text();

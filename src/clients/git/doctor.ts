@@ -218,7 +218,7 @@ function checkPeople(
       ? []
       : [
           findings.warning(
-            'some Git accounts are shared, so the people who share them can’t approve each other’s requests',
+            'some people share a Git account, so they can’t approve each other’s requests',
             listSome(shared),
             'Give each person their own account in git.people.',
           ),

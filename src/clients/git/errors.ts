@@ -150,7 +150,7 @@ function unexpectedStatus(status: number): ErrorText {
   return {
     code: 'forge-unexpected',
     wrong: moved
-      ? `the Git host returned a redirect (HTTP ${status}), which the bot doesn’t follow to protect its token`
+      ? `the Git host returned a redirect (HTTP ${status}). To protect its token, the bot doesn’t follow redirects`
       : `the Git host rejected the request for an unknown reason (HTTP ${status})`,
     next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : runDoctor,
   };

@@ -167,7 +167,7 @@ function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): reado
     },
     {
       // The bot needs only `update`, to soft-delete a secret whose removal was approved.
-      what: 'the bot has more permissions on the delete endpoint than it needs for soft deletes',
+      what: 'the policy grants more permissions on the KV delete endpoint than the bot needs',
       paths: on('delete'),
       isExcessive: (each) => each !== 'update',
     },

@@ -85,7 +85,7 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
       ? []
       : [
           findings.warning(
-            'the latest version has been deleted at paths that ExternalSecrets read',
+            'some ExternalSecrets read paths whose latest version has been deleted',
             listSome(gone.map(({ where }) => where)),
             [
               { code: undeleteCommand(firstGone.where, firstGone.metadata.currentVersion) },

@@ -88,7 +88,7 @@ function checkRepository(
     const fix = 'If one of them does, set its destination to the server https://kubernetes.default.svc.';
     return [
       findings.warning(
-        'no Application is known to deploy to this cluster',
+        'no Application appears to deploy to this cluster',
         'all have other destinations',
         fix,
       ),

@@ -18,8 +18,8 @@ export interface Explanation {
 }
 
 const unknownFailure = {
-  says: 'External Secrets says something that is not known here',
-  fix: 'Read its Events: `kubectl get events -A --field-selector involvedObject.kind=ExternalSecret`',
+  says: 'External Secrets reported an unrecognised error',
+  fix: 'Check the events: `kubectl get events -A --field-selector involvedObject.kind=ExternalSecret`',
 };
 
 export function explainOrUnknown(status: string, warning: Warning | undefined): Explanation {
@@ -40,7 +40,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   },
   {
     pattern: /unable to log ?in|auth\/[\w/-]+\/login/i,
-    says: 'login to Vault refused',
+    says: 'Vault rejected the login',
     causedByVault: true,
     fix: 'Check the Vault role and Kubernetes auth settings in the secret store',
   },
@@ -51,9 +51,9 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   },
   {
     pattern: /cannot find secret data for key/i,
-    says: 'a key that it reads is missing in Vault',
+    says: 'a required key is missing in Vault',
     lacksValue: true,
-    fix: 'Press Status to see which key. Write it in Vault, or correct its name in the ExternalSecret',
+    fix: 'Press Status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
   },
   {
     pattern: /Secret does not exist/i,
@@ -63,18 +63,18 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   },
   {
     pattern: /could not get (?:Cluster)?SecretStore/i,
-    says: 'its store does not exist',
+    says: 'the secret store does not exist',
     fix: 'Restore the store, or point the ExternalSecret at another one',
   },
   {
     pattern: /SecretStore "[^"]*" is not ready/i,
-    says: 'its store is not ready',
+    says: 'the secret store is not ready',
     causedByVault: true,
     fix: `Run ${commandExample('/vault doctor')} to find out why the store can’t reach or log in to Vault`,
   },
   {
     pattern: /denied by spec\.condition/i,
-    says: 'its store may not be used from this namespace',
+    says: 'the secret store doesn’t allow this namespace',
     fix: "Allow this namespace in the store's conditions",
   },
   {
@@ -99,8 +99,8 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   },
   {
     pattern: /invalid secret keys/i,
-    says: 'a property has a name that a Secret can’t have',
-    fix: 'Rename it in Vault, or give it another secretKey',
+    says: 'a key name is not valid in a Kubernetes Secret',
+    fix: 'Rename the key in Vault, or set a different secretKey in the ExternalSecret',
   },
   {
     pattern: /connection refused|no such host|i\/o timeout|deadline exceeded|connection reset|EOF\b/i,
@@ -111,29 +111,29 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   },
   {
     pattern: /quota exceeded|Code: 429/i,
-    says: 'Vault refuses more requests for now',
+    says: 'Vault is rate limiting External Secrets',
     fix: 'Raise the Vault rate limit quota for kv/data, which External Secrets is exceeding',
   },
   {
     pattern: /Code: 5\d\d/,
-    says: 'Vault answered with an error',
+    says: 'Vault returned a server error',
     causedByVault: true,
     isTransient: true,
     fix: `Check Vault: ${commandExample('/vault status')}`,
   },
   {
     pattern: /object has been modified|Operation cannot be fulfilled/i,
-    says: 'somebody else changed the Secret at the same moment',
+    says: 'another client updated the Secret at the same time',
     isTransient: true,
   },
   {
     // This generic status is all that remains if the Event has expired, or if External Secrets left out Vault's
     // error. The two flags make the bot check for a sealed Vault and for missing keys itself.
     pattern: /could not get secret data from provider/i,
-    says: 'External Secrets can’t read it from Vault, and gives no reason that the bot recognises',
+    says: 'External Secrets can’t read the secret from Vault, for an unknown reason',
     causedByVault: true,
     lacksValue: true,
-    fix: `Check ${commandExample('/vault status')}, that PATH exists and that External Secrets can read it. Its Events or the operator’s log may have the reason`,
+    fix: `Run ${commandExample('/vault status')}, then check that PATH exists and that External Secrets has permission to read it. The ExternalSecret’s events or the operator’s log may show the cause`,
   },
 ];
 

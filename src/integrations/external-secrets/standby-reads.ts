@@ -37,7 +37,7 @@ export function checkStandbyReads(
     return [
       findings.warning(
         `${what} may read stale data from a standby node`,
-        `${server} is not known to be the active service; ${answering.map(({ name, version }) => `${name} ${version}`).join(', ')}`,
+        `${server} may not be the active Service; ${answering.map(({ name, version }) => `${name} ${version}`).join(', ')}`,
         'Set its server to the active Service (vault-active or openbao-active).',
       ),
     ];

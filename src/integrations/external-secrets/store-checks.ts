@@ -109,7 +109,7 @@ function checkUnlistedVaults(
     const found = stores.filter((store) => layoutInOwnVault(store, identity) !== undefined);
     if (found.length === 0) return [];
     return findings.error(
-      `some stores use the URL of Vault ${name}, which this cluster doesn’t list, so the bot doesn’t deliver to their secrets`,
+      `some stores point at Vault ${name}, which isn’t configured for this cluster, so the bot doesn’t sync their secrets`,
       listSome(found.map(describeStore)),
       `Add ${name} to this cluster’s \`vaults\`. If the URL leads to one of this cluster’s own Vaults, add it to that Vault’s \`knownAs\` instead.`,
     );

@@ -7,6 +7,7 @@ import type { Warning } from './events.ts';
 import { fetchWarnings } from './events.ts';
 import { explainOrUnknown, withPath } from './explain-failure.ts';
 import type { SecretSummary } from './external-secret.ts';
+import { failureGroup } from './failure-groups.ts';
 import { noNewValueReason } from './sync-rules.ts';
 
 /** The status only says that a sync failed. The Events say why. */
@@ -25,17 +26,18 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   const base = { ...name, since: ready.since };
   const missing = noNewValueReason(secret);
   if (missing !== undefined) {
-    const fix = /adds to/.test(missing)
-      ? `If nothing else is supposed to create the Secret ${secret.targetSecret}, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it`
-      : 'Restore the data that it reads from Vault';
-    return { ...base, group: missing, says: missing, fix, bySeal: false, noSecret: true };
+    const fix =
+      ready.reason === 'SecretMissing'
+        ? `If nothing else is supposed to create the Secret ${secret.targetSecret}, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it`
+        : 'Restore the missing data in Vault';
+    return { ...base, group: failureGroup(missing), says: missing, fix, bySeal: false, noSecret: true };
   }
   const { causedByVault = false, ...why } = withPath(explainOrUnknown(ready.message, warning), secret);
   // If a store can't reach Vault, all the failures that this causes form one group, whatever each message says.
   return {
     ...base,
     ...why,
-    group: causedByVault ? describeStore(secret) : why.says,
+    group: causedByVault ? describeStore(secret) : failureGroup(why.says),
     bySeal: causedByVault,
     noSecret: false,
   };

@@ -102,7 +102,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): FailedS
       state: 'failed',
       reason: ready.reason,
       message: ready.message,
-      fix: `Read its Events: ${command}`,
+      fix: `Check the events: ${command}`,
     };
   }
   return {

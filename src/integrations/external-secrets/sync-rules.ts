@@ -51,7 +51,8 @@ export function unprovableReasons(
   for (const read of reads) {
     if (read.version !== undefined) reasons.push(describePin(read, mount));
   }
-  if (summary.creationPolicy === 'None') reasons.push('its creationPolicy is None: it makes no Secret');
+  if (summary.creationPolicy === 'None')
+    reasons.push('its creationPolicy is None, so it doesn’t create a Secret');
   const noNewValue = noNewValueReason(summary);
   return noNewValue === undefined ? reasons : [...reasons, noNewValue];
 }
@@ -63,11 +64,12 @@ export function unprovableReasons(
 export function noNewValueReason({ ready }: Pick<SecretSummary, 'ready'>): string | undefined {
   if (ready.status !== 'True') return undefined;
   if (ready.reason === 'SecretMissing') {
-    return 'the Secret that it adds to doesn’t exist (creationPolicy: Merge)';
+    return 'the target Secret doesn’t exist (creationPolicy: Merge)';
   }
   if (ready.reason === 'SecretDeleted') {
-    return 'its deletionPolicy is Delete, and it deleted its Secret for want of data';
+    return 'no data was found in Vault, so the Secret was deleted (deletionPolicy: Delete)';
   }
-  if (ready.message.startsWith('secret retained')) return 'it found no data, and left its Secret as it was';
+  if (ready.message.startsWith('secret retained'))
+    return 'no data was found in Vault, so the Secret was not updated';
   return undefined;
 }

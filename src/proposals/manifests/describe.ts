@@ -54,7 +54,7 @@ function opening({ requestedBy, reason, path, change }: ProposalFacts): string {
 }
 
 const generatedAfterMerge =
-  ' The values are written to Vault after the merge, so closing it leaves nothing behind.';
+  ' The values are written to Vault only after the merge, so you can safely close it.';
 
 /** For each kind of change, the sentence that explains what happens to the values in Vault. */
 const valueSentences: Readonly<Record<ProposalFacts['change'], string>> = {

@@ -29,7 +29,7 @@ export function listFile(survey: Survey, path: string): Listing {
   return {
     files: [],
     notes: [
-      `Nothing is known to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `Nothing appears to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ],
   };
 }

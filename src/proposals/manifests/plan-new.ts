@@ -125,7 +125,7 @@ function planFile(kind: ManifestKind, { survey, path, notes }: Placement, conten
   const { manifest, neighbours, secret, request } = content;
   const text = writeManifest(manifest, inferFormatting(neighbours));
   if (!parsesTo(text, [manifest]))
-    throw new Error('the new manifest doesn’t parse to the object that it was written from');
+    throw new Error('the generated manifest doesn’t match the requested object');
   const listing = listFile(survey, path);
   return withChartVersion(survey, survey.isInChart, {
     files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],

@@ -212,9 +212,7 @@ describe('the Git host’s inspector', () => {
     [
       'an account of two people',
       () => ({ people: new Map([...people, ['U3', ['ADA']]]) }),
-      [
-        'warning: some Git accounts are shared, so the people who share them can’t approve each other’s requests',
-      ],
+      ['warning: some people share a Git account, so they can’t approve each other’s requests'],
     ],
   ])('reports %s', async (_what, breakIt, wanted) => {
     expect(await inspect(breakIt())).toEqual(wanted);

@@ -117,7 +117,7 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'a way to have deleted versions back',
     `${requiredPolicy} path "kv/delete/*" { capabilities = ["update", "sudo"] }`,
-    'error: the bot has more permissions on the delete endpoint than it needs for soft deletes (kv/delete/media/jellyfin: ',
+    'error: the policy grants more permissions on the KV delete endpoint than the bot needs (kv/delete/media/jellyfin: ',
   ],
   [
     'the mount to configure',
@@ -291,7 +291,9 @@ describe('the replicas', () => {
     expect(
       problemsIn(await adapter.inspector(async () => ({ paths, staticRoles: [] })).inspect(call)),
     ).toEqual([
-      expect.stringMatching(/^error: the clock of 127\.0\.0\.1 is (?:59|1 h 0) min.* ahead of ours/),
+      expect.stringMatching(
+        /^error: the clock on 127\.0\.0\.1 is (?:59|1 h 0) min.* ahead of the bot’s clock/,
+      ),
     ]);
     await adapter.close();
   });
@@ -310,7 +312,7 @@ describe('the secrets', () => {
     const wrong = problemsIn(await inspect([...paths, 'media/never', 'media/noted'] as VaultPath[]));
     expect(wrong).toEqual([
       'warning: ExternalSecrets read 2 paths with no value in Vault (kv/media/never, kv/media/noted)',
-      'warning: the latest version has been deleted at paths that ExternalSecrets read (kv/home/paperless)',
+      'warning: some ExternalSecrets read paths whose latest version has been deleted (kv/home/paperless)',
     ]);
   });
 

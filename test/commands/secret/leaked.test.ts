@@ -45,7 +45,7 @@ describe('secret leaked', () => {
         api-key of media/jellyfin
         Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
-        Mark the rest as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
+        Mark the rest as stored only in Vault: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
     `);

@@ -83,7 +83,7 @@ describe('secret lease', () => {
     access.logOut(one);
     expect(stable(await ended)).toMatchInlineSnapshot(`
       "✓ @kim no longer has access to database/readonly   asked by @kim
-        Vault has revoked the login, and removes the credentials that were fetched with it.
+        Vault has revoked the login, and will remove any credentials that were issued to it.
         Reason   invoices are missing
         Request ID
       "

@@ -35,12 +35,12 @@ const staticRoles = [first.role, second.role];
 test.each<readonly [string, string, (house: House) => void]>([
   [
     'another secret has one of the passwords in its own way',
-    'home/reports uses the same users or the same active differently',
+    'home/reports shares these database users or the active setting, but is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { staticRoles: [second.role] })),
   ],
   [
     'another secret is switched by the same word',
-    'home/reports uses the same users or the same active differently',
+    'home/reports shares these database users or the active setting, but is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
@@ -91,7 +91,7 @@ test('a role of the two is never rotated while apps have it, through whichever s
   const house = openHouseWith();
   house.cluster.add(externalSecret('home/reports', [], { staticRoles: [first.role] }));
   const card = await house.ask('secret rotate home/reports');
-  expect(wordsOf(card)).toContain('home/reports uses the same users');
+  expect(wordsOf(card)).toContain('home/reports shares these database users');
   expect(house.vault.rotations.size).toBe(0);
 });
 

@@ -80,7 +80,11 @@ describe('secret rotate', () => {
     ],
     ['home/paperless api-key', 'kv/home/paperless has no api-key', '/secret new home/paperless api-key'],
     ['media/gallery', 'It reads 2 paths', 'Specify a key'],
-    ['home/search', 'Its ExternalSecret names no path in kv', 'Specify a secret that reads a fixed path'],
+    [
+      'home/search',
+      'Its ExternalSecret doesn’t refer to any path in kv',
+      'Specify a secret that reads a fixed path',
+    ],
     ['media/nothing', 'There is no secret of that name, or you don’t have access to it', '/secret list'],
     ['../../sys', '“../../sys” is not a valid name', 'media/jellyfin'],
     ['media/jellyfin --kind hex --length 8', '8 characters of hex give only 32 bits', 'Omit the length'],
@@ -105,9 +109,9 @@ describe('secret rotate', () => {
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before rotating media/sonarr: where else is token stored?
-        An app’s own API key is usually the first option, because the app reads the new value from its Secret. A database password is the second, because changing it only in Vault would lock the app out.
-        If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.
-        Nothing changed yet. Your answer is saved with the secret.
+        Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system also stores the value, such as a database, changing it only in Vault would lock the app out.
+        If the app encrypts stored data with this value or keeps its own copy, don’t rotate it, because the data could become unreadable. Choose the last option instead.
+        Nothing has changed yet. Your answer will be saved with the secret.
         Only in Vault and its Secrets: rotate: /secret rotate media/sonarr token --location vault-only
         Also stored in another system: /secret policy media/sonarr token --location shared
         Issued by a vendor: /secret policy media/sonarr token --location external

@@ -17,7 +17,7 @@ describe('secret status', () => {
         media/jellyfin: Ready, synced AGO
         Store: ClusterSecretStore vault
         api-key: only in Vault and its Secrets
-        kv/media/jellyfin keeps 10 versions unless the mount says otherwise.
+        kv/media/jellyfin keeps 10 versions unless the mount sets a different limit.
         The last verified version was v8.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
         Show usage: /secret uses media/jellyfin
@@ -45,7 +45,7 @@ describe('secret status', () => {
     house.cluster.problems = ['externalsecrets: the watch was interrupted'];
     const card = await house.ask('secret status media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(wordsOf(card)).toContain('this is how it was last seen');
+    expect(wordsOf(card)).toContain('this information may be out of date');
   });
 
   test("shows the cluster’s side if Vault can't be reached", async () => {

@@ -26,7 +26,7 @@ describe('secret undo', () => {
       state: 'success',
       title: 'Delivered v8 of media/jellyfin for the rollback to v6',
     });
-    expect(wordsOf(card)).toContain('can’t confirm that v8 has those of v6');
+    expect(wordsOf(card)).toContain('can’t confirm that v8 matches v6');
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
   });
 

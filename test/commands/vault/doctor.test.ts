@@ -92,12 +92,12 @@ describe('inspecting', () => {
       call,
     );
     expect(found).toEqual([
-      { area: 'Slack', state: 'unknown', what: 'could not be looked at to the end', evidence: 'Error' },
+      { area: 'Slack', state: 'unknown', what: 'the check couldn’t be completed', evidence: 'Error' },
       bad,
       {
         area: 'Kubernetes',
         state: 'unknown',
-        what: 'could not be looked at to the end',
+        what: 'the check couldn’t be completed',
         evidence: 'asking Vault: no right',
       },
     ]);

@@ -20,19 +20,19 @@ describe('the message of an Event', () => {
     ],
     [
       `${reading}cannot read secret data from Vault: ${url}Code: 429. Errors:\n\n* request path "kv/data/app": rate limit quota exceeded`,
-      'Vault refuses more requests for now',
+      'Vault is rate limiting External Secrets',
     ],
     [`${reading}Secret does not exist`, 'the secret does not exist'],
-    [`${reading}cannot find secret data for key: "api-key"`, 'a key that it reads is missing in Vault'],
-    [`${reading}ClusterSecretStore "vault" is not ready`, 'its store is not ready'],
-    [`${reading}could not get ClusterSecretStore "vault", not found`, 'its store does not exist'],
+    [`${reading}cannot find secret data for key: "api-key"`, 'a required key is missing in Vault'],
+    [`${reading}ClusterSecretStore "vault" is not ready`, 'the secret store is not ready'],
+    [`${reading}could not get ClusterSecretStore "vault", not found`, 'the secret store does not exist'],
     [
       `${reading}using cluster store "vault" is not allowed from namespace "media": denied by spec.condition`,
-      'its store may not be used from this namespace',
+      'the secret store doesn’t allow this namespace',
     ],
     [
       'unable to log in to auth method: unable to log in with Kubernetes auth: Error making API request.\nURL: PUT http://v/v1/auth/kubernetes/login\nCode: 403. Errors:\n* permission denied',
-      'login to Vault refused',
+      'Vault rejected the login',
     ],
     [
       `${reading}Get "http://vault.security.svc:8200/v1/kv/data/app": dial tcp 10.0.0.1:8200: connect: connection refused`,

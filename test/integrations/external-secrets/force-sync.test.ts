@@ -79,7 +79,7 @@ describe('a sync', () => {
   });
 
   test.each([
-    ['a property that was renamed', { other: 'x' }, /key that it reads/, /correct its name/],
+    ['a property that was renamed', { other: 'x' }, /required key is missing/, /correct its name/],
     ['a path that was deleted', undefined, /does not exist/, /correct its path/],
   ])('that fails for %s reports the cause', async (_words, values, message, likely) => {
     const { adapter, vault } = await startCluster({ objects: [manifest('media/jellyfin')] });
@@ -193,7 +193,11 @@ describe('a sync', () => {
   test.each([
     ['an immutable target', { target: { immutable: true } }, /immutable/],
     ['no Secret to create', { target: { creationPolicy: 'None' } }, /creationPolicy is None/],
-    ['nothing to merge into', { target: { creationPolicy: 'Merge', name: 'absent' } }, /adds to/],
+    [
+      'nothing to merge into',
+      { target: { creationPolicy: 'Merge', name: 'absent' } },
+      /target Secret doesn’t exist/,
+    ],
     [
       'a pinned version',
       { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin', property: 'api-key', version: '1' } }] },

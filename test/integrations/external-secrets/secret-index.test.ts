@@ -445,8 +445,8 @@ describe('whether a sync is possible and proves anything', () => {
       /pins kv\/x to version 3/,
     ],
     [ready('SecretMissing'), /Merge/],
-    [ready('SecretDeleted'), /deleted its Secret/],
-    [ready('SecretSynced', 'secret retained due to DeletionPolicy=Retain'), /found no data/],
+    [ready('SecretDeleted'), /the Secret was deleted/],
+    [ready('SecretSynced', 'secret retained due to DeletionPolicy=Retain'), /Secret was not updated/],
   ])('%o proves nothing', (overrides, why) => {
     expect(words(overrides).unprovable).toEqual([expect.stringMatching(why)]);
   });

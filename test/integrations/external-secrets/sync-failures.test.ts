@@ -25,9 +25,16 @@ test('lists ExternalSecrets that fail, with the reason, if they read the mount o
   await until(async () => (await found()).length === 4, 'four to fail');
   expect(await found()).toEqual([
     'gone: the secret does not exist, false, false',
-    'lost: its store does not exist, false, false',
-    'merges: the Secret that it adds to doesn’t exist (creationPolicy: Merge), false, true',
-    'renamed: a key that it reads is missing in Vault, false, false',
+    'lost: the secret store does not exist, false, false',
+    'merges: the target Secret doesn’t exist (creationPolicy: Merge), false, true',
+    'renamed: a required key is missing in Vault, false, false',
+  ]);
+  // Open incidents are stored under these keys, so the keys must not change when a description is reworded.
+  expect((await adapter.secretSync.failures(call())).map(({ group }) => group).toSorted()).toEqual([
+    'a key that it reads is missing in Vault',
+    'its store does not exist',
+    'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
+    'the secret does not exist',
   ]);
 });
 

@@ -136,7 +136,7 @@ describe('a new ExternalSecret', () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
       `Only ${folder} was checked for name conflicts.`,
-      `Nothing is known to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `Nothing appears to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ]);
   });
 

@@ -36,6 +36,7 @@ import { bootstrapValueHandler } from './proposals/bootstrap-values.ts';
 import { approvedValues, createFirstValueCheck } from './proposals/first-values.ts';
 import { proposeOperation } from './proposals/propose.ts';
 import type { ProposalServices } from './proposals/services.ts';
+import { servicesInView } from './proposals/services.ts';
 import { Confirmations } from './recovery/confirmations.ts';
 import type { Recovery } from './recovery/readiness.ts';
 import { takeSnapshot } from './recovery/snapshot.ts';
@@ -115,7 +116,7 @@ export async function assemble(
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
-  const gitops = createProposalServices(options, { git, kubernetes, records });
+  const gitops = createProposalServices(options, { git, clusterOf: (name, mount) => connections.clusterOf(name, mount), records });
   const freezes = new Freezes({ records, clock });
   const home = openDefaultView({ loaded, connections, gitHost: git?.gitHost });
   const shared = { ...home, freezes, clock, log, gitops };
@@ -166,6 +167,7 @@ export async function assemble(
       const view = {
         ...shared,
         ...openStoredView(home, name),
+        gitops: servicesInView(gitops, name),
         operations: operationsInView(operations, name),
       };
       return create(view)(entered, call);
@@ -191,7 +193,7 @@ export async function assemble(
           handleSetValues({
             ...view,
             approved: (call) => approvedValues(view, call),
-            assertApproved: createFirstValueCheck(gitops),
+            assertApproved: createFirstValueCheck(view.gitops),
             settings: configuration.limits,
             pendingValues,
           }),

@@ -8,7 +8,7 @@ import type { ClusterAccess } from './clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import type { VaultAdapter, VaultOptions } from './clients/vault/connect.ts';
 import { connectVault } from './clients/vault/connect.ts';
-import { gitopsOf } from './config/fleet-layout.ts';
+import { fullLayoutOf, gitopsOf, layoutOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { Configuration } from './config/schema.ts';
 import type { ClusterEntry } from './config/schema-clusters.ts';
@@ -16,11 +16,14 @@ import type { VaultSection } from './config/schema-vault.ts';
 import type { Clock } from './core/clock.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
+import type { ClusterName } from './core/names.ts';
 import { fillSecretPath } from './core/path-templates.ts';
 import { RecordStore } from './engine/records.ts';
 import type { ClusterOptions, KubernetesAdapter } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';
 import type { VaultIdentity } from './integrations/external-secrets/stores.ts';
+import type { FleetLayout, ViewName } from './ports/fleet.ts';
+import { defaultView } from './ports/fleet.ts';
 import { deletedPathRecords } from './proposals/deleted-paths.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
 import { proposalRecords } from './proposals/proposal.ts';
@@ -140,25 +143,13 @@ const schemaTimeoutMs = 15_000;
 /** Undefined if no Git host is configured: then nothing can be proposed. */
 export function createProposalServices(
   { loaded, clock, version }: StartOptions,
-  {
-    git,
-    kubernetes,
-    records,
-  }: {
-    readonly git: GitAdapter | undefined;
-    readonly kubernetes: KubernetesAdapter;
-    readonly records: RecordStore;
-  },
+  { git, clusterOf, records }: ProposalParts,
 ): ProposalServices | undefined {
   const { configuration } = loaded;
   if (git === undefined || configuration.git === undefined) return undefined;
   const { people, approval, labels, expiryDays, graceDays } = configuration.git;
-  const { mount } = configuration.vault;
-  const gitops = gitopsOf(configuration);
-  return {
-    manifests: createManifests({ ...gitops, mount, stores: () => kubernetes.secretSync.stores() }, (kind) =>
-      kubernetes.schemaOf(kind, { signal: AbortSignal.timeout(schemaTimeoutMs), requestId: 'schema' }),
-    ),
+  const fleet = layoutOf(configuration);
+  const shared = {
     encrypter: createEncrypter({ random: randomBytes, clock }),
     proposals: proposalRecords(records),
     deletedPaths: deletedPathRecords(records),
@@ -168,8 +159,61 @@ export function createProposalServices(
     labels,
     expiryDays,
     graceDays,
-    pathFor: (target) => fillSecretPath(gitops.secretPath, target),
     generatedBy: `Chatelaine ${version}`,
+    fleet,
+  };
+  const layout = fullLayoutOf(configuration);
+  const known = new Map<string, ProposalServices>();
+  function inView(view: ViewName): ProposalServices {
+    const { vault, mount, focus } = view;
+    const key = JSON.stringify([vault, mount, focus]);
+    const services = known.get(key) ?? {
+      ...shared,
+      ...clusterServices(gitopsOf(configuration, focus), { layout, view, clusterOf }),
+      ...(fleet && { view, inView }),
+    };
+    known.set(key, services);
+    return services;
+  }
+  return inView(defaultView(layout));
+}
+
+interface ProposalParts {
+  readonly git: GitAdapter | undefined;
+  readonly clusterOf: (name: ClusterName | undefined, mount: ViewName) => KubernetesAdapter;
+  readonly records: RecordStore;
+}
+
+/** The services that depend on a cluster's settings, stores and schemas. */
+function clusterServices(
+  gitops: ReturnType<typeof gitopsOf>,
+  {
+    layout,
+    view,
+    clusterOf,
+  }: Pick<ProposalParts, 'clusterOf'> & { readonly layout: FleetLayout; readonly view: ViewName },
+): Pick<ProposalServices, 'manifests' | 'pathFor' | 'store'> {
+  const { focus, mount } = view;
+  const { store } = gitops;
+  const storesOf = (each: ViewName) => clusterOf(focus, each).secretSync.stores();
+  const mounts = layout.mounts.filter(({ clusters }) => focus === undefined || clusters.includes(focus));
+  const hasStore = (each: ViewName): boolean =>
+    storesOf(each).some(({ kind, name }) => kind === store.kind && name === store.name);
+  const settings = {
+    ...gitops,
+    mount,
+    stores: () => storesOf(view),
+    isStoreForOtherMount: () => mounts.length > 1 && !hasStore(view) && mounts.some(hasStore),
+  };
+  return {
+    manifests: createManifests(settings, (kind) =>
+      clusterOf(focus, view).schemaOf(kind, {
+        signal: AbortSignal.timeout(schemaTimeoutMs),
+        requestId: 'schema',
+      }),
+    ),
+    pathFor: (target) => fillSecretPath(gitops.secretPath, target),
+    store,
   };
 }
 

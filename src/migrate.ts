@@ -32,7 +32,7 @@ export async function runMigrate(options: StartOptions, terminal: MigrateTermina
     const { leases, clock } = kubernetes;
     const storeOptions = { leases, clock, log, keys };
     const store = new RecordStore(storeOptions);
-    const settings = createProposalServices(options, { git, kubernetes, records: store });
+    const settings = createProposalServices(options, { git, clusterOf: () => kubernetes, records: store });
     return await migrate(
       {
         ...terminal,

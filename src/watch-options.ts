@@ -23,8 +23,11 @@ import type { GitHost } from './ports/git-host.ts';
 import type { SyncFailure } from './ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import { defaultApplyTimeoutMs } from './proposals/proposal.ts';
+import { viewOfRecord } from './proposals/proposal-views.ts';
 import type { ProposalServices } from './proposals/services.ts';
+import { servicesInView } from './proposals/services.ts';
 import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
+import type { ViewOptions } from './proposals/watch-options.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory } from './rotation/inventory.ts';
 import type { ScheduledOutcome } from './rotation/scheduled-rotation.ts';
@@ -226,22 +229,29 @@ const requestPollMs = 1_000;
 
 function proposalOptions(
   { loaded, clock, log }: StartOptions,
-  { gitops, gitHost, operations, vault, kubernetes, freezes, home }: WatchParts,
+  { gitops, gitHost, operations, freezes, home }: WatchParts,
   surface: ThreadedSurface,
 ): WatchOptions['proposals'] {
   const { git, limits } = loaded.configuration;
   if (gitops === undefined || gitHost === undefined || git === undefined) return undefined;
+  const optionsIn = (view: View, name?: ViewName): ViewOptions => ({
+    gitops: servicesInView(gitops, name) ?? gitops,
+    operations: operationsInView(operations, name),
+    vault: view.vault,
+    cluster: view.cluster,
+    secretSync: view.secretSync,
+    deployer: view.deployer,
+    changeView: view,
+  });
   return {
-    gitops,
+    ...optionsIn(home),
+    inView(name) {
+      const view = viewOfRecord(home, { view: name });
+      return view && optionsIn(view, name);
+    },
     gitHost,
-    operations,
     surface,
-    vault: vault.vault,
-    cluster: kubernetes.cluster,
-    secretSync: kubernetes.secretSync,
-    deployer: kubernetes.deployer,
     freezes,
-    changeView: home,
     conflictMs,
     pollMs: git.pollSeconds * 1000,
     ...(git.webhook === undefined ? {} : { requestPollMs }),

@@ -113,7 +113,7 @@ function signatureRenewal(options: WatchOptions): Loop {
 const reminderPollMs = 60 * 60_000;
 
 function deletedPathReminders(
-  { gitops, vault, surface, clock, log }: NonNullable<WatchOptions['proposals']>,
+  { gitops, vault, inView, surface, clock, log }: NonNullable<WatchOptions['proposals']>,
   role: () => Role,
 ): Watcher {
   const { deletedPaths } = gitops;
@@ -121,6 +121,7 @@ function deletedPathReminders(
     remindDeletedPaths({
       deletedPaths,
       vault,
+      vaultOf: (view) => inView?.(view)?.vault,
       surface,
       role,
       clock,

@@ -8,6 +8,7 @@ import type { ActivityEntry } from '../../src/dispatcher/activity.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { readRecentIncidents } from '../../src/incidents/recent-incidents.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
+import { mayReadRecord, qualifiedTarget } from '../../src/proposals/proposal-views.ts';
 
 export interface CertificateActivity {
   readonly entries: readonly ActivityEntry[];
@@ -57,19 +58,20 @@ async function issuedAt({ certificates, call }: CommandContext, certificate: Cer
 }
 
 /** Lists the removed secrets whose paths are still in their grace period. `rejected` counts unreadable records. */
-export async function removedSecrets({
-  gitops,
-  noSigningKey,
-  permissions,
-  actor,
-  call,
-}: CommandContext): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }> {
+export async function removedSecrets(
+  context: CommandContext,
+): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }> {
+  const { gitops, noSigningKey, actor, call } = context;
   if (gitops === undefined || noSigningKey !== undefined) return { entries: [], rejected: 0 };
   const { readable, rejected } = await gitops.deletedPaths.scan(call);
   const entries = readable
     .map(({ record }) => record)
-    .filter(({ target, path }) => permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }))
-    .map((each) => ({ at: each.at, by: each.actor.id, what: `removed ${each.target}` }));
+    .filter((each) => mayReadRecord(context, actor, { ...each, namespace: namespaceOf(each.target) }))
+    .map((each) => ({
+      at: each.at,
+      by: each.actor.id,
+      what: `removed ${qualifiedTarget(context, each, each.target)}`,
+    }));
   return { entries, rejected: rejected.length };
 }
 

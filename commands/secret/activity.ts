@@ -11,6 +11,7 @@ import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
+import { visibleProposals } from '../../src/proposals/proposal-views.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { incidentActivity, issuedCertificates, removedSecrets } from './activity-sources.ts';
 
@@ -54,7 +55,7 @@ export const activity = defineCommand({
     const person = parseUserId(by);
     const evidence = {
       versions: written.versions,
-      proposals: proposals.readable.map(({ record }) => record),
+      proposals: visibleProposals(context, context.actor, proposals.readable),
       frozen,
       roles: roles.found,
       others: [...issued.entries, ...removed.entries, ...incidents.entries],

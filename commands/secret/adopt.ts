@@ -4,11 +4,15 @@ import { z } from 'zod';
 import { commandExample } from '../../src/core/message.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { viewOfMount } from '../../src/ports/fleet.ts';
 import { PostgresUser } from '../../src/proposals/database-login.ts';
 import { planAdoption } from '../../src/proposals/plan-adoption.ts';
 import { planDualLoginAdoption } from '../../src/proposals/plan-dual-login.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
+import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.ts';
 
 export const adopt = defineCommand({
   name: 'secret adopt',
@@ -43,11 +47,13 @@ export const adopt = defineCommand({
       description: 'Alternate between two database users, so that apps can always log in during a rotation',
       isAskedLater: true,
     }),
+    mount: mountArgument(),
     reason: reasonArgument('Reason to show to the reviewer'),
   }),
   positional: ['target', 'property'],
-  async handler(context, { target, property, overlap, ...rest }) {
-    const secret = context.secrets.find(target, 'propose', [property]);
+  viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
+  async handler(context, { target, mount, property, overlap, ...rest }) {
+    const secret = findInCluster(context, targetOfChange(context, { target, mount }), property);
     const state =
       overlap === true
         ? await planDualLoginAdoption(context, { secret, ...rest })
@@ -55,3 +61,11 @@ export const adopt = defineCommand({
     return { operationCard: await startProposal(context, state) };
   },
 });
+
+/** A short name is resolved among qualified names, so that it can't select a secret in another cluster. */
+function findInCluster(context: CommandContext, target: string, property: PropertyName): Secret {
+  const { view, secrets } = context;
+  if (view?.focus === undefined) return secrets.find(target, 'propose', [property]);
+  const { name } = context.inView(viewOfMount(view)).secrets.identify(target, 'propose', [property]);
+  return { ...secrets.find(name, 'propose', [property]), name };
+}

@@ -7,10 +7,11 @@ import { count, plural } from '../../src/core/text.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { mountViews } from '../../src/dispatcher/fleet-secrets.ts';
 import type { View } from '../../src/engine/operation.ts';
-import { freezableNames } from '../../src/freeze/touched-clusters.ts';
+import { freezableNames, touchedInClusters } from '../../src/freeze/touched-clusters.ts';
 import type { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { appliesInCluster, blocks, everything } from '../../src/permissions/freeze-scope.ts';
 import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
+import { viewOfRecord } from '../../src/proposals/proposal-views.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 
 /** Throws bad-argument if the scope names a cluster that isn't configured. */
@@ -69,12 +70,15 @@ function secretsIn(scope: FreezeScope, { secretSync }: View): readonly string[] 
 
 async function coveredOtherwise(
   scope: FreezeScope,
-  { gitops, call }: CommandContext,
+  context: CommandContext,
   views: readonly View[],
 ): Promise<string | undefined> {
+  const { gitops, call } = context;
   // An open pull request may concern a secret that doesn't exist yet.
   const { readable, rejected } = await scanProposals(gitops, call);
-  const proposals = readable.filter(({ record }) => blocks(scope, touchedByProposal(record)));
+  const proposals = readable.filter(({ record }) =>
+    blocks(scope, touchedInClusters(touchedByProposal(record), viewOfRecord(context, record))),
+  );
   if (proposals.length > 0) return count(proposals.length, 'pull request');
   const lists = await Promise.all(views.map(({ certificates }) => certificates.list(call)));
   const matching = lists

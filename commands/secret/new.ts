@@ -25,6 +25,7 @@ import {
   valueSourceKinds,
   valueSources,
 } from '../../src/secrets/value-sources.ts';
+import { inMountOfStore, mountArgument, targetOfChange, viewForChange } from './choose-cluster.ts';
 import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
@@ -81,7 +82,8 @@ export const newSecret = defineCommand({
     }),
     target: typedName(3).meta({
       title: 'Name',
-      description: 'Name of the new secret as namespace/name, such as media/jellyseerr',
+      description:
+        'Name of the new secret as namespace/name, such as media/jellyseerr or staging:media/jellyseerr',
     }),
     properties: z
       .array(PropertyName)
@@ -176,11 +178,24 @@ export const newSecret = defineCommand({
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),
+    mount: mountArgument(),
     reason: reasonArgument('Reason to show to the reviewer'),
   }),
   positional: ['target', 'properties'],
-  async handler(context, args) {
-    const { target, properties, category, dns, path, database, reason, ...sourceOptions } = args;
+  viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
+  async handler(routed, args) {
+    const {
+      target: _typed,
+      mount: _mount,
+      properties,
+      category,
+      dns,
+      path,
+      database,
+      reason,
+      ...sourceOptions
+    } = args;
+    const target = targetOfChange(routed, args);
     const request: NewSecretRequest = {
       target,
       category,
@@ -190,7 +205,8 @@ export const newSecret = defineCommand({
       database,
       reason,
     };
-    const secret = secretToExtend(context, request);
+    const secret = secretToExtend(routed, request);
+    const context = secret === undefined ? inMountOfStore(routed, args) : routed;
     try {
       if (secret !== undefined) return await addToExisting(context, request, secret);
       // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
@@ -199,7 +215,7 @@ export const newSecret = defineCommand({
         return await askForValues(context, request);
       return { operationCard: await startProposal(context, await planNewSecret(context, request)) };
     } catch (error) {
-      if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, args) };
+      if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
       // The bot can't change an existing encrypted file, so the requester edits it.
       const edit = await planEdit(context, { target, properties: propertyNames(request.sources), reason });

@@ -5,11 +5,14 @@ import { formatObjectName, VaultPath } from '../../src/core/names.ts';
 import type { Removal } from '../../src/proposals/plan-removal.ts';
 import { proposalSubject } from '../../src/proposals/proposal.ts';
 
-export function previewCard({ state, workloads }: Removal, path: VaultPath | undefined): Card {
+export function previewCard(
+  { state, workloads }: Removal,
+  { path, mount }: { readonly path?: VaultPath | undefined; readonly mount?: string | undefined },
+): Card {
   const { progress, files } = state;
   const words = [progress.target, ...progress.properties].join(' ');
   const category = progress.category === 'application' ? '' : ` --category ${progress.category}`;
-  const where = path === undefined ? '' : ` --path ${path}`;
+  const where = `${path === undefined ? '' : ` --path ${path}`}${mount === undefined ? '' : ` --mount ${mount}`}`;
   return {
     state: 'info',
     title: `Remove the secret ${proposalSubject(progress)}? Nothing has changed yet`,

@@ -7,6 +7,7 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { categories } from '../../src/proposals/manifests/manifests.ts';
 import { planRemoval } from '../../src/proposals/plan-removal.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
+import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.ts';
 import { previewCard } from './remove-cards.ts';
 
 export const remove = defineCommand({
@@ -38,6 +39,7 @@ export const remove = defineCommand({
       description: 'Vault path of the keys, if the ExternalSecret reads from more than one path',
       isAskedLater: true,
     }),
+    mount: mountArgument(),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description: 'Open the pull request instead of showing a preview',
@@ -48,9 +50,14 @@ export const remove = defineCommand({
     reason: reasonArgument('Reason to show to the reviewer', false),
   }),
   positional: ['target', 'properties'],
+  viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'remove' }),
   async handler(context, { confirm = false, reason, ...request }) {
-    const removal = await planRemoval(context, { ...request, reason });
-    if (!confirm) return { card: previewCard(removal, request.path) };
+    const removal = await planRemoval(context, {
+      ...request,
+      target: targetOfChange(context, request),
+      reason,
+    });
+    if (!confirm) return { card: previewCard(removal, request) };
     const operationCard = await startProposal(context, removal.state);
     return { operationCard };
   },

@@ -37,6 +37,7 @@ export interface ActivityEntry {
 export interface ActivitySources {
   /** The versions of the secrets that the actor may see. */
   readonly versions: readonly DatedVersion[];
+  /** The proposals that the actor may see. */
   readonly proposals: readonly ProposalRecord[];
   readonly frozen: FreezeStatus;
   /** The static roles that the actor may see. */
@@ -53,7 +54,6 @@ export function listActivity(
   { versions, proposals, frozen, roles = [], others = [] }: ActivitySources,
   viewer: FreezeViewer,
 ): readonly ActivityEntry[] {
-  const { permissions, actor } = viewer;
   const maySee = maySeeFreeze(viewer);
   const [freezes, thawed] = frozen.unreadable === true ? [[], []] : [frozen.freezes, recentThaws(frozen)];
   const all: readonly ActivityEntry[] = [
@@ -71,13 +71,11 @@ export function listActivity(
         what: `set a new password for database user ${each.user} in ${preferredReader(each)}`,
       })),
     ...others,
-    ...proposals
-      .filter(({ object, path }) => permissions.allows(actor, 'read', { namespace: object.namespace, path }))
-      .map((record) => ({
-        at: record.openedAt,
-        by: record.actor.id,
-        what: `proposed ${record.progress.change === 'remove' ? 'removing ' : ''}${proposalSubject(record.progress)}`,
-      })),
+    ...proposals.map((record) => ({
+      at: record.openedAt,
+      by: record.actor.id,
+      what: `proposed ${record.progress.change === 'remove' ? 'removing ' : ''}${proposalSubject(record.progress)}`,
+    })),
     ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
       by: freeze.by.id,

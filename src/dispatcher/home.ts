@@ -18,6 +18,7 @@ import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import { pathsOf, secretsIn } from '../permissions/visible-secrets.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
+import { viewOfRecord, visibleProposals } from '../proposals/proposal-views.ts';
 import { scanProposals } from '../proposals/stored-proposals.ts';
 import { userProvidedNames } from '../secrets/value-sources.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from './activity.ts';
@@ -89,7 +90,9 @@ export class HomePages implements Homes {
       Promise.all(mounts.map((mount) => this.#overdueTasks(actor, mount, call))),
     ]);
     const tasks = [
-      ...proposals.readable.flatMap(({ record }) => this.#taskOf(record, actor)),
+      ...visibleProposals(this.#options, actor, proposals.readable).flatMap((record) =>
+        this.#taskOf(record, actor),
+      ),
       ...overdue.flatMap((each) => each.tasks),
     ];
     const notes = [
@@ -135,12 +138,11 @@ export class HomePages implements Homes {
   }
 
   #taskOf(record: ProposalRecord, actor: Actor): readonly Task[] {
-    const { permissions } = this.#options;
+    const permissions = viewOfRecord(this.#options, record)?.permissions;
     const scope = { namespace: record.object.namespace, path: record.path };
-    if (!permissions.allows(actor, 'read', scope)) return [];
     if (record.merged === undefined) return this.#reviewOf(record, actor);
     const missing = userProvidedNames(record.sources).join(' ');
-    if (missing === '' || !permissions.allows(actor, 'set', scope)) return [];
+    if (missing === '' || permissions?.allows(actor, 'set', scope) !== true) return [];
     const { target } = record.progress;
     return [
       {
@@ -249,7 +251,7 @@ export class HomePages implements Homes {
     ]);
     const evidence = {
       versions: written.flatMap(({ versions }) => versions),
-      proposals: proposals.readable.map(({ record }) => record),
+      proposals: visibleProposals(this.#options, actor, proposals.readable),
       frozen,
     };
     const all = listActivity(evidence, this.#viewer(actor));

@@ -6,6 +6,7 @@ import { operationsInView } from '../engine/views.ts';
 import { secretsIn } from '../permissions/visible-secrets.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
 import { defaultView, otherVaultName } from '../ports/fleet.ts';
+import { servicesInView } from '../proposals/services.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
 import type { Command, CommandContext } from './command.ts';
 import { fieldsOf } from './fields.ts';
@@ -49,6 +50,7 @@ export class RequestViews {
       ...base,
       ...view,
       stages,
+      gitops: servicesInView(base.gitops, name),
       secrets: secretsIn(view, base.actor),
       rotations: this.inventoryOf({ ...base, ...view }),
       operations: operationsInView(base.operations, name),

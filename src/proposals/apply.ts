@@ -17,7 +17,7 @@ import type { ProposeState } from './proposal.ts';
 import { ApplyState, defaultApplyTimeoutMs } from './proposal.ts';
 import { checkProposer, touchedByProposal } from './proposal-scope.ts';
 import type { ProposalContext, ProposalServices } from './services.ts';
-import { requireProposalServices } from './services.ts';
+import { requireProposalServices, servicesInView } from './services.ts';
 import { softDelete } from './soft-delete.ts';
 import { waitForObject } from './verify-live.ts';
 import { recordApproved, writeApproved } from './write-values.ts';
@@ -60,7 +60,11 @@ async function finishInVault(
   const { progress, path } = context.state;
   if (path === undefined || progress.live?.state !== 'done') return;
   if (progress.change === 'remove') {
-    const deleted = await softDelete(context, requireProposalServices(gitops), path);
+    const deleted = await softDelete(
+      context,
+      requireProposalServices(servicesInView(gitops, context.view)),
+      path,
+    );
     await context.save({ progress: { ...context.state.progress, deleted } });
   } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
     await recordVerifiedVersion(context, path, progress.version);

@@ -4,15 +4,18 @@ import type { Card, Field, Link, Step, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import { nameOrCount, plural } from '../core/text.ts';
+import { withoutMergeWarnings } from './manifests/merge-warnings.ts';
 import type { ProposalProgress, StepProgress } from './proposal.ts';
 
 type CardContent = Pick<Card, 'state' | 'title' | 'lines' | 'fields' | 'actions'>;
 
 /** Adds the proposal's steps, notes, details and link to the content of one card. */
 export function proposalCard(progress: ProposalProgress, content: CardContent): Card {
+  const { merged, closed, notes } = progress;
+  const isOpen = merged === undefined && closed !== true;
   return {
     ...content,
-    lines: [...(content.lines ?? []), ...progress.notes],
+    lines: [...(content.lines ?? []), ...(isOpen ? notes : withoutMergeWarnings(notes))],
     fields: [...(content.fields ?? []), ...publicKeyFields(progress)],
     steps: proposalSteps(progress),
     details: [

@@ -23,6 +23,7 @@ import type {
   RepositorySnapshot,
 } from './manifests/manifests.ts';
 import { appliedObject } from './manifests/manifests.ts';
+import { mergeWarning } from './manifests/merge-warnings.ts';
 import type { ProposalContext, ProposalServices } from './services.ts';
 
 type CollisionContext = Pick<
@@ -208,7 +209,9 @@ export function overwriteWarnings(
   if (users.length === 0) return [];
   const names = users.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
   return [
-    `${names} already uses a Secret named ${secret}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
+    mergeWarning(
+      `${names} already uses a Secret named ${secret}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
+    ),
   ];
 }
 

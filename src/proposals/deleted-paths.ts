@@ -5,6 +5,8 @@ import { StoredActor, VaultPath } from '../core/names.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
+import { viewFormats } from '../engine/view-formats.ts';
+import { ViewName } from '../ports/fleet.ts';
 
 /**
  * Records the soft-deleted Vault path of a removed secret. Its versions can be restored until a person destroys them.
@@ -18,7 +20,9 @@ export const DeletedPath = z.strictObject({
   requestId: z.string().max(64),
   actor: StoredActor,
   replyTo: KeptPlace,
-  target: z.string().max(320),
+  /** The cluster and the mount of the removed secret. Absent for the default view. */
+  view: ViewName.optional(),
+  target: z.string().max(360),
   path: VaultPath,
   /** The newest version that was deleted. */
   version: z.int(),
@@ -34,6 +38,7 @@ export type DeletedPaths = Records<DeletedPath>;
 export const deletedPathKind: RecordKind<DeletedPath> = {
   role: 'deleted-path',
   schema: DeletedPath,
+  formats: viewFormats,
   id: ({ id }) => id,
   terminalMaySign: isFromTerminal,
 };

@@ -9,6 +9,7 @@ import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
 import type { StoredRecord } from '../engine/records.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { Surface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { undeleteCommand } from '../ports/vault.ts';
@@ -19,6 +20,8 @@ import { DeletedPath } from './deleted-paths.ts';
 export interface DeletedPathOptions {
   readonly deletedPaths: DeletedPaths;
   readonly vault: Pick<Vault, 'mount' | 'metadata'>;
+  /** Returns the mount of a record that has a view, or undefined if that view is no longer configured. */
+  readonly vaultOf?: (view: ViewName) => Pick<Vault, 'mount' | 'metadata'> | undefined;
   readonly surface: Pick<Surface, 'show'>;
   readonly role: () => Role;
   readonly clock: Clock;
@@ -52,13 +55,15 @@ async function checkAll(options: DeletedPathOptions, call: Call): Promise<void> 
 }
 
 async function remindOrForget(
-  { deletedPaths, surface, vault }: DeletedPathOptions,
+  { deletedPaths, surface, vault: main, vaultOf }: DeletedPathOptions,
   stored: StoredRecord<DeletedPath>,
   call: Call,
 ): Promise<void> {
   const { record } = stored;
-  if (await isStillDeleted(vault, record, call)) {
-    const card = reminderCard(record, `${vault.mount}/${record.path}`);
+  const vault = record.view === undefined ? main : vaultOf?.(record.view);
+  if (vault === undefined || (await isStillDeleted(vault, record, call))) {
+    const card =
+      vault === undefined ? uncheckedCard(record) : reminderCard(record, `${vault.mount}/${record.path}`);
     // Retrying can't help if Slack refuses the message, for example because the channel is gone.
     await surface.show(record.replyTo, card, call).catch((error: unknown) => {
       if (!isKnownError(error, 'slack-refused')) throw error;
@@ -81,11 +86,24 @@ async function isStillDeleted(
   }
 }
 
-function reminderCard({ target, actor, at, requestId, version }: DeletedPath, where: string): Card {
+/** Suggests no command, because the path may have been restored. */
+function uncheckedCard({ target, actor, requestId, path, view }: DeletedPath): Card {
   return {
     state: 'info',
     askedBy: actor,
-    title: `${where} can now be permanently deleted`,
+    title: `The grace period of ${target} has ended`,
+    lines: [
+      `Its cluster or mount is no longer configured, so Chatelaine can’t check whether ${view?.mount}/${path} in Vault ${view?.vault} is still deleted. If it is, you can now delete it permanently.`,
+    ],
+    requestId,
+  };
+}
+
+function reminderCard({ target, actor, at, requestId, version, view }: DeletedPath, where: string): Card {
+  return {
+    state: 'info',
+    askedBy: actor,
+    title: `${where}${view === undefined ? '' : ` in Vault ${view.vault}`} can now be permanently deleted`,
     lines: [
       [
         `${target} was removed `,

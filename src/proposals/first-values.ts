@@ -10,6 +10,7 @@ import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { PublicText } from './leak-check.ts';
 import { assertNotPublished } from './leak-check.ts';
 import type { ProposalProgress, ProposalRecord } from './proposal.ts';
+import { isInMount, mayBeInMount, targetInView } from './proposal-views.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
 import type { ProposalServices } from './services.ts';
 
@@ -23,7 +24,7 @@ import type { ProposalServices } from './services.ts';
  * be verified without reading the proposal.
  */
 export function createFirstValueCheck(
-  gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals' | 'approval' | 'view' | 'fleet'> | undefined,
 ): (path: VaultPath, names: readonly PropertyName[], call: Call) => Promise<void> {
   return async (path, names, call) => {
     if (gitops === undefined) return;
@@ -33,10 +34,11 @@ export function createFirstValueCheck(
       throw rejectedError(unknown, `checking whether the first value of ${names.join(', ')} was approved`);
     if (gitops.approval === 'anybody') return;
     const waiting = readable.find(
-      ({ record: { merged, progress, path: proposed } }) =>
-        merged === undefined &&
-        proposed === path &&
-        names.some((name: string) => progress.properties.includes(name)),
+      ({ record }) =>
+        record.merged === undefined &&
+        record.path === path &&
+        mayBeInMount(gitops, record) &&
+        names.some((name: string) => record.progress.properties.includes(name)),
     );
     if (waiting !== undefined) throw notApprovedYet(waiting.record.progress);
   };
@@ -53,19 +55,23 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
 }
 
 /**
- * Lists the approved and merged secrets that still wait for a person to enter values. Throws if the proposals can't
+ * Lists the mount's approved and merged secrets that still wait for a person to enter values. Throws if the proposals can't
  * be read. Without them, the bot would accept a value that appears in a proposal's public text.
  */
 export async function approvedValues(
-  { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },
+  {
+    gitops,
+    gitHost,
+  }: { readonly gitops?: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>; readonly gitHost?: GitHost },
   call: Call,
 ): Promise<readonly ApprovedProperties[]> {
-  const all = (await gitops?.proposals.list(call)) ?? [];
+  if (gitops === undefined || gitHost === undefined) return [];
+  const all = await gitops.proposals.list(call);
   return all.flatMap(({ record }) => {
     const { merged, path, sources, progress } = record;
-    if (merged === undefined || path === undefined || gitHost === undefined) return [];
+    if (merged === undefined || path === undefined || !isInMount(gitops, record)) return [];
     return {
-      target: progress.target,
+      target: targetInView(gitops, record),
       path,
       names: userProvidedNames(sources),
       assertNotPublished: async (values, entering) =>

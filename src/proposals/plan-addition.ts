@@ -1,5 +1,6 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
+import { inCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
@@ -42,7 +43,7 @@ export async function planAddition(
   const gitops = requireProposalServices(context.gitops);
   const { vault, call, actor, permissions } = context;
   const { reason, category } = request;
-  const target = parseTarget(request.target);
+  const target = parseTarget(request.target, context.view);
   const properties = propertyNames(request.sources);
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
@@ -60,7 +61,11 @@ export async function planAddition(
   assertNoneExists(properties, existing, where, request.target);
   if (properties.some((name) => name.includes('.')))
     assertNoneHidesNested(await existingKeys(vault, path, call), properties, `adding to ${request.target}`);
-  assertNotAwaitingValue(properties, await approvedValues(context, call), request.target);
+  assertNotAwaitingValue(properties, await approvedValues(context, call), {
+    target,
+    path,
+    view: context.view,
+  });
   const requested = properties.map((property) => ({
     property,
     isValuePending: userProvided.includes(property),
@@ -169,11 +174,17 @@ function assertNoneExists(
 function assertNotAwaitingValue(
   properties: readonly PropertyName[],
   approved: readonly ApprovedProperties[],
-  target: string,
+  {
+    target,
+    path,
+    view,
+  }: { readonly target: ObjectName; readonly path: VaultPath } & Pick<ProposalContext, 'view'>,
 ): void {
-  const approvedNames = approved.filter((each) => each.target === target).flatMap(({ names }) => names);
-  const awaited = properties.filter((each) => approvedNames.includes(each));
-  if (awaited.length > 0) throw valueMissing(target, awaited);
+  for (const each of approved) {
+    const awaited = properties.filter((name) => each.names.includes(name));
+    if (awaited.length > 0 && (each.target === formatObjectName(target) || each.path === path))
+      throw valueMissing(inCluster(view?.focus, each.target), awaited);
+  }
 }
 
 /** The error for a key that is already in Git, and only needs a person to enter its value. */
@@ -205,15 +216,15 @@ function readsWholePath({ path, how, property }: SecretRead, vaultPath: VaultPat
 function wholePathNotes(readers: readonly ObjectName[], where: string): readonly string[] {
   if (readers.length === 0) return [];
   return [
-    `${readers.map(formatObjectName).join(', ')} reads every key in ${where} (extract or find), so it will also receive the new keys after the merge.`,
+    `${readers.map(formatObjectName).join(', ')} reads every key in ${where} (extract or find), so it also receives the new keys.`,
   ];
 }
 
 /** The existing ExternalSecret that a request adds to; undefined if it asks for a new secret. */
 export function secretToExtend(
-  { cluster, secretSync }: Pick<RequestContext, 'cluster' | 'secretSync'>,
+  { cluster, secretSync, view }: Pick<RequestContext, 'cluster' | 'secretSync' | 'view'>,
   { target, category }: Pick<NewSecretRequest, 'target' | 'category'>,
 ): SyncedSecret | undefined {
   if (!isStoredInVault(category) || !cluster.health().ready) return undefined;
-  return secretSync.externalSecret(parseTarget(target));
+  return secretSync.externalSecret(parseTarget(target, view));
 }

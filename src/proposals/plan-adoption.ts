@@ -1,5 +1,6 @@
 /** Plans a pull request that makes a database take an existing password from its secret. */
 
+import { clusterOf } from '../core/cluster-names.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
@@ -88,7 +89,9 @@ async function findLogin(
 ): Promise<FoundLogin> {
   const { secretSync, databases, call } = context;
   const { secret, property, user } = request;
-  const readers = readersForDatabases(context, { path, readers: secretSync.readersOf(path) });
+  // The pull request changes only this cluster's manifests.
+  const own = secretSync.readersOf(path).filter(({ namespace }) => clusterOf(namespace) === undefined);
+  const readers = readersForDatabases(context, { path, readers: own });
   const taken = await databases.databaseUsers({ readers, path, properties: [property] }, call);
   const done = taken.find(
     ({ password, updateBlocker }) => updateBlocker === undefined && password.includes(property),

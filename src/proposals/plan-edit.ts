@@ -28,7 +28,7 @@ export async function planEdit(
 ): Promise<ProposeState | undefined> {
   const gitops = requireProposalServices(context.gitops);
   const host = requireGitHost(context);
-  const target = parseTarget(name);
+  const target = parseTarget(name, context.view);
   context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
   const { commit, snapshot } = await readBase(context, gitops, target);
   const object = await gitops.manifests.find(snapshot, { kind: 'Secret', target });

@@ -2,12 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
+import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { BranchName } from '../core/git-names.ts';
 import type { ObjectName } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
-import type { RequestContext } from '../engine/operation.ts';
-import { ownBranchPrefix } from '../ports/git-host.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import { createRecipe, generate } from '../secrets/generate.ts';
 import type { NewValues } from '../secrets/value-sources.ts';
@@ -32,6 +31,7 @@ import { loginForNewPassword, planLogin } from './database-login.ts';
 import { assertNothingLeaks } from './leak-check.ts';
 import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { categories, kindByCategory } from './manifests/manifests.ts';
+import { branchFor } from './planned-state.ts';
 import type { ProposalProgress, ProposeState } from './proposal.ts';
 import { proposedObject } from './proposal.ts';
 import { readBase } from './repository.ts';
@@ -49,7 +49,7 @@ export async function planNewSecret(
   provided?: SecretValues,
 ): Promise<ProposeState> {
   const gitops = requireProposalServices(context.gitops);
-  const target = parseTarget(request.target);
+  const target = parseTarget(request.target, context.view);
   const path = isStoredInVault(request.category) ? pathForNewSecret(gitops, request, target) : undefined;
   context.permissions.require(context.actor, 'propose', {
     namespace: target.namespace,
@@ -66,7 +66,7 @@ export async function planNewSecret(
   }
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
-  if (path !== undefined) await assertPathIsFree(context.vault, path, context.call);
+  if (path !== undefined) await assertPathIsFree(context, path);
   // Check this before choosing a directory, so that a Secret that the deployer already uses is reported as existing.
   if (category === 'bootstrap')
     await assertSecretIsFree(context, snapshot, { kind: 'Secret', target, secret: target.name });
@@ -100,6 +100,8 @@ export type PlanningContext = Pick<
   | 'certificates'
   | 'gitHost'
   | 'gitops'
+  | 'view'
+  | 'fleet'
 >;
 
 /**
@@ -135,9 +137,10 @@ export async function previewNewSecret(
   return (await planNewSecret(context, request, new Map(placeholders))).progress;
 }
 
-/** Parses `media/jellyfin`. Throws bad-argument. */
-export function parseTarget(text: string): ObjectName {
-  const [namespace = '', name = '', ...rest] = text.split('/');
+/** Parses `media/jellyfin`. The name may start with the view's cluster, which is removed. Throws bad-argument. */
+export function parseTarget(text: string, view?: ViewName): ObjectName {
+  const plain = clusterOf(text) === view?.focus ? withoutCluster(text) : text;
+  const [namespace = '', name = '', ...rest] = plain.split('/');
   const parsed = { namespace: Namespace.safeParse(namespace), name: ResourceName.safeParse(name) };
   if (rest.length === 0 && parsed.namespace.success && parsed.name.success) {
     return { namespace: parsed.namespace.data, name: parsed.name.data };
@@ -173,11 +176,10 @@ function pathForNewSecret(
   });
 }
 
-async function assertPathIsFree(
-  vault: RequestContext['vault'],
-  path: VaultPath,
-  call: RequestContext['call'],
-): Promise<void> {
+const otherClusterAdvice =
+  ' If another cluster uses this path, copy its ExternalSecret in your own pull request to share the values, or set a different `gitops.secretPath` for this cluster.';
+
+async function assertPathIsFree({ vault, call, view }: PlanningContext, path: VaultPath): Promise<void> {
   const where = `${vault.mount}/${path}`;
   try {
     const { versions, currentVersion } = await vault.metadata(path, call);
@@ -188,7 +190,7 @@ async function assertPathIsFree(
       wrong: `${where} already exists in Vault: v${currentVersion}${isLive ? '' : ', which was deleted'}`,
       state: 'Nothing changed.',
       next: isLive
-        ? 'Choose another name, or update the existing secret.'
+        ? `Choose another name, or update the existing secret.${view?.focus === undefined ? '' : otherClusterAdvice}`
         : `Chatelaine can’t overwrite a deleted secret. Restore it, or delete it permanently: \`${destroyCommand(where)}\``,
     });
   } catch (error) {
@@ -265,7 +267,7 @@ function noSopsRules(): ChatelaineError {
 }
 
 function stateForNewSecret(
-  { actor, requestId, vault }: PlanningContext,
+  { actor, requestId, vault, view }: PlanningContext,
   gitops: ProposalServices,
   planned: ParsedRequest & {
     readonly base: ProposeState['base'];
@@ -278,6 +280,7 @@ function stateForNewSecret(
   const where = path === undefined ? undefined : `${vault.mount}/${path}`;
   const text = gitops.manifests.describe({
     change: 'new',
+    cluster: view?.focus,
     target,
     category,
     plan,
@@ -291,7 +294,7 @@ function stateForNewSecret(
     ...(category === 'certificate' ? { dnsNames } : {}),
   });
   const progress: ProposalProgress = {
-    target: formatObjectName(target),
+    target: inCluster(view?.focus, formatObjectName(target)),
     category,
     change: 'new',
     properties: [...propertyNames(sources)],
@@ -309,9 +312,7 @@ function stateForNewSecret(
     path,
     sources: [...sources],
     base,
-    branch: BranchName.parse(
-      `${ownBranchPrefix}new-${target.namespace}-${target.name}-${requestId}`.slice(0, 180),
-    ),
+    branch: branchFor({ requestId, view }, 'new', target),
     files: plan.files.map((file) => ({ ...file })),
     text: { ...text },
   };

@@ -40,7 +40,7 @@ export interface Removal {
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
   const gitops = requireProposalServices(context.gitops);
   const { actor, permissions, vault, cluster, secretSync, workloads } = context;
-  const target = parseTarget(request.target);
+  const target = parseTarget(request.target, context.view);
   const ownPath = findOwnPath(context, gitops, { target, request });
   permissions.require(actor, 'remove', {
     namespace: target.namespace,

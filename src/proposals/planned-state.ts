@@ -1,6 +1,8 @@
 /** Builds the initial state of a proposal that changes an existing secret. */
 
+import { inCluster } from '../core/cluster-names.ts';
 import { BranchName } from '../core/git-names.ts';
+import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
@@ -16,7 +18,7 @@ type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 
 
 /** The caller adds the Vault path, the pull request's text and any values to write. */
 export function stateForChange(
-  { requestId }: Pick<RequestContext, 'requestId'>,
+  { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
   {
     facts,
     commit,
@@ -30,7 +32,7 @@ export function stateForChange(
   const { change, target, category, plan, properties = [], reason } = facts;
   return {
     progress: {
-      target: formatObjectName(target),
+      target: inCluster(view?.focus, formatObjectName(target)),
       category,
       change,
       properties: properties.map(({ property }) => property),
@@ -44,21 +46,36 @@ export function stateForChange(
     object: proposedObject(plan),
     sources: [],
     base: commit,
-    branch: BranchName.parse(
-      `${ownBranchPrefix}${change}-${target.namespace}-${target.name}-${requestId}`.slice(0, 180),
-    ),
+    branch: branchFor({ requestId, view }, change, target),
     files: plan.files.map((file) => ({ ...file })),
   };
 }
 
+/** A long name is shortened, but never the request ID, which makes the branch unique. */
+export function branchFor(
+  { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
+  change: ChangeFacts['change'],
+  { namespace, name }: ObjectName,
+): BranchName {
+  const words = [change, view?.focus ?? [], namespace, name].flat().join('-');
+  return BranchName.parse(`${`${ownBranchPrefix}${words}`.slice(0, 179 - requestId.length)}-${requestId}`);
+}
+
 /** The texts of the pull request and its commit. */
 export function proposalText(
-  { actor, requestId }: Pick<RequestContext, 'actor' | 'requestId'>,
+  { actor, requestId, view }: Pick<RequestContext, 'actor' | 'requestId' | 'view'>,
   { manifests, generatedBy }: ProposalServices,
   facts: Facts,
 ): NonNullable<ProposeState['text']> {
   const requestedBy = { name: actor.name, id: actor.id };
   return {
-    ...manifests.describe({ ...facts, requestedBy, requestId, operation: requestId, generatedBy }),
+    ...manifests.describe({
+      ...facts,
+      cluster: view?.focus,
+      requestedBy,
+      requestId,
+      operation: requestId,
+      generatedBy,
+    }),
   };
 }

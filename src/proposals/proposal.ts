@@ -14,6 +14,8 @@ import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
+import { viewFormats } from '../engine/view-formats.ts';
+import { ViewName } from '../ports/fleet.ts';
 import { ValueSource } from '../secrets/value-sources.ts';
 import { WriteProgress } from '../secrets/write-to-vault.ts';
 import type { Plan } from './manifests/manifests.ts';
@@ -33,8 +35,8 @@ const PullRequest = z.strictObject({ number: z.int(), url: z.string().max(500) }
  * so that one message shows the whole history, whichever bot pod does the work.
  */
 export const ProposalProgress = z.strictObject({
-  /** `media/jellyfin` */
-  target: z.string().max(320),
+  /** `media/jellyfin`, or `staging:media/jellyfin` if clusters are configured. */
+  target: z.string().max(360),
   category: z.enum(categories),
   /**
    * 'add' adds keys to an existing secret. 'adopt' makes a database take its password from the secret. 'overlap'
@@ -141,6 +143,8 @@ export const ProposalRecord = z.strictObject({
   replyTo: KeptPlace,
   /** The message that shows its progress; absent if none could be posted. */
   messageRef: KeptPlace.optional(),
+  /** The cluster and the mount that the change is for. Absent for the default view. */
+  view: ViewName.optional(),
   branch: BranchName,
   ...changeFields,
   /** The commit that the bot pushed to the branch. Absent for a manual edit. */
@@ -174,6 +178,7 @@ export type StoredProposal = StoredRecord<ProposalRecord>;
 export const proposalKind: RecordKind<ProposalRecord> = {
   role: 'proposal',
   schema: ProposalRecord,
+  formats: viewFormats,
   id: ({ id }) => id,
   terminalMaySign: isFromTerminal,
   legacyAnnotation: 'chatelaine.dev/proposal',

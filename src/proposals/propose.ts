@@ -135,7 +135,7 @@ async function undo(context: StepContext<ProposeState>): Promise<keyof typeof st
 /** How long an unavailable Git host may hold up a proposal. */
 const gitHostTimeoutMs = 90_000;
 
-async function push(context: StepContext<ProposeState>, { proposals }: ProposalServices): Promise<void> {
+async function push(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
   const { branch, base, files, text, edit, commit: pushed, progress } = context.state;
   // Never push twice: the branch may have been merged and deleted since.
@@ -143,7 +143,7 @@ async function push(context: StepContext<ProposeState>, { proposals }: ProposalS
   const call = context.within(gitHostTimeoutMs);
   // Check again under the lock, because two people may have requested the same secret at once.
   await retryWhileUnavailable(context.clock, call, () =>
-    assertNotProposed({ ...context, call }, proposals, progress.target, context.id),
+    assertNotProposed({ ...context, call }, gitops, progress.target, context.id),
   );
   const change = {
     branch,
@@ -192,13 +192,14 @@ async function handOver(
   const { progress, object, path, branch, commit, files, sources, edit } = context.state;
   const now = context.clock.now();
   const expiresAt = new Date(now + expiryDays * dayMs).toISOString();
-  const { id, actor, requestId, replyTo } = context;
+  const { id, actor, requestId, replyTo, view } = context;
   const messageRef = await context.messageRef();
   const record = {
     id,
     requestId,
     actor: { ...actor },
     replyTo: { ...replyTo },
+    ...(view && { view }),
     branch,
     commit,
     files: files.map((file) => RepoPath.parse(file.path)),

@@ -4,6 +4,8 @@
  */
 
 import { z } from 'zod';
+import { inCluster } from '../core/cluster-names.ts';
+import type { ClusterName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 
@@ -35,7 +37,11 @@ export function mayConcernPath(rejected: RejectedRecord, path: VaultPath): boole
 }
 
 /** The number of the record's pull request, if the record names this secret as its target. */
-export function pullRequestFor(rejected: RejectedRecord, target: string): number | undefined {
+export function pullRequestFor(
+  rejected: RejectedRecord,
+  target: string,
+  home?: ClusterName,
+): number | undefined {
   const outline = outlineOf(rejected);
-  return outline.target === target ? outline.proposal?.number : undefined;
+  return inCluster(home, outline.target ?? '') === target ? outline.proposal?.number : undefined;
 }

@@ -3,6 +3,7 @@
 import { basename, dirname } from 'node:path/posix';
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
+import { inCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { RepoPath } from '../core/git-names.ts';
 import type { CommitId, ObjectName } from '../core/names.ts';
@@ -12,6 +13,7 @@ import { rejectedError } from '../engine/rejected-record.ts';
 import type { Deployer, Deployments, GitBranch } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { Plan, RepositorySnapshot, RepositoryView } from './manifests/manifests.ts';
+import { qualifiedTarget } from './proposal-views.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
 import type { ProposalServices } from './services.ts';
 import { requireGitHost } from './services.ts';
@@ -22,12 +24,12 @@ import { requireGitHost } from './services.ts';
  */
 export async function readBase(
   context: Pick<Context, 'call' | 'deployer' | 'gitHost'>,
-  { proposals }: Pick<ProposalServices, 'proposals'>,
+  gitops: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>,
   target: ObjectName,
 ): Promise<{ readonly commit: CommitId; readonly snapshot: RepositorySnapshot }> {
   const { call, deployer } = context;
   const host = requireGitHost(context);
-  await assertNotProposed(context, proposals, formatObjectName(target));
+  await assertNotProposed(context, gitops, inCluster(gitops.view?.focus, formatObjectName(target)));
   const commit = await host.head(host.base, call);
   if (commit !== undefined) return { commit, snapshot: snapshotAt(host, deployer, commit, call) };
   throw new ChatelaineError({
@@ -45,21 +47,23 @@ export async function readBase(
  */
 export async function assertNotProposed(
   context: Pick<Context, 'call' | 'gitHost'>,
-  proposals: Pick<ProposalServices['proposals'], 'scan'>,
-  name: string,
+  gitops: Pick<ProposalServices, 'proposals' | 'fleet'>,
+  target: string,
   ownId?: string,
 ): Promise<void> {
   const host = requireGitHost(context);
-  const { readable, rejected } = await proposals.scan(context.call);
+  const name = qualifiedTarget(gitops, {}, target);
+  const { readable, rejected } = await gitops.proposals.scan(context.call);
   for (const each of rejected) {
-    const number = pullRequestFor(each, name);
+    const number = pullRequestFor(each, name, gitops.fleet?.home);
     if (number !== undefined && (await host.proposal(number, context.call)).state === 'open')
       throw rejectedError(each, `checking pull request #${number}, which also changes ${name}`);
   }
-  for (const { record } of readable) {
+  const same = readable.filter(({ record }) => qualifiedTarget(gitops, record, record.progress.target) === name);
+  for (const { record } of same) {
     const { proposal } = record.progress;
     // A manual edit doesn't count until its pull request is open.
-    if (record.progress.target !== name || record.merged !== undefined || proposal === undefined) continue;
+    if (record.merged !== undefined || proposal === undefined) continue;
     // The record lags behind the Git host, so check whether the pull request is still open.
     if (record.id === ownId || (await host.proposal(proposal.number, context.call)).state !== 'open')
       continue;

@@ -6,12 +6,14 @@ import type { ObjectName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import type { Ports, RequestContext } from '../engine/operation.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { GitHost, LoginsByPerson } from '../ports/git-host.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
 import type { Manifests } from './manifests/manifests.ts';
 import type { Proposals } from './proposal.ts';
+import type { Viewpoint } from './proposal-views.ts';
 
-export interface ProposalServices {
+export interface ProposalServices extends Viewpoint {
   readonly manifests: Manifests;
   readonly encrypter: Encrypter;
   readonly proposals: Proposals;
@@ -32,6 +34,18 @@ export interface ProposalServices {
   pathFor(target: ObjectName): VaultPath;
   /** `Chatelaine 0.1.0`. */
   readonly generatedBy: string;
+  /** The secret store that the configuration names for new ExternalSecrets. */
+  readonly store?: { readonly kind: string; readonly name: string };
+  /** Returns the services with the settings of another cluster and mount. Absent if only one of each is configured. */
+  readonly inView?: ((view: ViewName) => ProposalServices) | undefined;
+}
+
+/** Returns the services for a view's cluster and mount. The view must be configured. */
+export function servicesInView(
+  gitops: ProposalServices | undefined,
+  view: ViewName | undefined,
+): ProposalServices | undefined {
+  return (view && gitops?.inView?.(view)) ?? gitops;
 }
 
 export interface ProposalContext extends RequestContext {

@@ -102,7 +102,7 @@ async function scheduleReminder(
   { path, version }: { readonly path: VaultPath; readonly version: number },
   call: Call,
 ): Promise<string> {
-  const { id, requestId, actor, replyTo, clock } = context;
+  const { id, requestId, actor, replyTo, clock, view } = context;
   const now = clock.now();
   const until = new Date(now + graceDays * dayMs).toISOString();
   const record = {
@@ -110,6 +110,7 @@ async function scheduleReminder(
     requestId,
     actor: { ...actor },
     replyTo: { ...replyTo },
+    ...(view && { view }),
     target: context.state.progress.target,
     path,
     version,

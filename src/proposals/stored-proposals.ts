@@ -6,6 +6,7 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { RecordListing } from '../engine/records.ts';
 import type { Proposals } from './proposal.ts';
 import { ProposalRecord } from './proposal.ts';
+import { qualifiedTarget } from './proposal-views.ts';
 import type { ProposalServices } from './services.ts';
 
 /** Returns nothing if Git is not configured. Throws if the Leases can't be read. */
@@ -18,10 +19,10 @@ export async function scanProposals(
 
 /**
  * Names the merged ExternalSecrets that are waiting for their first value. They can't sync yet, which is not a
- * failure. Returns nothing if the proposals can't be read.
+ * failure. The names include the cluster, if clusters are configured. Returns nothing if the proposals can't be read.
  */
 export async function secretsAwaitingValues(
-  gitops: Pick<ProposalServices, 'proposals'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals' | 'fleet'> | undefined,
   call: Call,
 ): Promise<ReadonlySet<string>> {
   try {
@@ -29,7 +30,9 @@ export async function secretsAwaitingValues(
     const waiting = all.filter(
       ({ record: { progress, sources } }) => progress.merged !== undefined && sources.length > 0,
     );
-    return new Set(waiting.map(({ record }) => record.progress.target));
+    return new Set(
+      waiting.map(({ record }) => qualifiedTarget(gitops ?? {}, record, record.progress.target)),
+    );
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return new Set();

@@ -11,6 +11,7 @@ import type { ChangeView } from '../freeze/touched-clusters.ts';
 import { touchedInClusters } from '../freeze/touched-clusters.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Deployer } from '../ports/deployer.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ThreadedSurface } from '../ports/surface.ts';
@@ -31,6 +32,8 @@ export interface ProposalWatchOptions {
   readonly freezes: Pick<Freezes, 'readRecent'>;
   /** Tells which clusters a proposal affects. Without it, the freeze of any cluster applies. */
   readonly changeView?: ChangeView | undefined;
+  /** Returns the options that depend on a record's view, or undefined if that view is no longer configured. */
+  readonly inView?: (view: ViewName) => ViewOptions | undefined;
   readonly role: () => Role;
   /** Whether it is quiet hours now. */
   readonly isQuiet?: () => boolean;
@@ -46,6 +49,14 @@ export interface ProposalWatchOptions {
   readonly applyMs: number;
   /** The timeout for External Secrets to sync it. */
   readonly syncMs: number;
+}
+
+export interface ViewOptions
+  extends Pick<
+    ProposalWatchOptions,
+    'gitops' | 'operations' | 'cluster' | 'secretSync' | 'deployer' | 'changeView'
+  > {
+  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'properties'>;
 }
 
 /** The timeout for one check of one proposal. */

@@ -9,8 +9,10 @@ import { within } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
+import type { ViewName } from '../ports/fleet.ts';
 import { ProposalLifecycle } from './lifecycle.ts';
 import { ProposalMessages } from './messages.ts';
+import { holdUnconfigured } from './phase-unconfigured.ts';
 import type { StoredProposal } from './proposal.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { proposalCheckTimeoutMs } from './watch-options.ts';
@@ -21,7 +23,8 @@ const roundTimeoutMs = 60 * proposalCheckTimeoutMs;
 export class ProposalWatch {
   readonly #options: ProposalWatchOptions;
   readonly #messages: ProposalMessages;
-  readonly #lifecycle: ProposalLifecycle;
+  /** One for each view, by the view's name as JSON. */
+  readonly #lifecycles = new Map<string, ProposalLifecycle>();
   /** The latest request for an immediate check that was handled, by proposal ID. */
   readonly #handledRequests = new Map<string, string | undefined>();
   /** The IDs of proposals whose 'propose' operation has not shown its final card yet. */
@@ -32,11 +35,6 @@ export class ProposalWatch {
   constructor(options: ProposalWatchOptions) {
     this.#options = options;
     this.#messages = new ProposalMessages(options, (id) => this.#stillProposing.has(id));
-    this.#lifecycle = new ProposalLifecycle(options, this.#messages, (id) => {
-      this.#messages.forget(id);
-      this.#handledRequests.delete(id);
-      this.#stillProposing.delete(id);
-    });
   }
 
   loops(): readonly Loop[] {
@@ -105,7 +103,25 @@ export class ProposalWatch {
       if (!isDue) return;
     } else this.#stillProposing.delete(id);
     this.#handledRequests.set(id, checkRequestedAt);
-    await this.#lifecycle.advance(stored, call);
+    const lifecycle = this.#lifecycleOf(stored.record.view);
+    if (lifecycle !== undefined) return lifecycle.advance(stored, call);
+    await holdUnconfigured({ ...this.#options, changeView: undefined }, this.#messages, stored, call);
+  }
+
+  /** Returns undefined if the view is no longer configured. */
+  #lifecycleOf(view: ViewName | undefined): ProposalLifecycle | undefined {
+    const key = JSON.stringify(view ?? {});
+    const known = this.#lifecycles.get(key);
+    if (known !== undefined) return known;
+    const inView = view === undefined ? {} : this.#options.inView?.(view);
+    if (inView === undefined) return undefined;
+    const lifecycle = new ProposalLifecycle({ ...this.#options, ...inView }, this.#messages, (id) => {
+      this.#messages.forget(id);
+      this.#handledRequests.delete(id);
+      this.#stillProposing.delete(id);
+    });
+    this.#lifecycles.set(key, lifecycle);
+    return lifecycle;
   }
 
   /** A proposal that can't be checked is retried at the next poll, and doesn't hold up the others. */

@@ -1,9 +1,10 @@
 /** Plans the write of values that a person enters. */
 
 import type { Call } from '../core/call.ts';
+import { withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { commandExample, say, suggest } from '../core/message.ts';
-import { namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
+import { formatObjectName, namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
 import { assertNoQuotes } from '../delivery/database-refusals.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { StepContext } from '../engine/operation.ts';
@@ -61,8 +62,8 @@ const planWords = { verb: 'set', doing: 'setting', done: 'changed', newFlags: ' 
  * version may have changed in between.
  */
 export async function planSet(context: SetContext, options: SetOptions): Promise<SetState> {
-  const { name: target } = context.secrets.identify(options.target, 'set');
-  const approved = (await context.approved(context.call)).filter((each) => each.target === target);
+  const named = context.secrets.identify(options.target, 'set');
+  const approved = (await context.approved(context.call)).filter((each) => isApprovedFor(named, each));
   const { secret, path } = await resolvePath(context, options, approved);
   if (options.path !== undefined && options.path !== path) throw pathChanged(secret.name, options.path, path);
   const { state, properties, existing, custom, databases, tree } = await planVersion(context, {
@@ -90,6 +91,12 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
+}
+
+/** A name without a cluster also stands for the same secret in other clusters, if they read the same path. */
+function isApprovedFor({ name, target, paths }: Secret, approved: ApprovedProperties): boolean {
+  if (approved.target === formatObjectName(target)) return true;
+  return withoutCluster(approved.target) === name && paths.includes(approved.path);
 }
 
 /** Throws not-rotatable for an encryption key, and for a key whose location can't be read, since it may be one. */

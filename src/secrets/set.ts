@@ -71,7 +71,8 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
     const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
     const state = await planSet({ ...options, actor, call, secrets }, { ...setOptions, values });
     for (const approved of await options.approved(call)) {
-      if (approved.target === state.target) await approved.assertNotPublished(values, call);
+      if (approved.target === state.target || approved.path === state.path)
+        await approved.assertNotPublished(values, call);
     }
     const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
     const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));

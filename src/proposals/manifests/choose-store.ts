@@ -24,6 +24,8 @@ export function withStoreFor(
   const all = settings.stores?.() ?? [];
   const inReach = all.filter(({ namespace }) => namespace === undefined || namespace === target.namespace);
   const usable = inReach.filter(({ allows }) => allows?.(target.namespace) !== 'no');
+  if (settings.isStoreForOtherMount?.() === true)
+    return { ...settings, store: pickStore(usable, survey, target) };
   const isConfigured = ({ kind, name }: { readonly kind: string; readonly name: string }): boolean =>
     kind === settings.store.kind && name === settings.store.name;
   if (inReach.some((each) => isConfigured(each) && !usable.includes(each)))

@@ -1,5 +1,6 @@
 /** Writes the description of a proposed change for the Git host. */
 
+import { inCluster } from '../../core/cluster-names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { defuse, escapeMarkdown, inCode, toOneLine } from './escape.ts';
 import type { Category, ProposalFacts, ProposalText } from './manifests.ts';
@@ -32,8 +33,8 @@ export function commitMessage(facts: CommitFacts): string {
   );
 }
 
-function proposalTitle({ change, target, properties, category }: ProposalFacts): string {
-  const name = formatObjectName(target);
+function proposalTitle({ change, cluster, target, properties, category }: ProposalFacts): string {
+  const name = inCluster(cluster, formatObjectName(target));
   const [first, ...more] = properties ?? [];
   const named =
     first === undefined ? '' : `${first.property}${more.length > 0 ? ` and ${more.length} more` : ''}`;
@@ -65,9 +66,10 @@ const valueSentences: Readonly<Record<ProposalFacts['change'], string>> = {
   remove: '',
 };
 
-function factTable({ category, plan, path, readers, dnsNames, requestId }: ProposalFacts): string {
+function factTable({ category, cluster, plan, path, readers, dnsNames, requestId }: ProposalFacts): string {
   const { object } = plan;
   const rows: readonly (readonly [string, string | undefined])[] = [
+    ['Cluster', cluster],
     ['Category', category],
     ['Object', `${object.kind} ${inCode(formatObjectName(object.target))}`],
     ['Files', codeList(plan.files.map(({ path }) => path))],

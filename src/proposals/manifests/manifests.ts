@@ -1,6 +1,7 @@
 /** Defines `Manifests`, the interface for planning changes to files in the repository. */
 
 import type {
+  ClusterName,
   Namespace,
   ObjectName,
   PropertyName,
@@ -27,6 +28,8 @@ export interface ManifestSettings {
   readonly store: { readonly kind: 'SecretStore' | 'ClusterSecretStore'; readonly name: string };
   /** Lists the cluster's stores for this mount. If absent or empty, `store` is always used. */
   readonly stores?: () => readonly Omit<Store, 'ready'>[];
+  /** Whether the configured store is known to read a different mount. It then can't be used. */
+  readonly isStoreForOtherMount?: () => boolean;
   readonly key: KeyFormat;
   readonly read: 'data' | 'extract';
   readonly refreshInterval: string;
@@ -277,6 +280,8 @@ export interface References {
 /** The input for a pull request's description. No field can hold a secret value. */
 export interface ProposalFacts {
   readonly change: 'new' | 'add' | 'adopt' | 'overlap' | 'remove';
+  /** Absent if the configuration lists no clusters. */
+  readonly cluster?: ClusterName | undefined;
   readonly target: ObjectName;
   readonly category: Category;
   readonly plan: Plan;

@@ -9,6 +9,7 @@ import { unlistFile } from './listing.ts';
 import type { Located } from './locate.ts';
 import { locateUnshared, plannedObject } from './locate.ts';
 import type { ManifestName, ManifestSettings, Plan, RepositorySnapshot } from './manifests.ts';
+import { mergeWarning } from './merge-warnings.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import { isSearchable, kustomizationsReferencing, maxFilesSearched, referencesFile } from './references.ts';
 import type { Survey } from './survey.ts';
@@ -98,9 +99,7 @@ function mentionNotes({ files }: Survey, ownPath: string, secret: string): reado
     .map(({ path }) => path);
   return users.length === 0
     ? []
-    : [
-        `${users.join(', ')} still refers to the Secret ${secret}: remove that reference before you merge the pull request.`,
-      ];
+    : [mergeWarning(`${users.join(', ')} still refers to the Secret ${secret}. Remove that reference.`)];
 }
 
 /** Removes one document from a file's text. Returns undefined if it was the only one. */

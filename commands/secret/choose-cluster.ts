@@ -1,0 +1,181 @@
+/** Chooses the cluster and the mount that a pull request is for. */
+
+import { z } from 'zod';
+import { clusterOf, inCluster, withoutCluster } from '../../src/core/cluster-names.ts';
+import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
+import type { Actor, ClusterName } from '../../src/core/names.ts';
+import { quote } from '../../src/core/sanitize.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { clusterNamedBy } from '../../src/dispatcher/route.ts';
+import type { Fleet } from '../../src/engine/operation.ts';
+import type { Permission } from '../../src/permissions/permissions.ts';
+import { secretsIn } from '../../src/permissions/visible-secrets.ts';
+import type { FleetMount, ViewName } from '../../src/ports/fleet.ts';
+import { defaultView, viewOfMount } from '../../src/ports/fleet.ts';
+import type { Category } from '../../src/proposals/manifests/manifests.ts';
+import { isStoredInVault, parseTarget } from '../../src/proposals/plan-new.ts';
+
+export function mountArgument() {
+  return z
+    .string()
+    .max(200)
+    .regex(/^[\w.:/-]+$/, 'is not a valid mount name')
+    .optional()
+    .meta({
+      title: 'Mount',
+      description: 'KV mount, if the cluster uses several, as MOUNT or VAULT:MOUNT',
+      isAskedLater: true,
+    });
+}
+
+interface ChangeArguments {
+  readonly target: string;
+  readonly mount?: string | undefined;
+  /** Absent if the command only works on ExternalSecrets, and finds them by any of their names. */
+  readonly category?: Category;
+}
+
+interface ChangeRequest extends ChangeArguments {
+  readonly actor: Actor;
+  readonly permission: Permission;
+}
+
+/** Returns a view whose focus is the pull request's cluster. Throws bad-argument, ambiguous-secret. */
+export function viewForChange(fleet: Fleet, request: ChangeRequest): ViewName {
+  const { target, mount, category } = request;
+  const named = clusterNamedBy(fleet, target);
+  if (category !== undefined) parseTarget(withoutCluster(target));
+  const cluster = named ?? chooseCluster(fleet, request);
+  const views = viewsOf(fleet, cluster);
+  if (mount !== undefined) return namedMount(views, mount);
+  const reading = views.filter((view) => hasSecret(fleet, view, request));
+  return onlyOrMain(fleet, reading) ?? views[0] ?? defaultView(fleet);
+}
+
+/** The main mount comes first. */
+function viewsOf(fleet: Fleet, focus: ClusterName | undefined): readonly ViewName[] {
+  const isMain = (mount: FleetMount): number => Number(isSameMount(mount, fleet.main));
+  return fleet.mounts
+    .filter(({ clusters }) => focus === undefined || clusters.includes(focus))
+    .toSorted((a, b) => isMain(b) - isMain(a))
+    .map((mount) => ({ ...viewOfMount(mount), ...(focus && { focus }) }));
+}
+
+function isSameMount(a: ViewName, b: ViewName): boolean {
+  return a.vault === b.vault && a.mount === b.mount;
+}
+
+/** Without a name, the cluster is certain only if it is the only one that has the secret. */
+function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | undefined {
+  if (fleet.clusters.length < 2) return fleet.home;
+  const { actor, permission, target } = request;
+  const allowed = fleet.clusters.filter((cluster) =>
+    viewsOf(fleet, cluster).some((view) => fleet.viewOf(view).permissions.allows(actor, permission, {})),
+  );
+  const owners = allowed.filter((cluster) =>
+    viewsOf(fleet, cluster).some((view) => hasSecret(fleet, view, request)),
+  );
+  const unloaded = allowed.filter((cluster) =>
+    viewsOf(fleet, cluster).some((view) => !fleet.viewOf(view).cluster.health().ready),
+  );
+  if (owners.length === 1 && unloaded.length === 0) return owners[0];
+  const candidates = (owners.length > 1 && unloaded.length === 0 ? owners : allowed).map((cluster) =>
+    inCluster(cluster, target),
+  );
+  throw new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `choosing a cluster for ${quote(target)}`,
+    wrong: whyUnclear(owners, unloaded),
+    state: 'Nothing changed.',
+    next: `Choose the cluster for this pull request: ${candidates.slice(0, 5).join(' or ')}.`,
+    candidates,
+    argument: 'target',
+  });
+}
+
+function whyUnclear(owners: readonly ClusterName[], [unloaded]: readonly ClusterName[]): string {
+  if (owners.length > 1) return `the secret exists in clusters ${owners.join(', ')}`;
+  return owners.length === 1
+    ? `Chatelaine can’t see cluster ${unloaded}, so it can’t tell whether the secret exists there too`
+    : 'several clusters are configured, and the name doesn’t specify one';
+}
+
+/** Whether the view's own cluster has an ExternalSecret of this name that reads the view's mount. */
+function hasSecret(
+  fleet: Fleet,
+  name: ViewName,
+  { target, category, actor, permission }: ChangeRequest,
+): boolean {
+  if (category !== undefined && !isStoredInVault(category)) return false;
+  try {
+    if (category !== undefined) {
+      const { secretSync, permissions } = fleet.viewOf(name);
+      const object = parseTarget(withoutCluster(target));
+      const isAllowed = permissions.allows(actor, permission, { namespace: object.namespace });
+      return isAllowed && secretSync.externalSecret(object) !== undefined;
+    }
+    secretsIn(fleet.viewOf(viewOfMount(name)), actor).identify(inCluster(name.focus, target), permission);
+    return true;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return error.code === 'ambiguous-secret';
+  }
+}
+
+function onlyOrMain(fleet: Fleet, views: readonly ViewName[]): ViewName | undefined {
+  const [first] = views;
+  if (first === undefined || views.length === 1 || isSameMount(first, fleet.main)) return first;
+  throw mountUnclear('the secret could be in several mounts', views);
+}
+
+function namedMount(views: readonly ViewName[], typed: string): ViewName {
+  const [view, ...more] = views.filter(
+    ({ vault, mount }) => typed === mount || typed === `${vault}:${mount}`,
+  );
+  if (view === undefined) throw mountUnclear(`the cluster doesn’t use a mount named ${typed}`, views);
+  if (more.length > 0) throw mountUnclear(`several Vaults have a mount named ${typed}`, [view, ...more]);
+  return view;
+}
+
+function mountUnclear(wrong: string, views: readonly ViewName[]): ChatelaineError {
+  const flags = views.map(({ vault, mount }) => `\`--mount ${vault}:${mount}\``);
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: 'choosing a Vault mount',
+    wrong,
+    state: 'Nothing changed.',
+    next: flags.length === 0 ? 'Omit `--mount`.' : `Specify ${flags.join(' or ')}.`,
+  });
+}
+
+/** Returns the target with the view's cluster in front, for messages and suggested commands. Throws bad-argument. */
+export function targetOfChange({ view, vault }: CommandContext, { target, mount }: ChangeArguments): string {
+  if (view === undefined && mount !== undefined && mount !== vault.mount)
+    throw mountUnclear(`only the mount ${vault.mount} is configured`, []);
+  return inCluster(view?.focus, target);
+}
+
+/** Moves a request for a new secret to the mount of the store that its ExternalSecret will use. */
+export function inMountOfStore(
+  context: CommandContext,
+  { target, mount, category }: ChangeArguments,
+): CommandContext {
+  const { fleet, view, gitops } = context;
+  if (fleet === undefined || mount !== undefined || category === undefined || !isStoredInVault(category))
+    return context;
+  const views = viewsOf(fleet, view?.focus);
+  if (views.length < 2) return context;
+  const { namespace } = parseTarget(withoutCluster(target));
+  const storesOf = (name: ViewName) =>
+    fleet
+      .viewOf(name)
+      .secretSync.stores()
+      .filter((store) => store.cluster === undefined && clusterOf(store.namespace ?? '') === undefined)
+      .filter((store) => (store.namespace ?? namespace) === namespace);
+  const configured = views.filter((name) =>
+    storesOf(name).some(({ kind, name }) => kind === gitops?.store?.kind && name === gitops.store.name),
+  );
+  const usable = configured.length > 0 ? configured : views.filter((name) => storesOf(name).length > 0);
+  const chosen = onlyOrMain(fleet, usable);
+  return chosen === undefined ? context : context.inView(chosen);
+}

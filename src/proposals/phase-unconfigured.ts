@@ -1,0 +1,71 @@
+/** Holds a proposal whose cluster or mount was removed from the configuration. Nothing is written to Vault for it. */
+
+import type { Call } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { describeProposed, proposalCard } from './cards.ts';
+import type { ProposalMessages } from './messages.ts';
+import { endClosedProposal } from './phase-closed.ts';
+import type { ProposalRecord, StoredProposal } from './proposal.ts';
+import type { ProposalWatchOptions } from './watch-options.ts';
+import { freezeBlocking, idAfterMerge, isDueToExpire } from './watch-options.ts';
+
+/** The proposal is kept until it is closed or expires, so that it continues if the configuration is restored. */
+export async function holdUnconfigured(
+  options: ProposalWatchOptions,
+  messages: ProposalMessages,
+  stored: StoredProposal,
+  call: Call,
+): Promise<void> {
+  const { gitHost, gitops, operations } = options;
+  const { record } = stored;
+  // The 'apply' operation may already have written the values. It owns the message, and reports the problem itself.
+  const journal = await operations.journalState(idAfterMerge(record.id), call);
+  if (journal === 'unknown') return;
+  if (journal !== 'missing') return gitops.proposals.forget(stored, call);
+  const { proposal } = record.progress;
+  const pull = proposal && (await gitHost.proposal(proposal.number, call));
+  if (pull?.state === 'closed') return endClosedProposal(options, messages, stored, call);
+  if (!isDueToExpire(options, record)) {
+    const card = unconfiguredCard(record, pull?.state === 'merged');
+    await messages.show(record, card, call);
+    return messages.reply(record, card, 'is no longer configured', call);
+  }
+  if (pull?.state !== 'open') {
+    await messages.showFinal(record, givenUpCard(record), call);
+    return gitops.proposals.forget(stored, call);
+  }
+  if ((await freezeBlocking(options, record)) === undefined) await gitHost.closeProposal(pull.number, call);
+}
+
+function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {
+  return proposalCard(record.progress, {
+    state: 'warning',
+    title: titleOf(record),
+    lines: [
+      `Nothing was changed in Vault, and nothing will be until the configuration lists ${describeView(record)} again.`,
+      [
+        `Restore the configuration, or ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
+        { time: record.expiresAt },
+        '.',
+      ],
+    ],
+  });
+}
+
+function givenUpCard(record: ProposalRecord): Card {
+  return proposalCard(record.progress, {
+    state: 'warning',
+    title: titleOf(record),
+    lines: ['This request has expired. Nothing was changed in Vault.'],
+  });
+}
+
+function titleOf({ progress, view }: ProposalRecord): string {
+  const what = view?.focus === undefined ? 'its mount' : `cluster ${view.focus} or its mount`;
+  return `${describeProposed(progress)}: ${what} is no longer configured`;
+}
+
+function describeView({ view }: ProposalRecord): string {
+  const mount = `mount ${view?.mount} of Vault ${view?.vault}`;
+  return view?.focus === undefined ? mount : `cluster ${view.focus} with ${mount}`;
+}

@@ -116,7 +116,11 @@ export async function assemble(
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
-  const gitops = createProposalServices(options, { git, clusterOf: (name, mount) => connections.clusterOf(name, mount), records });
+  const gitops = createProposalServices(options, {
+    git,
+    clusterOf: (name, mount) => connections.clusterOf(name, mount),
+    records,
+  });
   const freezes = new Freezes({ records, clock });
   const home = openDefaultView({ loaded, connections, gitHost: git?.gitHost });
   const shared = { ...home, freezes, clock, log, gitops };

@@ -16,12 +16,22 @@ export async function holdUnconfigured(
   stored: StoredProposal,
   call: Call,
 ): Promise<void> {
-  const { gitHost, gitops, operations } = options;
+  const { gitops, operations } = options;
   const { record } = stored;
   // The 'apply' operation may already have written the values. It owns the message, and reports the problem itself.
   const journal = await operations.journalState(idAfterMerge(record.id), call);
-  if (journal === 'unknown') return;
-  if (journal !== 'missing') return gitops.proposals.forget(stored, call);
+  if (journal === 'missing') await followPullRequest(options, messages, stored, call);
+  else if (journal !== 'unknown') await gitops.proposals.forget(stored, call);
+}
+
+async function followPullRequest(
+  options: ProposalWatchOptions,
+  messages: ProposalMessages,
+  stored: StoredProposal,
+  call: Call,
+): Promise<void> {
+  const { gitHost, gitops } = options;
+  const { record } = stored;
   const { proposal } = record.progress;
   const pull = proposal && (await gitHost.proposal(proposal.number, call));
   if (pull?.state === 'closed') return endClosedProposal(options, messages, stored, call);

@@ -59,7 +59,9 @@ export async function assertNotProposed(
     if (number !== undefined && (await host.proposal(number, context.call)).state === 'open')
       throw rejectedError(each, `checking pull request #${number}, which also changes ${name}`);
   }
-  const same = readable.filter(({ record }) => qualifiedTarget(gitops, record, record.progress.target) === name);
+  const same = readable.filter(
+    ({ record }) => qualifiedTarget(gitops, record, record.progress.target) === name,
+  );
   for (const { record } of same) {
     const { proposal } = record.progress;
     // A manual edit doesn't count until its pull request is open.

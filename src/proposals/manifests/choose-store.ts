@@ -21,7 +21,7 @@ export function withStoreFor(
   survey: Survey,
   target: ObjectName,
 ): ManifestSettings {
-  const all = settings.stores?.() ?? [];
+  const all = storesOf(settings);
   const inReach = all.filter(({ namespace }) => namespace === undefined || namespace === target.namespace);
   const usable = inReach.filter(({ allows }) => allows?.(target.namespace) !== 'no');
   if (settings.isStoreForOtherMount?.() === true)
@@ -37,6 +37,10 @@ export function withStoreFor(
   const areClusterWide = usable.length > 0 && usable.every(({ kind }) => kind === 'ClusterSecretStore');
   if (areClusterWide && settings.store.kind === 'ClusterSecretStore') return settings;
   return { ...settings, store: pickStore(usable, survey, target) };
+}
+
+function storesOf({ stores }: ManifestSettings): ReturnType<NonNullable<ManifestSettings['stores']>> {
+  return stores?.() ?? [];
 }
 
 /** Warns if the store selects namespaces by label, because the bot can't check those. */

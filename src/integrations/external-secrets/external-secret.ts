@@ -10,6 +10,7 @@ import {
   StringMap,
   truncateText,
 } from '../../clients/kubernetes/fields.ts';
+import { compactList } from '../../core/compact-list.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import type { Decoding, GeneratedValue, ReadyCondition, SyncedSecret } from '../../ports/secret-sync.ts';
@@ -215,7 +216,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     resourceVersion: metadata.resourceVersion,
     mark: mark && truncateText(mark),
     store: defaultStore(spec, references),
-    references,
+    references: compactList(references),
     ...(all.length === references.length ? {} : { referencesWithMetadata: all }),
     ...generatorsOf(spec),
     ...blindSpotsOf(object, all),

@@ -1,5 +1,6 @@
 /** Resolves an ExternalSecret's references against its stores, to find what it reads from the bot's Vault. */
 
+import { compactList } from '../../core/compact-list.ts';
 import type { VaultPath } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
@@ -57,7 +58,7 @@ export function viewSecret(
       ...(dualLogin && { dualLogin }),
       ...passwordDecoding(summary, layoutOf),
     },
-    finds,
+    finds: compactList(finds),
     unsupportedPaths,
   };
 }
@@ -175,7 +176,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     name: summary.name.name,
     uid: summary.uid,
     store: summary.store,
-    reads,
+    reads: compactList(reads),
     targetSecret: summary.targetSecret,
     ...templateFields(summary),
     ...(summary.isPlain ? { isPlain: true } : {}),
@@ -190,7 +191,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     owner: summary.owner,
     unsyncable,
     updateBlocker: findUpdateBlocker(summary),
-    unprovable: unprovableReasons(summary, reads, mount),
+    unprovable: compactList(unprovableReasons(summary, reads, mount)),
   };
 }
 

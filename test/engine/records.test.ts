@@ -321,7 +321,7 @@ test('the doctor lists signed records that it can’t read apart from unsigned o
   putSigned(leases, 'memo', 'memo', {});
   expect(await createStoredRecordInspector(recordsIn(leases), [checkOf(notes)]).inspect(call)).toMatchObject([
     { state: 'error', evidence: 'note-a' },
-    { state: 'error', evidence: expect.stringMatching(/^memo holds [^,]+, note-b has [^,]+$/) },
+    { state: 'error', evidence: expect.stringMatching(/^memo contains [^,]+, note-b contains [^,]+$/) },
   ]);
 });
 

@@ -25,6 +25,7 @@ import { listAbove, newKustomization } from './flux-plan.ts';
 import { mostCommon } from './layout.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from './path-patterns.ts';
 import { isSharedNamespace, releaseName } from './release.ts';
+import { findSecretsDirectory } from './secrets-directory.ts';
 import type { Release, Site, SiteContext, SitePlan } from './site.ts';
 import { ranks } from './site.ts';
 import type { ClassifiedUnit } from './unit-roles.ts';
@@ -83,8 +84,8 @@ export function manualArgoSite(context: SiteContext, namespace: Namespace): Site
   };
 }
 
-function siteAt({ namespace, units }: Search, path: string) {
-  const appDirectory = appDirectoryPattern(units);
+function siteAt({ namespace, units, checkout }: Search, path: string) {
+  const appDirectory = appDirectoryPattern(units) ?? findSecretsDirectory(checkout.files, units);
   return { deployer: 'Argo CD', path, namespace, rank: ranks.doubtful, apps: 0, appDirectory } as const;
 }
 
@@ -186,6 +187,8 @@ function generatedSite(search: Search, generator: DirectoryGenerator): Site | un
     ...siteAt(search, unit.path),
     unit,
     apps: siblings.length,
+    // The set deploys a new app's directory too, so its pattern also works for an app that doesn't exist yet.
+    appDirectory: appDirectoryPattern(siblings) ?? unit.path.replace(releaseName, '{app}'),
     rank: deploysElsewhere || isInfrastructure(unit.path) ? ranks.doubtful : ranks.withApps,
     plan: (release) => planGenerated(search, release, { generator, unit }),
   };

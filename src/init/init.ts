@@ -98,8 +98,13 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     blockers: [...notCreated, ...unverified, ...findClusterBlockers(survey, vault.store)],
     hasTokens: storage.kind === 'existing' || tokens !== undefined,
     lacksGitToken: tokens !== undefined && complete.git !== undefined && answers.git === undefined,
+    lacksPaths: lacksPaths(chosen),
     hasOwnAuthority: vault.store?.hasOwnAuthority === true,
   });
+}
+
+function lacksPaths({ installation, site }: ChosenSite): boolean {
+  return installation === undefined && site.appDirectory === undefined;
 }
 
 function isReadable({ installation }: ChosenSite): boolean {

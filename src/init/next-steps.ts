@@ -17,6 +17,8 @@ export interface Outcome {
   /** Whether a new Secret was stored without the Git credentials that the configuration refers to. */
   readonly lacksGitToken: boolean;
   readonly hasOwnAuthority: boolean;
+  /** Whether a new installation got the default `gitops.paths`, because no directory pattern could be inferred. */
+  readonly lacksPaths: boolean;
   readonly isRunning: boolean;
   /** The command that runs `init` again. */
   readonly command: string;
@@ -26,7 +28,7 @@ export interface Outcome {
 export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   const { values } = outcome.plan;
   const blockers = [...outcome.blockers, ...(outcome.plan.blockers ?? []), ...missingSettings(outcome)];
-  const steps = [...blockers, ...missingReplicas(outcome), ...usualSteps(outcome)];
+  const steps = [...blockers, ...missingReplicas(outcome), ...usualSteps(outcome), ...missingPaths(outcome)];
   prompt.say(
     '',
     blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Left to do:',
@@ -68,6 +70,14 @@ function missingReplicas({ configuration, plan: { values } }: Outcome): readonly
       'This example is for a single node. If you have several, list each with its own URL, such as http://vault-0.vault-internal.security.svc:8200.',
     ].join('\n'),
   ];
+}
+
+function missingPaths({ lacksPaths, configuration }: Outcome): readonly string[] {
+  return lacksPaths && configuration?.git !== undefined
+    ? [
+        'Optional: set gitops.paths to a deployed directory for new secrets. No common directory was found for your apps. See docs/repository-layout.md.',
+      ]
+    : [];
 }
 
 /** If the bot is already running, the doctor reports any missing Vault setup instead. */

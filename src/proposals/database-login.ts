@@ -14,7 +14,7 @@ import { propertyTemplate } from './manifests/build-external-secret.ts';
 import { HelmRefusal } from './manifests/errors.ts';
 import { escapeSnippet } from './manifests/helm-chart.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
-import { withPlanned } from './repository.ts';
+import { withPlanned } from './manifests/planned-snapshot.ts';
 import type { ProposalContext } from './services.ts';
 import { requireProposalServices } from './services.ts';
 

@@ -1,6 +1,5 @@
 /** Reads the base branch that a proposal is planned on. */
 
-import { basename, dirname } from 'node:path/posix';
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import { inCluster } from '../core/cluster-names.ts';
@@ -12,7 +11,7 @@ import type { Context } from '../engine/operation.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
 import type { Deployer, Deployments, GitBranch } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
-import type { Plan, RepositorySnapshot, RepositoryView } from './manifests/manifests.ts';
+import type { RepositorySnapshot, RepositoryView } from './manifests/manifests.ts';
 import { qualifiedTarget } from './proposal-views.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
 import type { ProposalServices } from './services.ts';
@@ -129,26 +128,6 @@ export function snapshotAt(
 export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> {
   const { url, defaultBranch = host.base } = await host.info(call);
   return { url, branch: host.base, isDefault: defaultBranch === host.base };
-}
-
-/** Overlays planned files on a snapshot, so that another plan can build on them. */
-export function withPlanned(snapshot: RepositorySnapshot, files: Plan['files']): RepositorySnapshot {
-  const { repository } = snapshot;
-  const texts = new Map(files.flatMap((file) => ('text' in file ? [[file.path, file.text] as const] : [])));
-  return {
-    ...snapshot,
-    repository: {
-      readFile: async (path) => texts.get(path) ?? repository.readFile(path),
-      async listFolder(folder) {
-        const entries = await repository.listFolder(folder);
-        const added = [...texts.keys()]
-          .filter((path) => dirname(path) === folder)
-          .map((path) => ({ name: basename(path), kind: 'file' as const }))
-          .filter(({ name }) => entries?.every((each) => each.name !== name) ?? true);
-        return added.length === 0 ? entries : [...(entries ?? []), ...added];
-      },
-    },
-  };
 }
 
 const maxConcurrentRequests = 8;

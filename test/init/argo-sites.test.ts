@@ -214,11 +214,37 @@ describe('an ApplicationSet with a directory generator', () => {
     expect(read('apps/chatelaine/application.yaml').metadata.name).toBe('chatelaine-bot');
   });
 
+  test('has its pattern used for new secrets, even before it has generated anything', async () => {
+    const { site } = await plan([generating('services/*'), app('sonarr', 'apps/sonarr')], { files });
+    expect([site.path, site.appDirectory]).toEqual(['services/chatelaine', 'services/{app}']);
+  });
+
   test('that excludes the directory isn’t relied on', async () => {
     const { site } = await plan([generating('apps/*', {}, ['apps/c*']), sonarr], { files });
     expect(site).toMatchObject({ path: 'chatelaine.yaml', isManual: true });
   });
 });
+
+test.each([
+  [['media', 'home'], 'objects'],
+  [['media', 'media'], undefined],
+])(
+  'if apps have no directories, ExternalSecrets for %s make %s the directory for new secrets',
+  async (namespaces, expected) => {
+    const secrets = namespaces.map((namespace, index) => [
+      `objects/${index}.yaml`,
+      stringify({
+        apiVersion: 'external-secrets.io/v1',
+        kind: 'ExternalSecret',
+        metadata: { name: `s${index}`, namespace },
+      }),
+    ]);
+    const { site } = await plan([app('extras', 'objects', 'default')], {
+      files: Object.fromEntries(secrets),
+    });
+    expect(site.appDirectory).toBe(expected);
+  },
+);
 
 test('without a deployer, the values are written for the Helm CLI', async () => {
   const { after, deploySteps } = await planSite({ files: {}, answers: { namespace: 'keys' } });

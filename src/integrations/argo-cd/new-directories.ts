@@ -49,6 +49,7 @@ function isPredictable(
   { namespace, name, template, isPatched }: ApplicationSet,
   generator: GitGenerator,
 ): boolean {
+  if (needsSeveralPaths(template)) return false;
   if (!generator.isCombined && !isPatched && isLocal(template.destination)) return true;
   return applications
     .filter((each) => each.namespace === namespace && each.generatedBy === name)
@@ -60,6 +61,14 @@ function isPredictable(
           render(template, folder).sources.some((each) => each.path === path),
       ),
     );
+}
+
+/** If two sources read from the generated directory, files for only one of them give an Application that fails to build. */
+function needsSeveralPaths({ sources }: ApplicationSpec): boolean {
+  const varying = sources.filter(({ path = '', valueFiles }) =>
+    [path, ...valueFiles].some((each) => each.includes('{{')),
+  );
+  return varying.length > 1;
 }
 
 /** Fills in the generator's path parameters. Any other expression stays, which makes that field unusable. */

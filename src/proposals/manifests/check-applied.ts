@@ -33,7 +33,7 @@ export async function checkApplied(
     code: 'manifest-refused',
     doing: `checking ${folder}`,
     wrong: `can’t add ${path}: ${wrong}`,
-    next: 'Start the secret’s name with the name of a deployed app, or set gitops.paths in the configuration to a directory that is deployed.',
+    next: 'Start the secret’s name with the name of a deployed app, or set gitops.paths in the configuration to a directory that is deployed. If the app is new, deploy it first.',
   });
 }
 

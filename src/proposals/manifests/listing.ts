@@ -17,7 +17,7 @@ export interface Listing {
 /** Ensures that the deployer builds a new file, by adding it to the kustomization file if there is one. */
 export function listFile(survey: Survey, path: string): Listing {
   const { kustomization, covering, folder, isInChart } = survey;
-  if (isInChart) return { files: [], notes: [] };
+  if (isInChart && covering === undefined) return { files: [], notes: [] };
   if (kustomization !== undefined) {
     const text = addResource(kustomization, resourceEntry(kustomization, path));
     return {

@@ -10,9 +10,12 @@ import { toolOf } from './build-tool.ts';
 import { cleanPath } from './built-paths.ts';
 import { checkApplied } from './check-applied.ts';
 import { planRefused } from './errors.ts';
+import type { TextFile } from './kustomization.ts';
 import type { ManifestSettings, NewObject, RepositorySnapshot } from './manifests.ts';
 import { bootstrapFolder, configuredPath } from './manifests.ts';
+import { newChartFiles } from './new-chart.ts';
 import { otherClusterNotes } from './other-clusters.ts';
+import { withPlanned } from './planned-snapshot.ts';
 import type { Survey } from './survey.ts';
 import { checkPlace, surveyAround } from './survey.ts';
 
@@ -21,6 +24,8 @@ export interface Placement {
   readonly survey: Survey;
   readonly path: string;
   readonly notes: readonly string[];
+  /** Other files that the directory needs, such as the Chart.yaml of a new chart. */
+  readonly files?: readonly TextFile[];
 }
 
 /**
@@ -40,9 +45,11 @@ export async function choosePlacement(
   let refusal: unknown;
   for await (const candidate of candidateFolders(settings, snapshot, { category, target })) {
     try {
-      const placement = await placeIn(snapshot, await inTemplates(snapshot, candidate), file, target);
-      await checkApplied(snapshot, placement.survey, placement.path, target);
-      return placement;
+      const files = category === 'bootstrap' ? [] : await newChartFiles(snapshot, candidate.folder);
+      const planned = withPlanned(snapshot, files);
+      const placement = await placeIn(planned, await inTemplates(planned, candidate), file, target);
+      await checkApplied(planned, placement.survey, placement.path, target);
+      return { ...placement, files };
     } catch (error) {
       if (!isKnownError(error, 'manifest-refused')) throw error;
       refusal ??= error;

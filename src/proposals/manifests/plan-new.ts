@@ -34,9 +34,11 @@ import type {
 } from './manifests.ts';
 import { bootstrapFolder } from './manifests.ts';
 import { findNeighbours } from './neighbours.ts';
+import { newChartFiles } from './new-chart.ts';
 import type { Placement } from './place.ts';
 import { choosePlacement } from './place.ts';
 import { blockedKustomizationNotes } from './plan-edit.ts';
+import { withPlanned } from './planned-snapshot.ts';
 import type { Survey } from './survey.ts';
 import { checkPlace, objectsIn, surveyAround } from './survey.ts';
 import { parsesTo } from './yaml.ts';
@@ -121,14 +123,18 @@ interface Content {
 
 type Manifest = Readonly<Record<string, unknown>>;
 
-function planFile(kind: ManifestKind, { survey, path, notes }: Placement, content: Content): Promise<Plan> {
+function planFile(
+  kind: ManifestKind,
+  { survey, path, notes, files = [] }: Placement,
+  content: Content,
+): Promise<Plan> {
   const { manifest, neighbours, secret, request } = content;
   const text = writeManifest(manifest, inferFormatting(neighbours));
   if (!parsesTo(text, [manifest]))
     throw new Error('the generated manifest doesn’t match the requested object');
   const listing = listFile(survey, path);
   return withChartVersion(survey, survey.isInChart, {
-    files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],
+    files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...files, ...listing.files],
     notes: [...notes, ...(survey.isComplete ? [] : [incompleteNote(survey)]), ...listing.notes],
     object: {
       kind,
@@ -141,10 +147,12 @@ function planFile(kind: ManifestKind, { survey, path, notes }: Placement, conten
 }
 
 export async function planWrittenFile(
-  snapshot: RepositorySnapshot,
+  base: RepositorySnapshot,
   { kind, target, path }: WrittenObject,
   text: string,
 ): Promise<Plan> {
+  const chartFiles = await newChartFiles(base, dirname(path));
+  const snapshot = withPlanned(base, chartFiles);
   const survey = await surveyAround(snapshot, path, target);
   checkPlace(survey, target);
   const [object] = objectsIn(text);
@@ -157,7 +165,7 @@ export async function planWrittenFile(
   if (dirname(path) !== bootstrapFolder) await checkApplied(snapshot, survey, path, target);
   const listing = listFile(survey, path);
   return withChartVersion(survey, survey.isInChart, {
-    files: [{ path, text }, ...listing.files],
+    files: [{ path, text }, ...chartFiles, ...listing.files],
     notes: listing.notes,
     object: { kind, target, path, secret, builtBy: survey.covering?.id },
   });

@@ -130,6 +130,26 @@ describe('a new file under Argo CD', () => {
       ['apps/jellyfin/es.yaml', 'apps/jellyfin/kustomization.yaml'],
       'apps/{app}/es.yaml',
     ],
+    [
+      'in a new chart, if the ApplicationSet deploys charts',
+      { 'apps/sonarr/Chart.yaml': chart('sonarr') },
+      [{ name: 'apps', generates: 'apps/*', source: { path: '{{path}}' } }],
+      ['apps/jellyfin/templates/es.yaml', 'apps/jellyfin/Chart.yaml'],
+      'apps/{app}/templates/es.yaml',
+    ],
+    [
+      'in a new chart with the value file that the ApplicationSet names',
+      { 'all.yaml': '{}' },
+      [
+        {
+          name: 'apps',
+          generates: 'apps/*',
+          source: { path: '{{path}}', helm: { valueFiles: ['home.yaml', '/all.yaml'] } },
+        },
+      ],
+      ['apps/jellyfin/templates/es.yaml', 'apps/jellyfin/Chart.yaml', 'apps/jellyfin/home.yaml'],
+      'apps/{app}/templates/es.yaml',
+    ],
   ])('goes %s', async (_what, files, apps, expected, template) => {
     const plan = await create(files, apps, undefined, template);
     expect(pathsOf(plan)).toEqual(expected);
@@ -238,6 +258,37 @@ describe('a new file under Argo CD', () => {
       [{ name: 'apps', generates: 'new/*', source: { path: '{{path}}', helm: { releaseName: 'x' } } }],
       'templates/ directory of an existing chart',
       'new/{app}/es.yaml',
+    ],
+    [
+      'a new chart would lack a value file outside its directory',
+      plain,
+      [
+        {
+          name: 'apps',
+          generates: 'new/*',
+          source: { path: '{{path}}', helm: { valueFiles: ['/values/{{path.basename}}.yaml'] } },
+        },
+      ],
+      'templates/ directory of an existing chart',
+      'new/{app}/templates/es.yaml',
+    ],
+    [
+      'the generated Application has another source that needs a file in the new directory',
+      plain,
+      [
+        {
+          name: 'apps',
+          generates: 'new/*',
+          source: [
+            { ref: 'values' },
+            { path: 'chart', helm: { valueFiles: ['$values/{{path}}/values.yaml'] } },
+            { path: '{{path}}/app' },
+          ],
+        },
+        { name: 'sonarr', source: { path: 'apps/sonarr' } },
+      ],
+      'no Application has a source',
+      'new/{app}/app/es.yaml',
     ],
   ])('is refused if %s', async (_what, files, apps, reason, template) => {
     const error = await create(files, apps, undefined, template).catch((each) => each);

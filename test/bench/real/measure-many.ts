@@ -63,24 +63,24 @@ async function rotateAll(side: Side, names: readonly string[]): Promise<void> {
   const texts: string[] = [];
   for (let from = 0; from < names.length; from += atOnce) {
     const some = names.slice(from, from + atOnce);
-    const ended = side.finals.next(some.length, 120_000);
-    const asked = Promise.all(some.map((name) => ask(side, `/secret rotate bench/${name} api-key`)));
-    texts.push(...(await Promise.race([ended, asked.then(() => failOnRefusal(side, ended))])));
+    const ended = side.finals.next(some.length, 60_000);
+    await Promise.all(some.map((name) => ask(side, `/secret rotate bench/${name} api-key`)));
+    texts.push(
+      ...(await ended.catch((error: unknown) => {
+        throw new Error(`${String(error)}. Slack shows:\n${countMessages(side)}`);
+      })),
+    );
   }
   const wrong = texts.filter((text) => !text.startsWith('✅'));
   if (wrong.length > 0) throw new Error(`${wrong.length} rotations went wrong, such as: ${wrong[0]}`);
 }
 
-/**
- * A refused command is answered privately and has no card to wait for. On an overloaded machine, the bot refuses the
- * commands that it can't store within Slack's three seconds.
- */
-async function failOnRefusal({ slack }: Side, ended: Promise<readonly string[]>): Promise<readonly string[]> {
-  const refusals = slack
+/** A refused command is answered privately, so it has no card that could end. */
+function countMessages({ slack }: Side): string {
+  const texts = slack
     .conversation(people.admin, channels.platform)
-    .filter(({ fromApp, text }) => fromApp && text.includes('Nothing was started'));
-  if (refusals.length > 0) throw new Error(`${refusals.length} commands were refused: ${refusals[0]?.text}`);
-  return ended;
+    .map(({ text }) => text.replace(/\d+/g, 'N'));
+  return [...Map.groupBy(texts, (text) => text)].map(([text, all]) => `${all.length} × ${text}`).join('\n');
 }
 
 function rowsOf({

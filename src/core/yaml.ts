@@ -51,11 +51,12 @@ export function parseYaml(text: string, options: YamlOptions = {}): ParsedYaml {
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const explain = (error: YAMLError | undefined): YamlProblem | undefined =>
     error && { line: lineAt(error.pos[0]), cause: causes[error.code] ?? `unexpected syntax (${error.code})` };
+  const mistake = trees.some(({ errors }) => errors.length > 0) ? findTextMistake(text, lineAt) : undefined;
   const documents = [...trees].map((tree): ParsedDocument => {
     const parsed = {
       tree,
       value: undefined,
-      problem: explain(tree.errors[0]),
+      problem: tree.errors[0] && (mistake ?? explain(tree.errors[0])),
       warning: explain(tree.warnings[0]),
     };
     if (parsed.problem !== undefined) return parsed;
@@ -67,6 +68,21 @@ export function parseYaml(text: string, options: YamlOptions = {}): ParsedYaml {
     }
   });
   return { documents, lineAt };
+}
+
+/** Mistakes from copying or saving a file. The parser reports them as other errors, often on another line. */
+const textMistakes: readonly (readonly [pattern: RegExp, cause: string])[] = [
+  [/^```/m, 'the file contains a Markdown code fence. Remove the lines with three backticks'],
+  [/\r(?!\n)/, 'the line ends with only a carriage return. Save the file with LF or CRLF line endings'],
+  [/^ *(?:[\w.-]+:|-)?\u00a0/m, 'the line contains a non-breaking space. Replace it with an ordinary space'],
+];
+
+function findTextMistake(text: string, lineAt: ParsedYaml['lineAt']): YamlProblem | undefined {
+  const found = textMistakes.flatMap(([pattern, cause]) => {
+    const offset = text.search(pattern);
+    return offset < 0 ? [] : { line: lineAt(offset), cause };
+  });
+  return found[0];
 }
 
 /** Reads `!!omap` as an ordinary list, as Go does. The library's check of its keys takes quadratic time. */

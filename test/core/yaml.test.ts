@@ -35,3 +35,11 @@ test('refuses aliases that expand exponentially', () => {
   const levels = Array.from({ length: 30 }, (_, n) => `a${n + 1}: &a${n + 1} [*a${n}, *a${n}]`);
   expect(read(`a0: &a0 x\n${levels.join('\n')}`)?.problem?.cause).toContain('too much data');
 });
+
+test.each([
+  ['```yaml\na: 1\n```\n', 1, 'Markdown code fence'],
+  ['a: 1\rb: 2\r', 1, 'only a carriage return'],
+  ['a: 1\nb:\u00a02\nc: 3\n', 2, 'non-breaking space'],
+])('names the real cause if %j can’t be parsed', (text, line, cause) => {
+  expect(read(text)?.problem).toEqual({ line, cause: expect.stringContaining(cause) });
+});

@@ -76,6 +76,16 @@ describe.concurrent.each([
     expect(stdout).toMatch(/✅ .*SONARR_API_KEY/);
   });
 
+  test.each([
+    ['--deployer', 'argocd', 'Restarted media/jellyfin'],
+    ['--clusters', '2', 'production:media/jellyfin'],
+  ])('rotates a secret in the playground with %s %s', async (flag, value, expected) => {
+    const say = ['--say', '/secret rotate media/jellyfin api-key'];
+    const { stdout } = await chatelaine('playground', flag, value, ...say);
+    expect(stdout).toMatch(/✅ .*api-key/);
+    expect(stdout).toContain(expected);
+  });
+
   test('a refused --say exits with 1', async () => {
     await expect(chatelaine('playground', '--say', '/secret nonsense')).rejects.toMatchObject({
       code: 1,

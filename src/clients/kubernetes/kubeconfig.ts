@@ -1,9 +1,9 @@
 /** Builds the client configuration for each way to reach the API server. */
 
-import { delimiter } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import { ChatelaineError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
+import { loadKubeconfigFiles } from './kubeconfig-files.ts';
 import { tokenFileUser } from './token-file.ts';
 
 /** How to reach the API server. */
@@ -33,17 +33,9 @@ function loadKubeconfigFile(
   config: KubeConfig,
   { file, context }: ClusterAccess & { how: 'kubeconfig' },
 ): void {
-  const [first = '', ...others] = file.split(delimiter).filter((each) => each !== '');
-  try {
-    config.loadFromFile(first);
-    for (const other of others) {
-      const more = new KubeConfig();
-      more.loadFromFile(other);
-      config.mergeConfig(more, true);
-    }
-  } catch {
-    throw invalid('the kubeconfig can’t be read');
-  }
+  loadKubeconfigFiles(config, file, (path, cause) =>
+    invalid(`the kubeconfig can’t be read: ${path}: ${cause}`),
+  );
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
     const which = context === undefined ? 'its current context' : 'the configured context';

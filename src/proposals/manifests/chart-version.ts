@@ -2,6 +2,7 @@
 
 import { join } from 'node:path/posix';
 import { formatObjectName } from '../../core/names.ts';
+import { describeYamlProblem, parseYaml } from '../../core/yaml.ts';
 import { notEditable } from './errors.ts';
 import type { FluxChart } from './flux-charts.ts';
 import { isFluxChart } from './flux-charts.ts';
@@ -39,6 +40,8 @@ async function withNextPatchVersion(
 ): Promise<Plan> {
   const path = join(covering.path, 'Chart.yaml');
   const before = (await repository.readFile(path)) ?? '';
+  const problem = parseYaml(before).documents[0]?.problem;
+  if (problem !== undefined) throw notEditable(path, describeYamlProblem(problem));
   const [, prefix = '', minor = '', patch = '', rest = ''] = versionLine.exec(before) ?? [];
   const version = `${minor}${Number(patch) + 1}`;
   const comment = `# raised for ${formatObjectName(plan.object.target)}`;

@@ -78,6 +78,11 @@ test.each([
     'of the form 1.2.3',
   ],
   [
+    'Chart.yaml is not valid YAML',
+    { [chartYaml]: 'name: tv\nversion: 1.0.0\nannotations:\n\ta: b\n' },
+    'line 4: invalid YAML',
+  ],
+  [
     'only another cluster installs the chart',
     { 'cluster/tv.yaml': deployment('x'), 'other/tv.yaml': release('tv') },
     'there is no ExternalSecret',

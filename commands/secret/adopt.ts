@@ -17,7 +17,7 @@ import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.t
 export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t link ${target} to a database`,
-  summary: 'Make a database read its password from a secret',
+  summary: 'Keep a database password in sync with a secret',
   details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. If the Vault database secrets engine manages the password, use --overlap to set up rotation without downtime instead.`,
   examples: [
     'secret adopt home/paperless db-password',

@@ -38,7 +38,7 @@ export const leaked = defineCommand({
     before: timeArgument().optional().meta({
       title: 'Written before',
       description:
-        'Only replace values that were written before this time. Use it to resume an interrupted run',
+        'Only replace values that were written before this date or time. Use it to resume an interrupted run',
       isAskedLater: true,
     }),
     reason: reasonArgument(),

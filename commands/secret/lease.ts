@@ -37,7 +37,7 @@ export const lease = defineCommand({
   summary: 'Request temporary credentials from Vault',
   details:
     'Works with Vault roles that generate credentials, such as `database/creds/readonly`. A teammate approves the request in Vault. You then fetch the credentials with your ' +
-    'own login, and Vault revokes them when they expire. The bot never sees them. This command works even while secret changes are frozen.',
+    'own login, and Vault revokes them when they expire. The bot never sees the credentials. This command works even while secret changes are frozen.',
   examples: ['secret lease database/readonly --for 1h --reason "investigate missing invoices"'],
   permission: 'lease',
   writes: true,

@@ -91,7 +91,7 @@ export const newSecret = defineCommand({
       .default([])
       .meta({
         title: 'Keys',
-        description: 'Key names, such as api-key',
+        description: 'Names of the keys to create, such as api-key',
         requiredIfApplicable: true,
         onlyWith: { category: categoriesWithValues },
       }),
@@ -158,7 +158,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'User',
-        description: 'User name (default: admin)',
+        description: 'Username for the basic auth entry. Defaults to admin',
         onlyWith: { kind: ['htpasswd'] },
       }),
     path: VaultPath.optional().meta({

@@ -44,7 +44,8 @@ const args = z
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
-      description: 'Confirm that the key doesn’t encrypt any stored data',
+      description:
+        'Confirm that a suspected encryption key doesn’t encrypt any stored data, so that it can be rotated',
       isAskedLater: true,
     }),
     path: pathArgument(),
@@ -74,7 +75,7 @@ export const policy = defineCommand({
     `To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts this list in the alerts channel once a week.`,
   examples: [
     'secret policy home/paperless db-password --location shared',
-    'secret policy media/jellyfin every 90d --auto',
+    'secret policy media/jellyfin --every 90d --auto',
     'secret policy media/jellyfin api-key --every never',
   ],
   permission: 'policy',

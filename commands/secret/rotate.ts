@@ -58,7 +58,8 @@ const args = z.object({
   path: pathArgument(),
   before: timeArgument().optional().meta({
     title: 'Written before',
-    description: 'When rotating several secrets, only rotate values that were written before this time',
+    description:
+      'When rotating several secrets, only rotate values that were written before this date or time',
     isAskedLater: true,
   }),
   confirm: z.boolean().optional().meta({

@@ -57,7 +57,8 @@ export const set = defineCommand({
     regenerate: regenerateArgument(),
     replaceEncryptionKey: z.boolean().optional().meta({
       title: 'Replace encryption key',
-      description: 'Allow a new value for a key that is marked as an encryption key',
+      description:
+        'Allow replacing an encryption key. Data that was encrypted with the old key may become unreadable',
       isAskedLater: true,
     }),
     path: pathArgument(),

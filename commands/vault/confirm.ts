@@ -37,7 +37,7 @@ export const confirm = defineCommand({
     }),
     note: z.string().max(200).optional().meta({
       title: 'Note',
-      description: 'Optional note, visible to everyone with read permission',
+      description: 'Note to save with the check. Anyone with the read permission can see it',
       isFreeText: true,
     }),
     vault: vaultArgument('the main Vault'),

@@ -17,7 +17,7 @@ export function vaultArgument(fallback: string) {
     .optional()
     .meta({
       title: 'Vault',
-      description: `Name of a Vault, if several are configured (default: ${fallback})`,
+      description: `Vault to use, if more than one is configured (default: ${fallback})`,
       isAskedLater: true,
     });
 }

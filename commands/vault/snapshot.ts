@@ -14,7 +14,7 @@ const waitMs = 16 * 60_000;
 export const snapshot = defineCommand({
   name: 'vault snapshot',
   notDone: () => 'No snapshot was taken',
-  summary: 'Take a Raft snapshot now',
+  summary: 'Take a Raft snapshot of Vault',
   details:
     'Creates a Job from the snapshot CronJob and waits for it to finish. The bot has no access to the snapshot’s contents. This command works even while secret changes are frozen.',
   examples: ['vault snapshot'],

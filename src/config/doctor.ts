@@ -101,7 +101,7 @@ function checkGrant(
           findings.warning(
             `${key} gives every full workspace member these permissions: ${wide.join(', ')}`,
             `to: ${to.join(', ')}; namespaces: ${namespaces.join(', ') || 'none'}`,
-            'Use a group instead. Otherwise anyone who joins the workspace, or takes over an account in it, gets these permissions.',
+            'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
           ),
         ]
       : []),

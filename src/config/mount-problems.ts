@@ -21,7 +21,7 @@ function entryProblems(configuration: Configuration, entry: ClusterEntry): reado
   );
   const known = [...new Set(vaults.flatMap(mountsOf))];
   if (mounts.some((mount) => !known.includes(mount)))
-    return [`can only have mounts of this cluster’s Vaults: ${known.join(', ')}`];
+    return [`can only list mounts from this cluster’s Vaults: ${known.join(', ')}`];
   if (local && !mounts.includes(configuration.vault.mount))
     return ['must include the main mount (vault.mount), because this is the local cluster'];
   return vaults

@@ -61,7 +61,7 @@ const paths = listOf('Paths in the KV engine', {
     state: text('`live`, `deleted` or `destroyed`'),
     actor: text('Slack user ID, `terminal` or `agent`. Absent if the author is unknown').optional(),
     vaultUser: text(
-      'Display name of the token that wrote it. Only HashiCorp Vault 2 records this',
+      'Display name of the token that wrote the version. Only HashiCorp Vault 2 records this',
     ).optional(),
     requestId: text('Request that wrote it').optional(),
   }).optional(),

@@ -39,7 +39,7 @@ export function assertNoBlockedStage(context: RefusalContext, doing: string, pla
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `Chatelaine can’t sync the secret in cluster ${first}, which comes before ${later}${reason}`,
+    wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
     state: 'Nothing changed.',
     next: `Fix that, then try again. To skip ${first}, put \`${later}:\` in front of the secret’s name.`,
   });

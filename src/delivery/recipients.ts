@@ -116,7 +116,7 @@ function overriddenHolder(
 ): OtherHolder {
   const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
   const source = isVisible ? `${vault.mount}/${path}` : 'another entry';
-  const why = `It gets the same key from ${source}, which takes precedence, so its Secret doesn’t change.`;
+  const why = `Its Secret won’t change, because the same key from ${source} takes precedence.`;
   return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', why };
 }
 

@@ -137,7 +137,8 @@ export function reportAddedClusters(context: StepContext<DeliveryState>): void {
   const focus = context.view?.focus;
   const { clusters: planned = focus && [focus], others = [] } = context.state;
   if (clusters === undefined || planned === undefined) return;
-  const why = 'It was added to the configuration after this work began, so Chatelaine hasn’t checked it.';
+  const why =
+    'It was added to the configuration after this operation started, so Chatelaine hasn’t checked it.';
   const added = clusters
     .filter((name) => !planned.includes(name))
     .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why }) as const);

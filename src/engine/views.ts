@@ -47,10 +47,10 @@ export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterN
     doing: `working on ${where}`,
     wrong:
       cluster === undefined
-        ? `the configuration of ${where} has changed since this work began`
+        ? `the configuration of ${where} has changed since this operation started`
         : `cluster ${cluster} is no longer configured for ${where}`,
-    state: 'The work was not continued. Completed steps were not undone.',
-    next: 'Check the secret’s status, and sync it if it is incomplete.',
+    state: 'The operation was not resumed. Completed steps were not undone.',
+    next: 'Check the secret’s status, and run a sync if any workload is out of date.',
   });
 }
 

@@ -31,7 +31,7 @@ export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   const steps = [...blockers, ...missingReplicas(outcome), ...usualSteps(outcome), ...missingPaths(outcome)];
   prompt.say(
     '',
-    blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Left to do:',
+    blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Remaining steps:',
     ...steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`),
     '',
     `The bot’s configuration is under \`config\` in ${values.path}. See docs/configuration.md for all keys.`,

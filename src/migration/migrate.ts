@@ -60,7 +60,7 @@ function reportForeign(names: readonly string[], options: MigrateOptions): void 
   print(options, [
     `These Leases have no valid signature, but are not from the old release: ${listSome(names, maxForeignListed)}.`,
     'This command never changes them. If you removed a signing key too early, add it again.',
-    'Otherwise find out who wrote them, then delete them yourself.',
+    'Otherwise, find out who wrote them, then delete them yourself.',
   ]);
 }
 

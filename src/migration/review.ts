@@ -58,7 +58,7 @@ function warnings({ lease, records, hasSignedFreezes }: OldLease): readonly stri
   if (lease.name !== 'freeze') return [];
   return [
     ...(hasSignedFreezes ? [] : ['All secret changes stay frozen until this Lease is signed or deleted.']),
-    ...(records.length > 1 ? ['If you skip one freeze, all old freezes stay as they are.'] : []),
+    ...(records.length > 1 ? ['If you skip any freeze, none of the old freezes are migrated.'] : []),
   ];
 }
 

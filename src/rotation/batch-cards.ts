@@ -53,7 +53,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
     state: 'info',
     title: `Rotate ${count(values, 'value')} in ${scope}? Nothing has changed yet`,
     lines: [
-      `Rotates these one at a time: ${listSome(names)}.`,
+      `These will be rotated one at a time: ${listSome(names)}.`,
       isLeak
         ? 'Their workloads will restart. Old versions will be deleted once nothing needs them.'
         : 'Workloads will restart if they need to.',

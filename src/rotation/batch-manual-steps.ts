@@ -55,7 +55,7 @@ export function stepsForDroppedKeys(
       .filter((key) => !hasKey(tree, key))
       .map((key) => ({
         what: `${key} of ${name}`,
-        next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
+        next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
       }));
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
@@ -92,7 +92,7 @@ export function adviceForLocation(
     case 'external':
       return `Get a new value from its issuer, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'vault-only':
-      return 'It is half of a key pair. Create a new pair under another name, and switch both sides to it.';
+      return 'It is part of a key pair. Create a new pair under another name, then update everything that uses either key.';
     default:
       return `If it is stored only in Vault, confirm that with ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
   }

@@ -107,18 +107,21 @@ const reasonsWithoutReader = {
 function describeReason(reason: KeepReason, canSee: Visibility): string {
   if (reason.code === 'other-holder') {
     const { name, why = '' } = reason.holder;
-    return isVisible(reason.holder, canSee) ? `${name} may have values from it. ${why}`.trim() : hiddenReason;
+    return isVisible(reason.holder, canSee)
+      ? `${name} may still use values from that version. ${why}`.trim()
+      : hiddenReason;
   }
   if (!('reader' in reason)) return reasonsWithoutReader[reason.code];
   return canSee(namespaceOf(reason.reader)) ? describeReaderReason(reason) : hiddenReason;
 }
 
-const hiddenReason = 'something in a namespace that you can’t see may need it. Ask an admin to check.';
+const hiddenReason =
+  'something in a namespace that you can’t access may still need it. Ask an admin to check.';
 
 function describeReaderReason(reason: Extract<KeepReason, { readonly reader: string }>): string {
   switch (reason.code) {
     case 'not-restarted':
-      return `${reason.workload} may still run with values from it. Run ${commandExample(`/secret sync ${reason.reader} --restart`)}.`;
+      return `${reason.workload} may still be running with values from that version. Run ${commandExample(`/secret sync ${reason.reader} --restart`)}.`;
     case 'other-store':
       return `${reason.reader} may read it through another store.`;
     case 'pinned':
@@ -126,10 +129,10 @@ function describeReaderReason(reason: Extract<KeepReason, { readonly reader: str
     case 'pin-unknown':
       return `${reason.reader} has a \`remoteRef.version\` that is not a version number.`;
     case 'not-synced':
-      return `${reason.reader} may still have values from it. Run ${commandExample(`/secret sync ${reason.reader}`)}.`;
+      return `${reason.reader} may still have values from that version. Run ${commandExample(`/secret sync ${reason.reader}`)}.`;
     case 'key-in-use':
-      return `${reason.reader} reads \`${reason.key}\`, which the newest version lacks. Restore or replace that key.`;
+      return `${reason.reader} reads \`${reason.key}\`, which is missing from the newest version. Restore or replace that key.`;
     case 'key-maybe-in-use':
-      return `${reason.reader} may use data from \`${oneLine(reason.key, 64).replaceAll('`', '')}\` that the newest version lacks. If nothing needs it, delete the old version in Vault.`;
+      return `${reason.reader} may use data from \`${oneLine(reason.key, 64).replaceAll('`', '')}\` that is missing from the newest version. If nothing needs it, delete the old version in Vault.`;
   }
 }

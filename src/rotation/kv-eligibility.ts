@@ -159,8 +159,8 @@ export function assertNotInKeyPair(
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong: `\`${property}\` is half of a key pair (${pair.kind}: ${pair.properties.join(' and ')})`,
-      state: 'Replacing only one half would break the pair. Nothing changed.',
-      next: 'Create a new pair under a different name, switch both sides to it, then remove the old pair.',
+      state: 'The keys would no longer match if only one were replaced. Nothing changed.',
+      next: 'Create a new pair under a different name, update everything that uses either key, then remove the old pair.',
     });
   }
 }

@@ -80,7 +80,9 @@ function detailsOf(
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []
       : [`The last verified version was v${lastProvenVersion}.`]),
-    ...(takenOver === 0 ? [] : ['Another bot pod finished this operation after the first one stopped.']),
+    ...(takenOver === 0
+      ? []
+      : ['The bot pod that started this operation stopped, so another pod finished it.']),
   ];
 }
 

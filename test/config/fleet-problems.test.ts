@@ -109,7 +109,7 @@ test.for([
     'vaults[0].address is the same as vault.address',
     { vaults: [{ ...second, address: 'http://vault-active.security.svc.cluster.local:8200' }] },
   ],
-  ['clusters[0].mounts can only have mounts of this cluster’s Vaults: kv', two({ mounts: ['team'] })],
+  ['clusters[0].mounts can only list mounts from this cluster’s Vaults: kv', two({ mounts: ['team'] })],
   [
     'clusters[1].mounts must include the main mount',
     { vault: { ...vault, otherMounts: ['team'] }, clusters: [staging, { ...production, mounts: ['team'] }] },

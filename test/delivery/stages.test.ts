@@ -62,7 +62,9 @@ test('a write is refused if staging can’t be synced, unless the user named pro
         'rotating',
         state as never,
       );
-  expect(check(planOf('skipped'))).toThrow(/cluster staging, which comes before production.*no policy/);
+  expect(check(planOf('skipped'))).toThrow(
+    /cluster staging, which must be updated before production.*no policy/,
+  );
   expect(check(planOf('skipped'), { isVisible: false })).toThrow(/^(?!.*jellyfin).*cluster staging/s);
   expect(check(planOf('skipped'), { view: { only: 'production' } })).not.toThrow();
   expect(check(planOf('waiting'))).not.toThrow();

@@ -331,7 +331,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     const laptop = await open();
     const { code, text } = await laptop.init(replies(), { env: { KUBECONFIG: '/nowhere' } });
     expect(text).toContain('no kubeconfig was found. Pass one with --kubeconfig');
-    expect(text).toContain(`incomplete. Left to do:\n  1. Check that Flux applies ${folder}/app.`);
+    expect(text).toContain(`incomplete. Remaining steps:\n  1. Check that Flux applies ${folder}/app.`);
     expect(code).toBe(1);
     const files = await laptop.files();
     expect(configurationIn(files.get(`${folder}/app/helmrelease.yaml`)).vault.address).toBe(

@@ -135,8 +135,8 @@ describe('keeps the old version, and is not green,', () => {
   });
 
   test.each([
-    ['shop', 'still readable: Secret shop/copy may have values from it. It is a copy.'],
-    ['gateway', 'still readable: something in a namespace that you can’t see may need it.'],
+    ['shop', 'still readable: Secret shop/copy may still use values from that version. It is a copy.'],
+    ['gateway', 'still readable: something in a namespace that you can’t access may still need it.'],
   ])('if a copy of the Secret appears in %s during the rotation', async (namespace, expected) => {
     const house = withShop();
     house.vault.store.onChange(({ what }) => {

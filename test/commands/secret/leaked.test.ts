@@ -34,7 +34,7 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "· Rotate 1 value in home, media/jellyfin? Nothing has changed yet
-        Rotates these one at a time: api-key of media/jellyfin.
+        These will be rotated one at a time: api-key of media/jellyfin.
         Their workloads will restart. Old versions will be deleted once nothing needs them.
         Needs manual action:
         • db-password of home/paperless: Change it in the database or API first, then run /secret set home/paperless db-password.
@@ -210,12 +210,12 @@ describe('secret leaked', () => {
       const house = withDroppedKey();
       house.cluster.add(externalSecret('apps/archive', ['apps/web#enc-key']));
       expect(shownText(await house.ask('secret leaked apps'))).toContain(
-        'enc-key of apps/archive: The newest version of kv/apps/web lacks this key',
+        'enc-key of apps/archive: The newest version of kv/apps/web doesn’t have this key',
       );
       const card = await house.ask('secret leaked apps --confirm');
       expect(card.state).not.toBe('success');
       expect(shownText(card)).toContain(
-        'Kept v1 of kv/apps/web, which is still readable: apps/archive reads enc-key, which the newest version lacks',
+        'Kept v1 of kv/apps/web, which is still readable: apps/archive reads enc-key, which is missing from the newest version',
       );
       expect(versionsOf(house, 'apps/web')).toEqual(['live', 'deleted', 'live']);
     });

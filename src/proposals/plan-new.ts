@@ -262,7 +262,7 @@ function noSopsRules(): ChatelaineError {
     doing: 'planning an encrypted Secret',
     wrong: `the repository has no ${rulesFile} at its root`,
     state: 'Nothing changed.',
-    next: 'Add one with a creation rule for this path and the cluster’s age recipient, then try again.',
+    next: 'If you use SOPS, add that file with a creation rule for the cluster’s age recipient. Otherwise store the secret in Vault with --category infrastructure.',
   });
 }
 

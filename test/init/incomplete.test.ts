@@ -132,6 +132,14 @@ test.each([
   expect([code, (await laptop.files()).has(release)]).toEqual([1, true]);
 });
 
+test('if no directory for new secrets can be inferred, the user is asked to set one', async () => {
+  const { run } = await withoutSops();
+  expect((await run()).text).not.toContain('set gitops.paths');
+  world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
+  world.kubernetes.faults.missingGroups.add('kustomize.toolkit.fluxcd.io');
+  expect((await (await withoutSops()).run()).text).toContain('Optional: set gitops.paths');
+});
+
 test('a chart from Git is pinned to a commit, never to a branch', async () => {
   const chart = { chart: 'https://git.example.org/me/chatelaine', image: 'registry.example.org/c:1' };
   const unpinned = await (await withoutSops()).run({ ...chart, chartRevision: '' });

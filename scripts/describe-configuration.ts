@@ -151,6 +151,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
         tokenFile: `${secrets}/clusters/staging/token`,
         caFile: `${secrets}/clusters/staging/ca.crt`,
         vaults: ['staging'],
+        mounts: ['kv'],
         maxObjects: 20_000,
       },
       { name: 'production', local: true },

@@ -66,8 +66,6 @@ export async function servePage({ port, ...options }: ServeOptions): Promise<Ser
   server.headersTimeout = 10_000;
   server.keepAliveTimeout = 5_000;
   server.maxConnections = 256;
-  // Threat: a response or a logged error could quote a malformed request, and with it a value.
-  server.on('clientError', (_error, socket) => socket.destroy());
   await listen(server, { port, what: 'the one-time page', key: 'web.page.port' });
   return {
     port: (server.address() as AddressInfo).port,

@@ -45,8 +45,6 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
   server.headersTimeout = 5_000;
   server.keepAliveTimeout = 5_000;
   server.maxConnections = 64;
-  // Threat: a response or a logged error could quote a malformed request.
-  server.on('clientError', (_error, socket) => socket.destroy());
   await listen(server, { port, what: 'the webhook', key: 'git.webhook.port' });
   return {
     port: (server.address() as AddressInfo).port,

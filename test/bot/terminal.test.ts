@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { freePort } from '../../playground/free-port.ts';
 import { app } from '../../playground/slack/seed.ts';
 import type { CommandResult } from '../../src/core/result.ts';
 import { hunt, type Quarry } from './hunt.ts';
@@ -85,6 +86,14 @@ describe.concurrent('the exit code and the words', () => {
     const { code, out } = await run('doctor', { over });
     expect(code).toBe(1);
     expect(out).toContain('✗ Configuration: no one has any permissions');
+  });
+
+  test('vault status doesn’t wait 15 s for a cluster that refuses connections', async () => {
+    const over = { kubernetes: { server: `http://127.0.0.1:${await freePort()}` } };
+    const startedAt = performance.now();
+    const { out } = await run('vault status', { over });
+    expect(performance.now() - startedAt).toBeLessThan(15_000);
+    expect(out).toContain('the API server refused the connection');
   });
 
   test('a cluster that can not be reached', async () => {

@@ -11,7 +11,10 @@ import { ask, nextCard } from './ask.ts';
 const rotate = '/secret rotate media/jellyfin api-key';
 
 async function start(options: FleetWorldOptions = {}): Promise<FleetWorld> {
-  const world = await startFleetWorld({ limits: { rolloutSeconds: 2, syncSeconds: 20 }, ...options });
+  const world = await startFleetWorld({
+    ...options,
+    limits: { rolloutSeconds: 60, syncSeconds: 60, ...options.limits },
+  });
   onTestFinished(() => world.close());
   await untilShown(world, '/secret list media', 'staging:media/jellyfin');
   return world;
@@ -83,7 +86,7 @@ test('a password that an init container sets reaches production although staging
 });
 
 test('a static role’s password reaches production although staging is stuck, also in a later sync', async () => {
-  const world = await start();
+  const world = await start({ limits: { rolloutSeconds: 2 } });
   const { database } = world.vault;
   database.create('wiki', 'wiki');
   await addWiki(world, {
@@ -109,6 +112,11 @@ test('a static role’s password reaches production although staging is stuck, a
 test('a dual login is switched once, in the mount that has its metadata', async () => {
   const world = await start({ shape: 'mount-per-cluster' });
   await addLoginsInTurn(world);
+  // Both clusters use both mounts, and the one with the metadata comes second.
+  await restart(world, {
+    vault: { ...world.configuration.vault, mount: 'staging', otherMounts: ['kv'] },
+    clusters: world.clusterEntries.map((entry) => ({ ...entry, mounts: undefined })),
+  });
   const lastRotation = world.vault.database.credentials('wallabag-a')?.['last_vault_rotation'];
   const known = ['a', '7f3a9c2e', new Date().toISOString(), lastRotation, 'proven'].join('|');
   await setActiveLogin(world, 'a', 'home/wallabag', { 'chatelaine-login': known });
@@ -137,7 +145,7 @@ test('an undeclared key isn’t rotated while a cluster that reads it is unreach
 test('a rotation that is resumed after a cluster was added is not verified there', async () => {
   const world = await start();
   const grants = [{ to: ['*'], may: ['read', 'rotate', 'sync'], namespaces: ['*'] }];
-  await restart(world, { clusters: undefined, grants, limits: { rolloutSeconds: 60 } });
+  await restart(world, { clusters: undefined, grants });
   const { faults } = world.kubernetes;
   faults.stuckRollouts.add('media/jellyfin');
   const result = nextCard(world, { about: 'api-key' });
@@ -210,4 +218,14 @@ test('a leak keeps the old versions and goes on if a cluster disappears before t
   expect(leak.text).toContain('media/prowlarr: Couldn’t verify the new value in cluster staging');
   expect(leak.text).toMatch(/Kept .* of kv\/media\/jellyfin/);
   expect(world.transcript.filter(({ url }) => url.includes('/kv/delete/'))).toEqual([]);
+});
+
+test('a later stage stops if another rotation holds its lock', async () => {
+  const world = await start({ shape: 'vault-per-cluster', limits: { pauseSeconds: 0 } });
+  world.kubernetes.faults.stuckRollouts.add('media/jellyfin');
+  void ask(world, '/secret rotate production:media/jellyfin api-key').catch(() => undefined);
+  await until('the restart', () => appState(world.production).restarts === 1);
+  const answer = await ask(world, rotate, { about: 'is already rotating' });
+  expect(answer.state).toBe('warning');
+  expect(appState(world.production).version).toBe(8);
 });

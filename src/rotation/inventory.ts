@@ -7,6 +7,7 @@ import type { Clock } from '../core/clock.ts';
 import { withoutCluster } from '../core/cluster-names.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { mapConcurrently } from '../core/map-concurrently.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { RecordStore } from '../engine/records.ts';
@@ -257,29 +258,27 @@ export class MetadataInventory {
   ): Promise<ReadSummary & { readonly found: readonly T[] }> {
     const failed: string[] = [];
     let [readable, outageErrors] = [0, 0];
-    const found = await Promise.all(
-      [...readers].map(([path, all]) =>
-        this.#limit(async (): Promise<readonly T[]> => {
-          // Threat: sending ten thousand requests a minute to a Vault that is being unsealed.
-          if (readable === 0 && outageErrors >= maxOutageErrors) {
-            failed.push(failed[0] ?? '');
-            return [];
-          }
-          try {
-            const answer = await read(path, all);
-            readable += 1;
-            return answer;
-          } catch (error) {
-            if (call.signal.aborted) throw call.signal.reason as Error;
-            // The path has not been written yet.
-            if (isKnownError(error, 'vault-missing')) return [];
-            if (!isKnownError(error)) throw error;
-            if (isTransient(error) || isKnownError(error, 'vault-login')) outageErrors += 1;
-            failed.push(error.wrong);
-            return [];
-          }
-        }),
-      ),
+    const found = await mapConcurrently(readers, maxConcurrentReads, ([path, all]) =>
+      this.#limit(async (): Promise<readonly T[]> => {
+        // Threat: sending ten thousand requests a minute to a Vault that is being unsealed.
+        if (readable === 0 && outageErrors >= maxOutageErrors) {
+          failed.push(failed[0] ?? '');
+          return [];
+        }
+        try {
+          const answer = await read(path, all);
+          readable += 1;
+          return answer;
+        } catch (error) {
+          if (call.signal.aborted) throw call.signal.reason as Error;
+          // The path has not been written yet.
+          if (isKnownError(error, 'vault-missing')) return [];
+          if (!isKnownError(error)) throw error;
+          if (isTransient(error) || isKnownError(error, 'vault-login')) outageErrors += 1;
+          failed.push(error.wrong);
+          return [];
+        }
+      }),
     );
     const [why] = failed;
     return { found: found.flat(), checked: readers.size - failed.length, unreadable: failed.length, why };

@@ -24,6 +24,7 @@ import {
 import type { Hosted, HostedCluster } from './rehearsal-steps.ts';
 import {
   awaitDeployment,
+  commitAndPush,
   followThePage,
   forgetChatelaine,
   generateManifests,
@@ -35,6 +36,7 @@ import {
   seedSonarr,
 } from './rehearsal-steps.ts';
 import { startPod } from './start-pod.ts';
+import type { Stranger } from './stranger.ts';
 import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
@@ -61,6 +63,12 @@ async function prepare(cluster: HostedCluster, layout: MiniatureRepository) {
   await seedSonarr(cluster, namespace);
   const url = `${gitea.address}/${gitea.admin.name}/${namespace}.git`;
   const { repository, commit } = await hostRepository(cluster, namespace, layout.files(url));
+  await gitea.admin.need('POST', `repos/${repository.path}/branch_protections`, {
+    rule_name: 'main',
+    enable_push: true,
+    enable_push_whitelist: true,
+    push_whitelist_usernames: [gitea.admin.name],
+  });
   return { cluster, repository, commit, slack: await openSlack(), botNamespace: `keys-${namespace}` };
 }
 
@@ -75,12 +83,26 @@ async function install(
   const secret = `/apis/external-secrets.io/v1/namespaces/${namespace}/externalsecrets/sonarr`;
   const isSynced = async (): Promise<boolean> => isReady((await cluster.adminApi.call('GET', secret)).body);
   await until(isSynced, { what: 'the app to have its secret', deadlineMs: 90_000 });
-  const person = await personAt(prepared, slack);
+  const person = await personAt(prepared, slack, bundle);
   const output = await followThePage(person, { namespace: botNamespace, createSecret: true, ...answers });
   expect(output).toContain(`✓ Location: ${location}, applied by`);
   const history = await person.type('git log --patch');
   for (const token of [app.botToken, app.appToken, cluster.gitea.bot.token])
     expect(`${history}${output}`).not.toContain(token);
+  return person;
+}
+
+/** Runs `init cluster`, and pushes its files. */
+async function addCluster(person: Stranger, words: string): Promise<void> {
+  await person.type(`git pull --quiet && chatelaine init cluster ${words} --yes`);
+  await commitAndPush(person, 'Add a cluster');
+}
+
+/** Waits for the Secret that the printed steps copy to the bot's cluster. */
+async function awaitRemoteToken({ adminApi }: HostedCluster): Promise<void> {
+  const path = '/api/v1/namespaces/chatelaine-remote/secrets/chatelaine-remote-token';
+  const exists = async (): Promise<boolean> => (await adminApi.call('GET', path)).status === 200;
+  await until(exists, { what: 'the chart to be installed in remote mode', deadlineMs: 90_000 });
 }
 
 async function startBot({ cluster, slack, botNamespace: namespace }: Omit<Prepared, 'commit'>) {
@@ -92,19 +114,14 @@ async function startBot({ cluster, slack, botNamespace: namespace }: Omit<Prepar
   return bot;
 }
 
-/** The test's Vault runs outside the cluster and is an old release, and its Git branch isn't protected. */
-const warningsOfTestServers = [
-  'no Vault nodes are configured',
-  'has known vulnerabilities (including',
-  'the bot can push directly to main',
-];
-
 async function useBot(prepared: Prepared, { namespace, secretFolder }: MiniatureRepository): Promise<void> {
   const { cluster, slack, repository } = prepared;
   const bot = await startBot(prepared);
   const doctor = await sayIn(slack, '/vault doctor');
-  expect(doctor).toMatch(/🟠 This installation has 3 warnings$/mu);
-  for (const warning of warningsOfTestServers) expect(doctor).toContain(warning);
+  expect(doctor).toContain('✅ No problems found in this installation');
+  expect(doctor).not.toMatch(/🟠|🔴/u);
+  // A cluster that runs only one deployer never reads about the other.
+  expect(doctor).not.toContain('flux' in cluster ? 'Argo CD' : 'Flux');
   expect(await sayIn(slack, `/secret rotate ${namespace}/sonarr api_key --location vault-only`)).toContain(
     `Live as v2 in ${namespace}/sonarr. Restarted the workload.`,
   );
@@ -141,7 +158,7 @@ async function hostChart(cluster: HostedCluster) {
 }
 
 describe('Flux without SOPS', () => {
-  const cluster = useClusterWith({ flux: true, gitea: true, chatelaine: false });
+  const cluster = useClusterWith({ flux: true, gitea: true, chatelaine: false, vault: 'hashicorp' });
   beforeAll(() => applyCrds(cluster().adminApi, crdFile('helmreleases')));
 
   test.each(Object.entries(fluxRepositories))('%s', async (_name, layout) => {
@@ -152,15 +169,26 @@ describe('Flux without SOPS', () => {
     const own = { namespace: 'flux-system', name: `${layout.namespace}-root`, source: layout.namespace };
     const root = await applyFolder(adminApi, { ...own, url, path: `./${layout.root}` });
     await root.applied(prepared.commit);
-    await install(prepared, layout);
+    const person = await install(prepared, layout);
     await root.reconcile();
     await installRelease(cluster(), prepared.botNamespace);
     await useBot(prepared, layout);
+    if (layout.root !== 'clusters/production') return;
+    // This cluster also stands in for the remote one.
+    await addCluster(person, `staging --directory ${layout.root}`);
+    await root.reconcile();
+    await installRelease(cluster(), 'chatelaine-remote', 'chatelaine-remote');
+    await awaitRemoteToken(cluster());
   });
 });
 
 describe('Argo CD', () => {
-  const cluster = useClusterWith({ argoCd: 'with-application-sets', gitea: true, chatelaine: false });
+  const cluster = useClusterWith({
+    argoCd: 'with-application-sets',
+    gitea: true,
+    chatelaine: false,
+    vault: 'hashicorp',
+  });
   let fromGit: Awaited<ReturnType<typeof hostChart>>;
   beforeAll(async () => {
     fromGit = await hostChart(cluster());
@@ -187,7 +215,7 @@ describe('Argo CD', () => {
     expect(status.sync).toMatchObject({ status: 'Synced', revision: fromGit.chartRevision });
   });
 
-  test('an ApplicationSet with a directory generator picks up the bot', async () => {
+  test('an ApplicationSet with a directory generator picks up the bot and a remote cluster', async () => {
     const prepared = await prepare(cluster(), generatedRepository);
     const { url } = prepared.repository;
     const { adminApi, argoCd, gitea } = cluster();
@@ -204,10 +232,13 @@ describe('Argo CD', () => {
         template: { metadata: { name: '{{path.basename}}' }, spec },
       },
     });
-    await install(prepared, generatedRepository, fromGit);
+    const person = await install(prepared, generatedRepository, fromGit);
+    // Argo CD knows its own cluster as in-cluster, which stands in for the remote one here.
+    await addCluster(person, 'in-cluster');
     const annotations = { 'argocd.argoproj.io/application-set-refresh': 'true' };
     await adminApi.patch('merge', `${sets}/apps`, { metadata: { annotations } });
     await awaitDeployment(cluster(), prepared.botNamespace);
+    await awaitRemoteToken(cluster());
   });
 });
 
@@ -220,7 +251,7 @@ describe('without a deployer, and without Kubernetes auth for the bot', () => {
     const slack = await openSlack();
     const { repository } = await hostRepository(cluster(), 'plain', { 'README.md': 'A cluster.\n' });
     const hosted: Hosted = { cluster: cluster(), repository };
-    const person = await personAt(hosted, slack);
+    const person = await personAt(hosted, slack, bundle);
     for (const name of ['helm', 'kubectl', 'bao'])
       await symlink(await programPath(name), join(person.clone, '../bin', name));
     const typeShown = (output: string, start: string, fill = (line: string) => line): Promise<string> =>

@@ -1,8 +1,9 @@
 /** The steps that all installation rehearsals share. */
 
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { parse, stringify } from 'yaml';
+import { parse, parseDocument, stringify } from 'yaml';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import { converse } from '../../playground/text-client.ts';
@@ -12,6 +13,7 @@ import type { ClusterWith, RealCluster } from '../servers/cluster.ts';
 import { type ForgeRepository, withToken } from '../servers/gitea.ts';
 import { applyManifests, parseManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
+import type { Bundle } from '../support/bundle.ts';
 import { numberIn } from './follow-cards.ts';
 import { personOn } from './gitea-person.ts';
 import { readInstallPage, type Stranger, sitDown } from './stranger.ts';
@@ -52,13 +54,19 @@ export async function hostRepository({ folder, gitea }: HostedCluster, name: str
   return { repository, commit };
 }
 
-export function personAt({ cluster, repository }: Hosted, slack: SlackStandIn): Promise<Stranger> {
+export function personAt(
+  { cluster, repository }: Hosted,
+  slack: SlackStandIn,
+  bundle?: Bundle,
+): Promise<Stranger> {
   const { folder, gitea, vault } = cluster;
   return sitDown({
     home: join(folder, repository.path.replace('/', '-')),
     repository,
     gitEnv: withToken(gitea.admin.token),
+    program: bundle?.program,
     env: {
+      ...bundle?.env,
       KUBECONFIG: join(folder, 'admin.kubeconfig'),
       SLACK_API_URL: slack.apiUrl,
       SLACK_BOT_TOKEN: app.botToken,
@@ -86,23 +94,41 @@ export async function followThePage(person: Stranger, own: object): Promise<stri
   const { commands } = await readInstallPage();
   const written = await generateManifests(person, own);
   expect(await person.type(commands.vault, 'yes\n')).toContain('✓ role chatelaine');
-  const asRobin = 'git -c user.name=robin -c user.email=robin@example.org';
-  await person.type(
-    `git add --all && ${asRobin} commit --quiet --message 'Add Chatelaine' && git push --quiet`,
-  );
+  await listVaultNode(person, written);
+  await commitAndPush(person, 'Add Chatelaine');
   return written;
 }
 
+/** Adds the Vault node that `init` printed. Also shortens the polling interval, so that a merge is noticed at once. */
+async function listVaultNode(person: Stranger, output: string): Promise<void> {
+  const step = /In (\S+), under (\S+)\.vault, add:\n( +replicas:\n.*)/.exec(output);
+  const [, path, under, snippet] = step ?? expect.fail(`no step that lists the Vault nodes in:\n${output}`);
+  const manifest = parseDocument(await readFile(join(person.clone, path), 'utf8'));
+  const keys = under.split('.');
+  manifest.setIn([...keys, 'vault', 'replicas'], parse(snippet).replicas);
+  manifest.setIn([...keys, 'git', 'pollSeconds'], 0.5);
+  await person.write(path, manifest.toString());
+}
+
+export async function commitAndPush(person: Stranger, message: string): Promise<void> {
+  const asRobin = 'git -c user.name=robin -c user.email=robin@example.org';
+  await person.type(`git add --all && ${asRobin} commit --quiet --message '${message}' && git push --quiet`);
+}
+
 /** Stands in for helm-controller, and for the registry, whose chart is the one of this repository. */
-export async function installRelease({ adminApi }: RealCluster, namespace: string): Promise<void> {
-  const find = (group: string, name: string) => async () =>
-    (await adminApi.call('GET', `/apis/${group}/namespaces/${namespace}/${name}/chatelaine`)).body?.spec;
+export async function installRelease(
+  { adminApi }: RealCluster,
+  namespace: string,
+  name = 'chatelaine',
+): Promise<void> {
+  const find = (group: string, plural: string) => async () =>
+    (await adminApi.call('GET', `/apis/${group}/namespaces/${namespace}/${plural}/${name}`)).body?.spec;
   const waiting = { what: 'Flux to apply what was pushed', deadlineMs: 60_000 };
   const { chartRef, values } = await until(find('helm.toolkit.fluxcd.io/v2', 'helmreleases'), waiting);
-  expect(chartRef).toEqual({ kind: 'OCIRepository', name: 'chatelaine' });
+  expect(chartRef).toEqual({ kind: 'OCIRepository', name });
   const { url } = await until(find('source.toolkit.fluxcd.io/v1', 'ocirepositories'), waiting);
   expect(url).toBe('oci://ghcr.io/somebody/charts/chatelaine');
-  const objects = parseManifests(await renderChart({ name: 'chatelaine', namespace, values }));
+  const objects = parseManifests(await renderChart({ name, namespace, values }));
   await applyManifests(adminApi, objects);
 }
 

@@ -23,14 +23,17 @@ export interface StrangerOptions {
   /** As a credential helper would give it to git. */
   readonly gitEnv: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string>>;
+  /** The file that the `chatelaine` command runs. Default: the source, which starts more slowly than the bundle. */
+  readonly program?: string | undefined;
 }
 
 /** Clones the repository and puts the `chatelaine` command on the PATH, as docs/install.md requires. */
-export async function sitDown({ home, repository, gitEnv, env }: StrangerOptions): Promise<Stranger> {
+export async function sitDown(options: StrangerOptions): Promise<Stranger> {
+  const { home, repository, gitEnv, env, program = join(root, 'src', 'main.ts') } = options;
   await mkdir(home);
   const bin = join(home, 'bin');
   await mkdir(bin);
-  const launcher = `#!/bin/sh\nexec '${process.execPath}' '${join(root, 'src', 'main.ts')}' "$@"\n`;
+  const launcher = `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`;
   await writeFile(join(bin, 'chatelaine'), launcher, { mode: 0o755 });
   const clone = join(home, 'home-ops');
   await git(['clone', '--quiet', repository.url, clone], '', gitEnv);

@@ -132,7 +132,7 @@ export async function assemble(
     ...shared,
     records,
     createGate: createGates(shared),
-    surface: surfaceWithVaultCli(surface, vault.product),
+    surface: surfaceWithVaultCli(surface, connections.productOf),
     kinds,
     holder,
     leaseSeconds: configuration.operations.leaseSeconds,
@@ -177,7 +177,7 @@ export async function assemble(
       return create(view)(entered, call);
     };
   return {
-    dispatcher: dispatcherWithVaultCli(dispatcher, vault.product),
+    dispatcher: dispatcherWithVaultCli(dispatcher, connections.productOf),
     metrics,
     operations,
     gitops,

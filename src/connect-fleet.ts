@@ -8,6 +8,7 @@ import type { StartOptions } from './connect.ts';
 import { clusterOptions, identityOf, openVault } from './connect.ts';
 import { withLogFields } from './core/log.ts';
 import type { ClusterName } from './core/names.ts';
+import type { VaultProduct } from './core/vault-cli.ts';
 import { ClusterUsability } from './integrations/cluster-usability.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import { connectCluster } from './integrations/connect.ts';
@@ -25,6 +26,8 @@ export interface FleetConnections {
   /** The bot's own cluster, for the main mount. Use its Leases and its clock, never those of another cluster. */
   readonly home: KubernetesAdapter;
   readonly main: VaultAdapter;
+  /** The product of the named Vault, or else of the main one. Undefined until the server has been reached. */
+  readonly productOf: (vault?: string) => VaultProduct | undefined;
   /** Throws config-invalid if this Vault is the same as an earlier one. */
   assertUniqueVault(name: string, signal: AbortSignal): Promise<void>;
   /** Logs in to every Vault in the background. The cluster caches are already being filled. */
@@ -45,6 +48,7 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
     clusterOf,
     home: clusterOf(layout.home, layout.main),
     main: vaultOf(layout.main),
+    productOf: (name) => vaultOf(layout.mounts.find(({ vault }) => vault === name) ?? layout.main).product(),
     assertUniqueVault: (name, signal) => duplicates.assertUnique(name, signal),
     start() {
       for (const login of logins) login.start();

@@ -1,25 +1,42 @@
-/** Translates the commands in every outgoing card to the CLI of the user's server: `bao` or `vault`. */
+/** Adapts every outgoing card to its Vault: the CLI of that server (`bao` or `vault`), and its name if there are several. */
 
 import type { Answer, Card } from './core/card.ts';
 import type { VaultProduct } from './core/vault-cli.ts';
-import { answerFor, cardFor } from './core/vault-cli.ts';
+import { cardFor } from './core/vault-cli.ts';
 import type { Dispatcher } from './dispatcher/dispatcher-interface.ts';
+import { aboutVault } from './incidents/named-vault.ts';
 import type { OperationSurface } from './ports/surface.ts';
 
-type KnownProduct = () => VaultProduct | undefined;
+/** Without a name, the Vault is the main one. */
+type KnownProduct = (vault?: string) => VaultProduct | undefined;
+
+function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
+  if (vault === undefined) return cardFor(product(), card);
+  const { name, hasFailed } = vault;
+  const hasCommands = JSON.stringify(cardFor('hashicorp', card)) !== JSON.stringify(card);
+  const lines = [...(card.lines ?? []), `Point your Vault CLI at the ${name} Vault first.`];
+  return aboutVault(
+    hasFailed ? name : undefined,
+    cardFor(product(name), hasCommands ? { ...card, lines } : card),
+  );
+}
 
 export function surfaceWithVaultCli(surface: OperationSurface, product: KnownProduct): OperationSurface {
   return {
-    show: (place, card, ...rest) => surface.show(place, cardFor(product(), card), ...rest),
-    update: (message, card, ...rest) => surface.update(message, cardFor(product(), card), ...rest),
-    reply: (message, card, ...rest) => surface.reply(message, cardFor(product(), card), ...rest),
+    show: (place, card, ...rest) => surface.show(place, adaptCard(product, card), ...rest),
+    update: (message, card, ...rest) => surface.update(message, adaptCard(product, card), ...rest),
+    reply: (message, card, ...rest) => surface.reply(message, adaptCard(product, card), ...rest),
     remove: (message, call) => surface.remove(message, call),
   };
 }
 
 export function dispatcherWithVaultCli(dispatcher: Dispatcher, product: KnownProduct): Dispatcher {
-  const translate = (card: Card): Card => cardFor(product(), card);
-  const translateAnswer = (answer: Answer): Answer => answerFor(product(), answer);
+  const translate = (card: Card): Card => adaptCard(product, card);
+  const translateAnswer = (answer: Answer): Answer => ({
+    ...answer,
+    ...(answer.card && { card: translate(answer.card) }),
+    ...(answer.operationCard && { operationCard: translate(answer.operationCard) }),
+  });
   const { homes } = dispatcher;
   return {
     ...dispatcher,

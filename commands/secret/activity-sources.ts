@@ -1,4 +1,4 @@
-/** Reads the certificate renewals, secret removals and incidents for `secret activity`. */
+/** Reads the new versions, role rotations, certificate renewals, secret removals and incidents for `secret activity`. */
 
 import pLimit from 'p-limit';
 import { isKnownError } from '../../src/core/errors.ts';
@@ -9,11 +9,49 @@ import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { readRecentIncidents } from '../../src/incidents/recent-incidents.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
 import { mayReadRecord, qualifiedTarget } from '../../src/proposals/proposal-views.ts';
+import type { DatedRoleRotation, DatedVersion } from '../../src/rotation/inventory.ts';
+import type { MountSecrets } from './list-sources.ts';
+
+interface Unreadable {
+  /** The number of paths or roles that couldn't be read. */
+  readonly unreadable: number;
+  readonly why?: string | undefined;
+}
+
+function sumUnreadable(results: readonly Unreadable[]): Unreadable {
+  return {
+    unreadable: results.reduce((sum, { unreadable }) => sum + unreadable, 0),
+    why: results.find(({ why }) => why !== undefined)?.why,
+  };
+}
+
+export async function writtenVersions(
+  mounts: readonly MountSecrets[],
+  from: number,
+): Promise<Unreadable & { readonly versions: readonly DatedVersion[] }> {
+  const all = await Promise.all(
+    mounts.map(({ context, secrets }) => context.rotations.written(secrets, from, context.call)),
+  );
+  return { ...sumUnreadable(all), versions: all.flatMap(({ versions }) => versions) };
+}
+
+/** Several mounts of one Vault can find the same role, which is listed once. */
+export async function roleRotations(
+  mounts: readonly MountSecrets[],
+): Promise<Unreadable & { readonly found: readonly DatedRoleRotation[] }> {
+  const all = await Promise.all(
+    mounts.map(({ context, secrets }) => context.rotations.lastRoleRotations(secrets, context.call)),
+  );
+  const entries = all.flatMap(({ found }, at) =>
+    found.map((each) => [`${mounts[at]?.context.view?.vault} ${each.path}`, each] as const),
+  );
+  return { ...sumUnreadable(all), found: [...new Map(entries).values()] };
+}
 
 export interface CertificateActivity {
   readonly entries: readonly ActivityEntry[];
   /** Says why the certificates could not be read. */
-  readonly note?: string;
+  readonly note?: string | undefined;
   /** False if reading failed. Denied access doesn't count, because the permission for certificates is optional. */
   readonly isComplete: boolean;
 }
@@ -25,9 +63,20 @@ const maxConcurrentReads = 4;
 
 /** Lists the latest issuance of each readable certificate that may have been issued since `from`. */
 export async function issuedCertificates(
-  context: CommandContext,
+  mounts: readonly MountSecrets[],
   from: number,
 ): Promise<CertificateActivity> {
+  const all = await Promise.all(mounts.map(({ context }) => issuedInView(context, from)));
+  // A cluster that uses several mounts is in several views.
+  const entries = new Map(all.flatMap((each) => each.entries.map((entry) => [entry.what, entry])));
+  return {
+    entries: [...entries.values()],
+    note: all.find(({ note }) => note !== undefined)?.note,
+    isComplete: all.every(({ isComplete }) => isComplete),
+  };
+}
+
+async function issuedInView(context: CommandContext, from: number): Promise<CertificateActivity> {
   const { certificates, permissions, actor, call } = context;
   try {
     const list = await certificates.list(call);

@@ -11,9 +11,17 @@ import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
 import { visibleProposals } from '../../src/proposals/proposal-views.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
-import { incidentActivity, issuedCertificates, removedSecrets } from './activity-sources.ts';
+import {
+  incidentActivity,
+  issuedCertificates,
+  removedSecrets,
+  roleRotations,
+  writtenVersions,
+} from './activity-sources.ts';
+import { listSources } from './list-sources.ts';
 
 const notListed =
   'syncs, restarts, temporary credentials, switches back to a previous database user, merged or closed pull requests, or removals whose grace period has ended';
@@ -37,16 +45,17 @@ export const activity = defineCommand({
     by: z.string().max(100).optional().meta({ title: 'User', description: 'Only list changes by this user' }),
   }),
   positional: [],
+  spansMounts: true,
   async handler(context, { since, by }) {
-    const { secrets, rotations, gitops, freezes, clock, call } = context;
+    const { gitops, freezes, clock, call } = context;
     const hasKey = context.noSigningKey === undefined;
     const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
     const { from, period } = parsePeriod(since, clock.now());
-    const visible = secrets.all();
+    const { mounts, cluster } = listSources(context, undefined);
     const [written, roles, issued, removed, incidents, proposals, frozen] = await Promise.all([
-      rotations.written(visible, from, call),
-      rotations.lastRoleRotations(visible, call),
-      issuedCertificates(context, from),
+      writtenVersions(mounts, from),
+      roleRotations(mounts),
+      issuedCertificates(mounts, from),
       removedSecrets(context),
       incidentActivity(context),
       scanProposals(hasKey ? gitops : undefined, call),
@@ -78,11 +87,12 @@ export const activity = defineCommand({
           ...uncheckedLines(unchecked),
           ...(hasKey ? [] : ['Incidents aren’t listed either, because reading them requires a signing key.']),
           ...unreadableLines(unreadable, written.why ?? roles.why),
+          ...staleCacheLines(cluster),
           ...coverageLines(issued.note, rejected, person !== undefined),
         ],
       },
       facts: () => ({
-        unchecked: uncheckedSources(context.cluster, {
+        unchecked: uncheckedSources(cluster, {
           ...(issued.isComplete ? {} : { cluster: true }),
           vault: unreadable > 0,
           freezes: !hasKey || frozen.unreadable === true,

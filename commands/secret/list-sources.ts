@@ -64,7 +64,7 @@ function distinct(mounts: readonly MountSecrets[]): Secrets {
   return all;
 }
 
-function joinHealth(contexts: readonly CommandContext[]): Pick<Cluster, 'health'> {
+export function joinHealth(contexts: readonly Pick<CommandContext, 'cluster'>[]): Pick<Cluster, 'health'> {
   const all = contexts.map(({ cluster }) => cluster.health());
   const health = {
     ready: all.every(({ ready }) => ready),

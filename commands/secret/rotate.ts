@@ -89,6 +89,7 @@ export const rotate = defineCommand({
   needsPerson: ({ location, confirm, regenerate }) =>
     location !== undefined || confirm !== undefined || regenerate === true,
   args,
+  acceptsCertificates: true,
   positional: ['target', 'properties'],
   acceptsStages: true,
   // Planning checks the permission for each secret.

@@ -8,7 +8,7 @@ import { visibilityFor } from '../../src/delivery/visible-state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { isFullyVisible, staleCacheLines } from '../../src/ports/cluster.ts';
+import { isFullyVisible, staleCacheLines, staleCacheLinesBesideHolders } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { Inventory } from '../../src/verdict/inventory.ts';
 import type { Visibility } from '../../src/verdict/inventory-cards.ts';
@@ -171,9 +171,12 @@ export function statusCard(
     lines: [
       // Missing keys explain the other failures, so they are shown instead.
       ...(missing.length > 0
-        ? missing
-        : [...notReady.map(failureLine), ...holderLines(inventory, visibilityOf(context, secret))]),
-      ...staleCacheLines(context.cluster),
+        ? [...missing, ...staleCacheLines(context.cluster)]
+        : [
+            ...notReady.map(failureLine),
+            ...holderLines(inventory, visibilityOf(context, secret)),
+            ...staleCacheLinesBesideHolders(context.cluster),
+          ]),
       ...paths.flatMap(({ line, expiry }) => [line, ...(expiry?.lines ?? [])]),
     ],
     fields: paths.flatMap(({ fields }) => fields),

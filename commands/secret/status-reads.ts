@@ -10,6 +10,7 @@ import type { ResultEntry } from '../../src/core/result.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { shownVaultName } from '../../src/ports/fleet.ts';
 import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
 import { readMaxLifetimeMs } from '../../src/rotation/dynamic-role.ts';
@@ -105,11 +106,16 @@ export async function readPath(
     }
     return {
       ...nothing,
-      line: `Can’t read ${where}: ${error.wrong}.`,
+      line: `Can’t read ${where}${inVault(context)}: ${error.wrong}.`,
       missing: [],
       known: false,
     };
   }
+}
+
+function inVault({ fleet, view }: CommandContext): string {
+  const name = view && shownVaultName(fleet, view.vault);
+  return name === undefined ? '' : ` in the ${name} Vault`;
 }
 
 /** Reads the status of a static role. Vault sets its password, which has no versions. */

@@ -26,6 +26,7 @@ export const status = defineCommand({
   writes: false,
   repeatsPerStage: true,
   args: z.object({ target: secretTarget() }),
+  acceptsCertificates: true,
   positional: ['target'],
   async handler(context, { target }) {
     const found = await findSecretOrCertificate(context, target, 'read', () =>

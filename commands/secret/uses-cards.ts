@@ -17,6 +17,7 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
 import { reconcilerOf } from '../../src/ports/workloads.ts';
+import { labelReason } from '../../src/verdict/inventory-cards.ts';
 
 export interface Usage {
   readonly properties: readonly PropertyName[];
@@ -67,7 +68,7 @@ export function usesCard(
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),
       `Path: ${secret.where}`,
-      'Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.',
+      'Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.',
     ],
     actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
   };
@@ -81,7 +82,7 @@ function titleOf(
   if (consumers.length > 0)
     return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
   return readers.length === 0
-    ? `Nothing in this cluster reads ${subject}`
+    ? `No ExternalSecret reads ${subject}`
     : `Found no workload that uses ${subject}`;
 }
 
@@ -106,7 +107,7 @@ function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
 }
 
 function otherLine({ kind, namespace, name, why }: OtherHolder): string {
-  return `${kind} ${namespace === undefined ? name : `${namespace}/${name}`}: ${why}`;
+  return labelReason(`${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`, why);
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {

@@ -14,7 +14,7 @@ import { secretProperties, secretTarget } from '../../src/dispatcher/argument-sc
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { staleCacheLines } from '../../src/ports/cluster.ts';
+import { staleCacheLinesBesideHolders } from '../../src/ports/cluster.ts';
 import type { Usage } from './uses-cards.ts';
 import { readersInUse, startupLines, usesCard } from './uses-cards.ts';
 
@@ -55,7 +55,7 @@ export const uses = defineCommand({
     const consumers = uniqueConsumers(plans.flatMap((plan) => plan.consumers));
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
-    const staleCacheNotes = staleCacheLines(context.cluster);
+    const staleCacheNotes = staleCacheLinesBesideHolders(context.cluster);
     const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
     const usage = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
     const { mount } = context.vault;

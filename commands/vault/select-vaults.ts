@@ -5,9 +5,9 @@ import type { Card, Text } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { quote } from '../../src/core/sanitize.ts';
 import type { Context, View } from '../../src/engine/operation.ts';
-import { aboutVault, shownVaultName } from '../../src/incidents/named-vault.ts';
+import { aboutVault } from '../../src/incidents/named-vault.ts';
 import type { Permission } from '../../src/permissions/permissions.ts';
-import { otherVaultName, viewOfMount } from '../../src/ports/fleet.ts';
+import { otherVaultName, shownVaultName, viewOfMount } from '../../src/ports/fleet.ts';
 
 export function vaultArgument(fallback: string) {
   return z

@@ -1,6 +1,8 @@
 /** `vault status`: shows the health of Vault. */
 
 import { z } from 'zod';
+import { clusterOf } from '../../src/core/cluster-names.ts';
+import type { Actor, Namespace } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -8,8 +10,10 @@ import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
 import { resyncPortOf } from '../../src/incidents/resync-mounts.ts';
 import { describeOutage } from '../../src/incidents/seal-wording.ts';
+import { secretsIn } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store } from '../../src/ports/secret-sync.ts';
+import { joinHealth } from '../secret/list-sources.ts';
 import type { SelectedVault } from './select-vaults.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from './select-vaults.ts';
 import type { VaultStatus } from './status-cards.ts';
@@ -63,7 +67,10 @@ async function readStatus(
   selected: SelectedVault,
   { actor, clock, call }: CommandContext,
 ): Promise<ReadStatus> {
-  const [{ vault, cluster, permissions }] = selected.views;
+  const { views } = selected;
+  const [{ vault, permissions, cluster: first }] = views;
+  const cluster = views.length > 1 ? joinHealth(views) : first;
+  const isInVisibleCluster = clusterFilter(views, actor);
   const [replicas, raft] = await Promise.all([vault.replicas(call), vault.raft(call)]);
   const loaded = selected.views.filter((view) => view.cluster.health().ready).map((view) => view.secretSync);
   const secretSync = loaded.length === 0 ? undefined : resyncPortOf(loaded);
@@ -71,8 +78,8 @@ async function readStatus(
     replicas,
     raft,
     session: vault.session(),
-    stores: secretSync?.stores() ?? [],
-    secrets: secretSync?.externalSecrets() ?? [],
+    stores: secretSync?.stores().filter(isInVisibleCluster) ?? [],
+    secrets: secretSync?.externalSecrets().filter(isInVisibleCluster) ?? [],
     staleCacheNotes: staleCacheLines(cluster),
     unseen: cluster.health().unseen,
     now: clock.now(),
@@ -83,6 +90,25 @@ async function readStatus(
     status: vaultStatus,
     facts: () => vaultFacts(vaultStatus, vaultStatus.stores.filter(isVisible)),
   };
+}
+
+/** Returns a test for whether the actor may read anything in an object's cluster. A single cluster always passes. */
+function clusterFilter(
+  views: SelectedVault['views'],
+  actor: Actor,
+): (object: Pick<Store, 'cluster' | 'namespace'>) => boolean {
+  const withSecrets = new Set(
+    views
+      .filter(({ cluster }) => cluster.health().ready)
+      .flatMap((view) => secretsIn(view, actor).all())
+      .map(({ namespace }) => clusterOf(namespace)),
+  );
+  return ({ namespace = '', cluster = clusterOf(namespace) }) =>
+    cluster === undefined ||
+    withSecrets.has(cluster) ||
+    views.some(({ permissions }) =>
+      permissions.allows(actor, 'read', { namespace: `${cluster}:*` as Namespace }),
+    );
 }
 
 function vaultFacts(

@@ -31,6 +31,19 @@ export interface Card {
   readonly askedBy?: Actor;
   /** Identifies the request in the log. */
   readonly requestId?: string;
+  /** The Vault that the card is about, if several are configured. with-vault-cli.ts turns this into text. */
+  readonly vault?: CardVault | undefined;
+}
+
+export interface CardVault {
+  readonly name: string;
+  /** Whether the card reports an error from this Vault. */
+  readonly hasFailed: boolean;
+}
+
+/** Ties a card to a Vault. `code` is that of the error which the card reports. Without a name, nothing changes. */
+export function withVault(card: Card, name: string | undefined, code = ''): Card {
+  return name === undefined ? card : { ...card, vault: { name, hasFailed: code.startsWith('vault-') } };
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { Step, StepState } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
+import { labelReason } from '../verdict/inventory-cards.ts';
 import { otherHolder } from './inventory.ts';
 import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from './state.ts';
 import { formatWorkload, OtherHolder } from './state.ts';
@@ -142,6 +143,6 @@ const otherStates: Record<OtherHolder['state'], StepState> = {
 export function otherSteps(others: readonly OtherHolder[] = []): readonly Step[] {
   return others.map((each) => ({
     state: otherStates[each.state],
-    text: `${otherHolder(each).name}: ${each.why}`,
+    text: labelReason(otherHolder(each).name, each.why),
   }));
 }

@@ -2,6 +2,7 @@
 
 import type { Text } from '../core/card.ts';
 import { mentionActor } from '../core/card.ts';
+import { withoutCluster } from '../core/cluster-names.ts';
 import { quoted } from '../core/message.ts';
 import { count } from '../core/text.ts';
 import type { FreezeStatus } from '../freeze/state.ts';
@@ -60,7 +61,7 @@ export function listActivity(
     ...versions.map((each) => ({
       at: each.at,
       by: each.by === '?' ? undefined : each.by,
-      what: `wrote v${each.version} of ${preferredReader(each)}`,
+      what: `wrote v${each.version} of ${nameOf(each)}`,
     })),
     ...roles
       .filter(({ at }) => !Number.isNaN(Date.parse(at)))
@@ -68,7 +69,7 @@ export function listActivity(
         at: new Date(each.at).toISOString(),
         by: undefined,
         system: 'Vault',
-        what: `set a new password for database user ${each.user} in ${preferredReader(each)}`,
+        what: `set a new password for database user ${each.user} in ${nameOf(each)}`,
       })),
     ...others,
     ...proposals.map((record) => ({
@@ -90,6 +91,13 @@ export function listActivity(
       })),
   ];
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+/** Leaves out the cluster if several clusters read the value under one name. */
+function nameOf(value: DatedVersion | DatedRoleRotation): string {
+  const name = preferredReader(value);
+  const namesakes = value.names.filter((each) => withoutCluster(each) === withoutCluster(name));
+  return namesakes.length > 1 ? withoutCluster(name) : name;
 }
 
 export function activityLine({ at, by, system, what }: ActivityEntry): Text {

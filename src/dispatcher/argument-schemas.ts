@@ -8,7 +8,7 @@ export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
     description:
-      'Name of the ExternalSecret, as namespace/name. You can omit the namespace if the name is unique',
+      'Name of the ExternalSecret, as namespace/name. You can omit the namespace if the name is unique, or add a cluster, as in staging:media/jellyfin',
     field: 'target',
   });
 }

@@ -33,6 +33,8 @@ export interface CommandContext extends RequestContext {
   readonly noSigningKey?: ChatelaineError | undefined;
   /** Set if the target has different values in different clusters. Only for commands with `acceptsStages`. */
   readonly stages?: readonly Stage[] | undefined;
+  /** The name of the Vault that has the target. Set only if several Vaults are configured. */
+  readonly targetVault?: string | undefined;
   /** Returns this request's context in another view. Throws config-invalid. */
   inView(view: ViewName): CommandContext;
 }
@@ -96,6 +98,8 @@ export interface Command {
   readonly repeatsPerStage?: true;
   /** Set if the command visits the mounts itself, with `inView`, and checks the actor's permission in each. */
   readonly spansMounts?: true;
+  /** Set if the target can also be a certificate. */
+  readonly acceptsCertificates?: true;
   run(context: CommandContext, args: unknown): Promise<Answer>;
 }
 

@@ -5,6 +5,7 @@ import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { withDeadline } from '../core/call.ts';
 import type { Answer, CardState } from '../core/card.ts';
+import { withVault } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { errorCard, internalError } from '../core/error-card.ts';
 import type { ErrorCode } from '../core/errors.ts';
@@ -168,6 +169,7 @@ async function runCommand(
   log.info(fields, 'command started');
   const deadline = withDeadline(request.signal, timeoutMs, `running /${command.name}`);
   let ended: OperationSnapshot | undefined;
+  let vault: string | undefined;
   try {
     assertHumanIfRequired(request);
     requireSomewhere(options, actor, command.permission);
@@ -194,6 +196,7 @@ async function runCommand(
       command,
       args,
     );
+    vault = context.targetVault;
     await assertNotFrozen({ ...context, isCheckStarted }, command, args);
     const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
     if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};
@@ -205,14 +208,20 @@ async function runCommand(
         ...(options.fleet === undefined ? [] : secretsEverywhere(options, actor)),
       ],
     });
-    return answer.card === undefined ? completed : { ...completed, card: { requestId, ...answer.card } };
+    return answer.card === undefined
+      ? completed
+      : { ...completed, card: withVault({ requestId, ...answer.card }, vault) };
   } catch (error) {
     const reported = isKnownError(error) ? error : internalError(`running /${command.name}`);
     reportFailure(options, { ...fields, ms: elapsedMs(clock, started) }, error);
     const refusal = isKnownError(error) && error.outcomeUnknown !== true ? error : undefined;
     const card = refusedCard(request, reported, requestId);
     const actions = card.actions ?? errorButtons(options, request, reported);
-    return { card: { ...card, actions }, refusal, facts: () => errorFacts(reported) };
+    return {
+      card: withVault({ ...card, actions }, vault, reported.code),
+      refusal,
+      facts: () => errorFacts(reported),
+    };
   } finally {
     deadline.clear();
   }

@@ -5,7 +5,7 @@ import type { View } from '../engine/operation.ts';
 import { operationsInView } from '../engine/views.ts';
 import { secretsIn } from '../permissions/visible-secrets.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
-import { defaultView, otherVaultName } from '../ports/fleet.ts';
+import { defaultView, otherVaultName, shownVaultName } from '../ports/fleet.ts';
 import { servicesInView } from '../proposals/services.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
 import type { Command, CommandContext } from './command.ts';
@@ -13,6 +13,7 @@ import { fieldsOf } from './fields.ts';
 import { reconnectFor } from './reconnect.ts';
 import type { Route } from './route.ts';
 import { assertOneStage, routeTarget } from './route.ts';
+import { routeCertificate } from './route-certificate.ts';
 
 type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
 
@@ -32,15 +33,15 @@ export class RequestViews {
 
   /** `base` has the default view. Throws bad-argument or ambiguous-secret if the target doesn't select a view. */
   async contextFor(base: BaseContext, command: Command, args: unknown): Promise<CommandContext> {
-    if (base.fleet !== undefined) await reconnectFor(base.fleet, () => routeOf(base, command, args));
-    const route = routeOf(base, command, args);
-    if (route !== undefined && (command.acceptsStages ?? command.repeatsPerStage) !== true)
-      assertOneStage(route);
-    const context = this.#enter(base, route?.view, route?.stages);
+    const route = await findRoute(base, command, args);
+    if (route === undefined) return this.#enter(base, undefined);
+    if ((command.acceptsStages ?? command.repeatsPerStage) !== true) assertOneStage(route);
+    const context = this.#enter(base, route.view, route.stages);
     // The dispatcher has only checked that the actor has the permission in some cluster.
-    if (route !== undefined && command.spansMounts !== true)
-      context.permissions.require(base.actor, command.permission, {});
-    return context;
+    if (command.spansMounts !== true) context.permissions.require(base.actor, command.permission, {});
+    return route.hasTarget
+      ? { ...context, targetVault: shownVaultName(base.fleet, route.view.vault) }
+      : context;
   }
 
   #enter(base: BaseContext, name: ViewName | undefined, stages?: readonly Stage[]): CommandContext {
@@ -61,6 +62,15 @@ export class RequestViews {
       inView: (other) => this.#enter(base, other),
     };
   }
+}
+
+/** Undefined if only one cluster and one mount are configured. */
+async function findRoute(base: BaseContext, command: Command, args: unknown): Promise<Route | undefined> {
+  if (base.fleet === undefined) return undefined;
+  await reconnectFor(base.fleet, () => routeOf(base, command, args));
+  const route = routeOf(base, command, args);
+  if (command.acceptsCertificates !== true) return route;
+  return (await routeCertificate(base, route?.unknownTarget)) ?? route;
 }
 
 function routeOf(

@@ -18,6 +18,10 @@ export interface Route {
   readonly view: ViewName;
   /** Set if the name has different values in different clusters. In rollout order; `view` is the first one's. */
   readonly stages?: readonly Stage[];
+  /** Set if the view was chosen because it has the target. */
+  readonly hasTarget?: true;
+  /** The target, if no secret has that name. */
+  readonly unknownTarget?: string;
 }
 
 export interface TargetRequest {
@@ -51,14 +55,17 @@ export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
     ({ names, error }) => names.length === 0 && error?.code === 'ambiguous-secret',
   );
   const [first] = found;
-  if (first === undefined) return { view: mostHelpful(lookups).view };
+  if (first === undefined) {
+    const { view, error } = mostHelpful(lookups);
+    return { view, ...(error?.code === 'no-such-secret' && { unknownTarget: request.target }) };
+  }
   const stages = found
     .flatMap(({ view, names }) => names.map((target) => ({ view, target })))
     .toSorted((a, b) => positionOf(fleet, a) - positionOf(fleet, b));
   assertOneName(request.target, [...stages.map(({ target }) => target), ...unclear.flatMap(candidatesOf)]);
   assertOneMount(found);
   if (only === undefined) assertNoneMissed(fleet, lookups, stages);
-  return { view: stages[0]?.view ?? first.view, ...(stages.length > 1 && { stages }) };
+  return { view: stages[0]?.view ?? first.view, ...(stages.length > 1 ? { stages } : { hasTarget: true }) };
 }
 
 /** Returns the cluster in front of a typed name, if there is one. Throws bad-argument if it isn't configured. */

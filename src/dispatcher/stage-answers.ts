@@ -45,7 +45,11 @@ export async function answerEachStage(
 /** The card has the worst of the states, so it is green only if every cluster's verdict is a success. */
 function joinCards(name: string, answers: readonly StageAnswer[]): Card {
   const states = answers.map(({ card }) => card.state);
-  const labelled = (stage: Stage, text: Text): Text => [`${clusterOf(stage.target)}: `, ...[text].flat()];
+  const labelled = ({ target }: Stage, text: Text): Text => {
+    const [first] = [text].flat();
+    const isLabelled = typeof first === 'string' && clusterOf(first) === clusterOf(target);
+    return isLabelled ? text : [`${clusterOf(target)}: `, ...[text].flat()];
+  };
   return {
     state: statesByConcern.find((state) => states.includes(state)) ?? states[0] ?? 'info',
     title: `${name} has its own value in each of ${answers.length} clusters`,

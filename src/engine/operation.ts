@@ -29,6 +29,8 @@ import { safeParseStored } from './unknown-fields.ts';
 export interface OperationType<State extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly state: State;
+  /** Set if the card covers several mounts, so that it isn't about the Vault of the current view. */
+  readonly spansMounts?: true;
   /** Describes the state for the `result` of JSON output. */
   facts?(state: z.infer<State>): ResultFacts;
 }

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../core/call.ts';
 import { withDeadline } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import { withVault } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { internalError } from '../core/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
@@ -12,6 +13,7 @@ import { waitUntil } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { describeDuration } from '../core/time.ts';
 import type { ViewName } from '../ports/fleet.ts';
+import { shownVaultName } from '../ports/fleet.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import { cancellationId } from './cancellation.ts';
 import { copyState } from './copy-state.ts';
@@ -459,7 +461,9 @@ class OperationRun {
       fault,
     };
     const card = this.#operation.card(state, status);
-    return { askedBy: entry.actor, requestId: entry.requestId, ...card };
+    const view = this.#operation.spansMounts === true ? undefined : entry.view;
+    const vault = view && shownVaultName(this.#options.fleet, view.vault);
+    return withVault({ askedBy: entry.actor, requestId: entry.requestId, ...card }, vault, fault?.code);
   }
 
   #reportEnd({ state: outcome }: Card): void {

@@ -8,11 +8,6 @@ export function firstMounts({ mounts }: FleetLayout): readonly FleetMount[] {
   return mounts.filter((mount) => mount === mounts.find(({ vault }) => vault === mount.vault));
 }
 
-/** Undefined if there is only one Vault, whose name would mean nothing to users. */
-export function shownVaultName(layout: FleetLayout | undefined, vault: string): string | undefined {
-  return layout !== undefined && layout.mounts.some((each) => each.vault !== vault) ? vault : undefined;
-}
-
 const commandsWithVault = ['vault status', 'vault unseal', 'vault readiness'];
 
 /** Puts the Vault's name in front of the title, and makes the buttons select that Vault. */

@@ -157,7 +157,9 @@ export class ClusterCache {
       (state) => isUsable(state) || (extraKinds.includes(state.kind) && !state.isStarting),
     );
     const isUnreachable = states.every((state) => !state.listed && state.gotNoResponse) || undefined;
-    return { ready, problems, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
+    const isDown = states.every(({ problem, isStarting }) => problem !== undefined && !isStarting);
+    const outage = isDown && unsupported === undefined ? states[0]?.problem : undefined;
+    return { ready, problems, outage, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
   }
 
   /** Resolves once everything has been listed. Rejects with the signal's reason, or if the cluster is disabled. */

@@ -1,6 +1,7 @@
 /** Finds a certificate by name, among those that the actor may read. */
 
 import type { Call } from '../core/call.ts';
+import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
@@ -33,26 +34,31 @@ export async function findSecretOrCertificate(
     // Look for a certificate only if no secret has the name, and rethrow any other error unchanged. Threat: if the
     // error depended on which certificates exist, it would reveal namespaces to people who may see nothing in them.
     if (!isKnownError(error, 'no-such-secret')) throw error;
-    const certificate = await findCertificate(search, target);
+    const certificate = onlyCertificateOf(target, await certificatesNamed(search, target));
     if (certificate === undefined) throw error;
     search.permissions.require(search.actor, permission, { namespace: certificate.namespace });
     return { certificate };
   }
 }
 
-async function findCertificate(
+/** The certificates with this name that the actor may read. */
+export async function certificatesNamed(
   { actor, certificates, permissions, call }: CertificateSearch,
   target: string,
-): Promise<Certificate | undefined> {
+): Promise<readonly Certificate[]> {
   const result = await certificates.list(call).catch((error: unknown) => {
     // The user probably asked for a secret, so an error about certificates would only confuse them.
     if (isRecoverable(error, call)) return undefined;
     throw error;
   });
-  if (result?.state !== 'installed') return undefined;
-  const named = result.certificates
+  if (result?.state !== 'installed') return [];
+  return result.certificates
     .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))
     .filter((each) => acceptedNames(each).some((name) => name === target));
+}
+
+/** Throws ambiguous-secret if there are several. */
+export function onlyCertificateOf<T extends Certificate>(target: string, named: readonly T[]): T | undefined {
   const [found, another] = named;
   if (found === undefined || another === undefined) return found;
   const candidates = named.map(formatObjectName);
@@ -63,10 +69,12 @@ async function findCertificate(
     state: 'Nothing changed.',
     next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
     candidates,
+    argument: 'target',
   });
 }
 
-/** The names of the Certificate and of its Secret, with and without the namespace. */
+/** The names of the Certificate and of its Secret, with and without the namespace and the cluster. */
 function acceptedNames({ namespace, name, secret }: Certificate): readonly string[] {
-  return [name, secret].flatMap((each) => [each, `${namespace}/${each}`]);
+  const names = [name, secret].flatMap((each) => [each, `${withoutCluster(namespace)}/${each}`]);
+  return [...names, ...names.map((each) => inCluster(clusterOf(namespace), each))];
 }

@@ -30,6 +30,8 @@ export interface ClusterHealth {
   readonly ready: boolean;
   /** Kinds whose cache is not filled or whose watch is broken, with the reason. */
   readonly problems: readonly string[];
+  /** The first problem without its kind. Set if every watch is broken, so that the kind doesn't matter. */
+  readonly outage?: string | undefined;
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;
@@ -77,14 +79,21 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
     return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
   const [first, ...more] = problems;
   if (first === undefined) return [];
+  // A problem starts with the name of its cluster, which is needed only if there are several.
+  const reason = unseen.length === 1 ? first.replace(`${unseen[0]}: `, '') : first;
   if (unseen.length > 0)
     return [
-      `Chatelaine can’t see cluster ${unseen.join(' or ')} right now, so this may be incomplete or outdated (${first}).`,
+      `Chatelaine can’t see cluster ${unseen.join(' or ')} right now, so this may be incomplete or outdated (${reason}).`,
     ];
   const others = more.length === 0 ? '' : `, and ${more.length} more`;
   return [
     `Chatelaine can’t reach the cluster right now, so this information may be out of date (${first}${others}).`,
   ];
+}
+
+/** Like `staleCacheLines`, for a card that lists the holders of a value. Those include each unseen cluster. */
+export function staleCacheLinesBesideHolders(cluster: Pick<Cluster, 'health'>): readonly string[] {
+  return cluster.health().unseen === undefined ? staleCacheLines(cluster) : [];
 }
 
 /** Returns the cluster's structural OpenAPI v3 schema for a kind, or undefined if the cluster doesn't have the kind. */

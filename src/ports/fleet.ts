@@ -81,3 +81,8 @@ export interface Stage {
   /** The secret's name with its cluster, such as `staging:media/jellyfin`. */
   readonly target: string;
 }
+
+/** Undefined if there is only one Vault, whose name would mean nothing to users. */
+export function shownVaultName(layout: FleetLayout | undefined, vault: string): string | undefined {
+  return layout !== undefined && layout.mounts.some((each) => each.vault !== vault) ? vault : undefined;
+}

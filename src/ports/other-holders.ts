@@ -34,6 +34,6 @@ export const clusterKind = 'cluster';
 
 /** Stands for everything in a cluster that can't be searched. */
 export function unseenCluster(name: ClusterName, problem: string): UnverifiableHolder {
-  const why = `Chatelaine can’t see this cluster right now, so it can’t tell what uses the value there (${problem}).`;
+  const why = `Chatelaine can’t see cluster ${name} right now, so it can’t tell what uses the value there (${problem}).`;
   return { kind: clusterKind, name, why };
 }

@@ -42,6 +42,7 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
   return defineOperation({
     ...batchType,
     card: batchCard,
+    spansMounts: true,
     check(context) {
       const { permissions, actor, state } = context;
       // An item's own mount decides whether the item is allowed.

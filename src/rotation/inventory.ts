@@ -65,7 +65,7 @@ type PathReaders = Pick<OverdueRotation, 'names' | 'path'>;
 /** Chooses which of the path's ExternalSecrets to name in messages and commands. */
 export function preferredReader({ names, path }: PathReaders): string {
   // Prefer the ExternalSecret with the same name as the path.
-  return names.find((name) => name === path) ?? names[0] ?? '';
+  return names.find((name) => withoutCluster(name) === path) ?? names[0] ?? '';
 }
 
 /** Returns the name to display, such as `media/jellyfin (+2)` if two more ExternalSecrets read the same path. */

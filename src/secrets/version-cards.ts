@@ -168,7 +168,7 @@ function missingDelivery({ readers, consumers }: VersionState): string {
 
 function deliveredLine(state: VersionState, verdict: Verdict): string {
   return state.readers.length === 0
-    ? `${versionName(state)} is in Vault. Nothing in this cluster reads it through External Secrets.`
+    ? `${versionName(state)} is in Vault. Found no ExternalSecret that reads it.`
     : `${databaseWords(state)}${describeDelivered(state, verdict, versionName(state))}`;
 }
 

@@ -32,10 +32,15 @@ export function reasonsOf(holders: Inventory): readonly string[] {
   return [
     ...groups.slice(0, maxReasons).map(([why, group]) => {
       const names = nameHolders(group);
-      return why === '' ? `Couldn’t verify ${names}.` : `${names}: ${sentence(why)}`;
+      return why === '' ? `Couldn’t verify ${names}.` : labelReason(names, sentence(why));
     }),
     ...(rest.length === 0 ? [] : [`And ${rest.length} more.`]),
   ];
+}
+
+/** Puts a holder's name in front of its reason. The reason for a whole cluster already names that cluster. */
+export function labelReason(name: string, why: string): string {
+  return name.startsWith('cluster ') && why.includes(name) ? why : `${name}: ${why}`;
 }
 
 export function nameHolders(holders: Inventory): string {

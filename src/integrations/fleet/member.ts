@@ -54,7 +54,8 @@ export class Member {
 
   /** The reasons why this cluster's caches may be incomplete or outdated. Empty if they are current. */
   problems(): readonly string[] {
-    const { ready, problems, unsupported } = this.#ports.cluster.health();
+    const { ready, problems, unsupported, outage } = this.#ports.cluster.health();
+    if (outage !== undefined) return [outage];
     if (unsupported !== undefined) return [unsupported.wrong, ...problems];
     return ready || problems.length > 0 ? problems : ['its objects are still loading'];
   }

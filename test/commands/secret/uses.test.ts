@@ -19,7 +19,7 @@ describe('secret uses', () => {
         ExternalSecret home/homarr (data): would be synced and verified
         ExternalSecret media/jellyfin (data): would be synced and verified
         Path: kv/media/jellyfin
-        Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.
+        Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID
       "
@@ -37,11 +37,11 @@ describe('secret uses', () => {
 
   test('says so if nobody reads a property', async () => {
     expect(shownText(await openHouse().ask('secret uses media/jellyfin api-kye'))).toMatchInlineSnapshot(`
-      "· Nothing in this cluster reads api-kye in media/jellyfin
+      "· No ExternalSecret reads api-kye in media/jellyfin
         Check the key name. Available keys: /secret status media/jellyfin
         A rotation would restart nothing.
         Path: kv/media/jellyfin
-        Chatelaine can’t see apps that read Vault without External Secrets or from another cluster.
+        Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID
       "

@@ -1,0 +1,72 @@
+/** Commands in a fleet with a Vault for each cluster. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import { people } from '../../playground/slack/seed.ts';
+import { sealVault, startFleetWorld } from '../support/fleet-world.ts';
+import { until } from '../support/until.ts';
+import { ask, buttonsOf } from './ask.ts';
+
+async function start(options = {}) {
+  const world = await startFleetWorld({ shape: 'vault-per-cluster', ...options });
+  onTestFinished(() => world.close());
+  return world;
+}
+
+test('activity lists the changes in every Vault', async () => {
+  const world = await start();
+  await ask(world, '/secret rotate media/jellyfin api-key');
+  const { text } = await ask(world, '/secret activity');
+  expect(text).toContain('wrote v4 of staging:media/jellyfin');
+  expect(text).toContain('wrote v8 of production:media/jellyfin');
+  expect(text.match(/issued the certificate production:network/g)).toHaveLength(1);
+});
+
+test('commands to run by hand, and errors, name their Vault', async () => {
+  const world = await start();
+  expect((await ask(world, '/secret get media/preview')).text).toMatch(/kv get[^]*the staging Vault/);
+  void ask(world, '/secret set staging:media/jellyfin api-key').catch(() => undefined);
+  await expect
+    .poll(
+      () =>
+        JSON.stringify(
+          world.slack.channelsOf(people.admin).map(({ id }) => world.slack.conversation(people.admin, id)),
+        ),
+      { timeout: 20_000 },
+    )
+    .toMatch(/kv patch[^]*the staging Vault/);
+
+  sealVault(world.staging.vault);
+  const refused = await ask(world, '/secret history media/preview', { about: 'history' });
+  expect(refused.text).toContain('[staging]');
+  expect(buttonsOf(refused.entry).map(({ value }) => value)).toContain('vault status --vault staging');
+});
+
+test('a certificate is found without its cluster', async () => {
+  const world = await start();
+  for (const command of ['status', 'rotate']) {
+    const answer = await ask(world, `/secret ${command} network/envoy-gateway`);
+    expect(answer.state, answer.text).toBe('success');
+    expect(answer.text).toContain('production:network/envoy-gateway');
+  }
+});
+
+test('vault status shows only the stores of clusters that the user may read', async () => {
+  const world = await start({ shape: 'shared-vault' });
+  const bot = await world.restart({
+    grants: [{ to: ['*'], may: ['read'], namespaces: ['media'], clusters: ['staging'] }],
+  });
+  await until('the bot to be ready', () => bot.problems().length === 0);
+  const status = async () => (await ask(world, '/vault status')).text;
+  await expect.poll(status, { timeout: 20_000 }).toContain('staging:vault');
+  expect(await status()).not.toContain('production:');
+});
+
+test('an unreachable cluster is mentioned once', async () => {
+  const world = await start({ shape: 'shared-vault' });
+  world.staging.link.cut('refused');
+  for (const command of ['status', 'uses']) {
+    const mentions = async () =>
+      (await ask(world, `/secret ${command} media/prowlarr`)).text.match(/cluster staging/g);
+    await expect.poll(mentions, { timeout: 20_000 }).toHaveLength(1);
+  }
+});

@@ -39,9 +39,7 @@ async function withNextPatchVersion(
   plan: Plan,
 ): Promise<Plan> {
   const path = join(covering.path, 'Chart.yaml');
-  const before = (await repository.readFile(path)) ?? '';
-  const problem = parseYaml(before).documents[0]?.problem;
-  if (problem !== undefined) throw notEditable(path, describeYamlProblem(problem));
+  const before = await readChartFile(repository, path);
   const [, prefix = '', minor = '', patch = '', rest = ''] = versionLine.exec(before) ?? [];
   const version = `${minor}${Number(patch) + 1}`;
   const comment = `# raised for ${formatObjectName(plan.object.target)}`;
@@ -58,4 +56,11 @@ async function withNextPatchVersion(
     files: [...plan.files, { path, text }],
     notes: [...plan.notes, `${why}, so this pull request bumps the version to ${version}.`],
   };
+}
+
+async function readChartFile(repository: RepositoryView, path: string): Promise<string> {
+  const text = (await repository.readFile(path)) ?? '';
+  const problem = parseYaml(text).documents[0]?.problem;
+  if (problem !== undefined) throw notEditable(path, describeYamlProblem(problem));
+  return text;
 }

@@ -38,7 +38,7 @@ test('a request expires only before its first stage has written', () => {
 
 test('a stage doesn’t give a key its first value, which may need an approval', async () => {
   const { vault, cluster, flux } = openHouse();
-  vault.put('media/wiki' as never, { other: 'value' });
+  vault.put('media/wiki', { other: 'value' });
   cluster.add(externalSecret('media/wiki', ['media/wiki#token']));
   const permissions = { allows: () => true, require: () => undefined };
   const view = { vault, cluster, secretSync: cluster, workloads: cluster, deployer: flux, permissions };

@@ -35,7 +35,7 @@ export interface Card {
   readonly vault?: CardVault | undefined;
 }
 
-export interface CardVault {
+interface CardVault {
   readonly name: string;
   /** Whether the card reports an error from this Vault. */
   readonly hasFailed: boolean;

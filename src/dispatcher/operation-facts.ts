@@ -5,6 +5,7 @@ import type { ResultFacts } from '../core/result.ts';
 import type { OperationStatus, OperationType } from '../engine/operation.ts';
 import { batchType } from '../rotation/batch.ts';
 import { rotationOperations } from '../rotation/kinds.ts';
+import { staged } from '../rotation/staged.ts';
 import { setByHand } from '../secrets/set-by-hand.ts';
 import { setType } from '../secrets/set-state.ts';
 import { sync } from '../secrets/sync.ts';
@@ -31,6 +32,7 @@ export function operationFacts({ kind, state, fault }: OperationSnapshot): Resul
 const operationsWithFacts: readonly OperationType[] = [
   ...rotationOperations,
   batchType,
+  staged,
   setType,
   setByHand,
   sync,

@@ -277,7 +277,7 @@ export async function actByLine(
   }
 }
 
-/** How long the bot may take to notice an approval. An approval that doesn't count changes nothing. */
+/** How long to wait for the status checks to pass after an approval. A timeout means that the bot didn't accept it. */
 const checksTimeoutMs = 5_000;
 
 /**

@@ -24,7 +24,7 @@ import {
 import { listSources } from './list-sources.ts';
 
 const notListed =
-  'syncs, restarts, temporary credentials, switches back to a previous database user, merged or closed pull requests, or removals whose grace period has ended';
+  'syncs, restarts, temporary credentials, database user rollbacks, merged or closed pull requests, or removals whose grace period has ended';
 
 const coverageNote = `Shows only the latest rotation of each database password and certificate. Doesn’t show ${notListed}.`;
 

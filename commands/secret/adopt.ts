@@ -18,7 +18,7 @@ export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t link ${target} to a database`,
   summary: 'Keep a database password in sync with a secret',
-  details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. If the Vault database secrets engine manages the password, use --overlap to set up rotation without downtime instead.`,
+  details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. For passwords managed by the Vault database secrets engine, use --overlap to set up zero-downtime rotation.`,
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',
@@ -35,7 +35,7 @@ export const adopt = defineCommand({
     }),
     database: z.string().min(1).max(320).optional().meta({
       title: 'Database',
-      description: 'Name of the CloudNativePG Cluster. Required if the namespace doesn’t have exactly one',
+      description: 'Name of the CloudNativePG Cluster. Optional if the namespace has only one',
       isAskedLater: true,
     }),
     user: PostgresUser.optional().meta({

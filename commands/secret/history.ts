@@ -16,7 +16,7 @@ export const history = defineCommand({
   notDone: (target) => `Couldn’t show the history of ${target}`,
   summary: 'Show who changed a secret, and when',
   details:
-    'If a version was written without Chatelaine, its author is shown only on HashiCorp Vault 2. OpenBao doesn’t record authors.',
+    'For versions written outside Chatelaine, showing the author requires HashiCorp Vault 2.0 or later. OpenBao doesn’t record authors.',
   examples: ['secret history media/jellyfin'],
   permission: 'read',
   writes: false,

@@ -31,8 +31,7 @@ export const leaked = defineCommand({
     }),
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
-      description:
-        'Also replace values that Chatelaine would skip because no one has confirmed that they are stored only in Vault',
+      description: 'Treat keys with no recorded location as vault-only, and replace them too',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({

@@ -174,7 +174,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Database',
-        description: 'CloudNativePG Cluster in which to create a database user with this password',
+        description: 'Create a database user with this password in the given CloudNativePG Cluster',
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),

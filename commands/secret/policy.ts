@@ -29,7 +29,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'Whether the value is also used outside Vault',
+      description: 'Where the value is stored or issued',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
@@ -40,12 +40,12 @@ const args = z
     auto: z.boolean().optional().meta({
       title: 'Automatic rotation',
       description:
-        'Rotate the secret automatically on your behalf, the night after it becomes due. Values that need manual steps are skipped',
+        'Rotate the secret overnight once it is due, using your permissions. Values that need manual steps are skipped',
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Confirm that a suspected encryption key doesn’t encrypt any stored data, so that it can be rotated',
+        'Allow rotating a key that looks like an encryption key. Use this only if no stored data is encrypted with it',
       isAskedLater: true,
     }),
     path: pathArgument(),

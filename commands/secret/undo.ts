@@ -41,8 +41,7 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description:
-        'Version to restore (default: the most recent earlier version that was verified in all workloads)',
+      description: 'Version to restore (default: the last verified version before the current one)',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',

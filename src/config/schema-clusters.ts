@@ -69,7 +69,7 @@ const ClusterEntry = z.strictObject({
   context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
   vaults: z.array(VaultName).min(1).optional().meta({
     description:
-      'Names of the Vaults that this cluster reads (default: the one in `vault`). The URL of a secret store is compared only with these Vaults.',
+      'Names of the Vaults that this cluster reads (default: the one in `vault`). Secret store URLs in this cluster are matched only against these Vaults.',
   }),
   mounts: z.array(VaultMount).min(1).optional().meta({
     description:

@@ -22,8 +22,7 @@ export const VaultSection = z.strictObject({
       'Name of this Vault in `clusters` and in messages. Open operations refer to it, so let them finish before you rename it.',
   }),
   address: vaultUrl.meta({
-    description:
-      'URL that the bot uses to reach Vault, usually that of its Service. A `/ui/…` or `/v1` path is ignored.',
+    description: 'Vault URL, usually the address of the Vault Service. A `/ui/…` or `/v1` path is ignored.',
   }),
   knownAs: z.array(vaultUrl).default([]).meta({
     description:

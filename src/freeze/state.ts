@@ -97,7 +97,7 @@ export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };
 
 export type BlockingFreeze =
   | (Freeze & {
-      /** Set if the freeze only blocks the change because these clusters can't be seen. */
+      /** Unreachable clusters in which the change may affect something frozen. Absent if the freeze is known to apply. */
       readonly unseen?: readonly string[];
     })
   | UnreadableFreezes;

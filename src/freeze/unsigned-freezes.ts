@@ -29,7 +29,7 @@ const Claimed = z.object({ freezes: z.array(z.unknown()) });
 export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly string[] {
   const freezes = Claimed.safeParse(readContent()).data?.freezes;
   if (freezes === undefined) return ['The record contained no list of freezes.'];
-  if (freezes.length === 0) return ['Unverified: the record listed no freezes.'];
+  if (freezes.length === 0) return ['The freeze record was empty, but its signature couldn’t be verified.'];
   const lines = freezes.slice(0, maxShown).map((each) => {
     const freeze = ClaimedFreeze.safeParse(each).data;
     return freeze === undefined

@@ -233,8 +233,8 @@ export async function askGit(
     ask: `Access token of the bot account on ${hostname} (input is hidden; press Enter to skip)`,
     hint:
       remote.host === 'github'
-        ? `Sign in as the bot and create a token at ${remote.address}/settings/personal-access-tokens with ${describeGitPermissions('github')}. If another user owns the repository, create a classic token with the repo scope instead.`
-        : `Sign in as the bot and create a token at ${remote.address}/user/settings/applications with the scopes ${describeGitPermissions('gitea')}.`,
+        ? `Sign in with the bot’s account and create a token at ${remote.address}/settings/personal-access-tokens with ${describeGitPermissions('github')}. If another user owns the repository, create a classic token with the repo scope instead.`
+        : `Sign in with the bot’s account and create a token at ${remote.address}/user/settings/applications with the scopes ${describeGitPermissions('gitea')}.`,
     read: (typed) => checks.git(remote, { token: typed }, call),
   });
   return token && { values: new Map([[secretKey('git-token'), token.value]]), plan: token.answer };

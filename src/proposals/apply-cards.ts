@@ -7,7 +7,7 @@ import { commandExample } from '../core/message.ts';
 import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/value-sources.ts';
-import { isWriteFinished } from '../secrets/write-to-vault.ts';
+import { isWriteFinished } from '../secrets/write-step.ts';
 import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
 import { applyInventory } from './apply-inventory.ts';
 import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from './cards.ts';

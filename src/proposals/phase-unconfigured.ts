@@ -52,7 +52,7 @@ function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {
     state: 'warning',
     title: titleOf(record),
     lines: [
-      `Nothing was changed in Vault, and nothing will be until the configuration lists ${describeView(record)} again.`,
+      `Nothing was changed in Vault. To continue, add ${describeView(record)} back to the configuration.`,
       [
         `Restore the configuration, or ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
         { time: record.expiresAt },

@@ -17,7 +17,7 @@ import { KeptPlace } from '../engine/records.ts';
 import { viewFormats } from '../engine/view-formats.ts';
 import { ViewName } from '../ports/fleet.ts';
 import { ValueSource } from '../secrets/value-sources.ts';
-import { WriteProgress } from '../secrets/write-to-vault.ts';
+import { WriteProgress } from '../secrets/write-step.ts';
 import type { Plan } from './manifests/manifests.ts';
 import { categories } from './manifests/manifests.ts';
 

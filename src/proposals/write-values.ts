@@ -18,7 +18,7 @@ import {
   userProvidedNames,
   valueSourcesPatch,
 } from '../secrets/value-sources.ts';
-import { isWriteFinished, writeValues } from '../secrets/write-to-vault.ts';
+import { isWriteFinished, writeValues } from '../secrets/write-step.ts';
 import type { ApplyState, ProposalProgress, StepProgress } from './proposal.ts';
 
 /** Describes the write that follows the merge, as a step for the card. */

@@ -37,7 +37,7 @@ export async function planStage(
   return { kind: kind.operation.kind, state: await kind.plan({ ...context, assertApproved }, request) };
 }
 
-/** A sync takes no locks. */
+/** Returns the locks on the Vault paths that a stage rotates. A stage that only syncs needs none. */
 export function stageLocks(vault: Vault, target: string, { kind, state }: StageWork): readonly Lock[] {
   return rotationLocks(vault, target, kindNamed(kind)?.locks(state) ?? []);
 }

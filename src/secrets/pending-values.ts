@@ -4,7 +4,7 @@ import type { ChatelaineError } from '../core/errors.ts';
 import { isKnownError } from '../core/errors.ts';
 import { isHandover } from '../core/interruption.ts';
 import type { SecretValues } from '../ports/vault.ts';
-import type { WriteProgress } from './write-to-vault.ts';
+import type { WriteProgress } from './write-step.ts';
 
 export type WriteResult =
   | { readonly state: 'written'; readonly version: number }

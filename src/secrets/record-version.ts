@@ -9,7 +9,7 @@ import type { StepContext } from '../engine/operation.ts';
 import type { MetadataPatch } from './metadata-lists.ts';
 import { lastRotationPatch } from './rotation-policy.ts';
 import { verifiedVersionPatch, versionRecordPatch } from './version-metadata.ts';
-import { WriteProgress } from './write-to-vault.ts';
+import { WriteProgress } from './write-step.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;

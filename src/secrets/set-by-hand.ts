@@ -21,7 +21,7 @@ import { undoCard } from './undo-cards.ts';
 import { readVersionRecords } from './version-metadata.ts';
 import { describeSubject, touchedByVersion, versionFacts } from './version-state.ts';
 import { versionSteps } from './version-steps.ts';
-import { isWriteFinished } from './write-to-vault.ts';
+import { isWriteFinished } from './write-step.ts';
 
 /** Milliseconds between two reads of the path's metadata. */
 const pollMs = 5_000;

@@ -9,7 +9,7 @@ import type { DeliveryState } from '../delivery/state.ts';
 import { deliveryFields, touchedByDelivery } from '../delivery/state.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { KeyChoice } from './nested-keys.ts';
-import { WriteProgress } from './write-to-vault.ts';
+import { WriteProgress } from './write-step.ts';
 
 /** The state of an operation that writes a version and delivers it, for its steps and its card. */
 export interface VersionState extends DeliveryState {

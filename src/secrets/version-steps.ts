@@ -9,7 +9,7 @@ import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 import { reasonOf, recordAuthor, recordVerifiedVersion } from './record-version.ts';
 import { seenSecretsPatch } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
-import { writeValues } from './write-to-vault.ts';
+import { writeValues } from './write-step.ts';
 
 /** `write` produces the version. `moreMetadata` is stored together with the version's author. */
 export function versionSteps<State extends VersionState>(

@@ -86,7 +86,7 @@ class SyncWatch {
   #msUntilRead(): number {
     const { changes, clock, fallbackPollMs } = this.#context;
     const failing = this.#latest?.ready.status === 'False' && this.#failure === undefined;
-    // With many syncs in progress, most are only queued in External Secrets, and polling them would slow it down.
+    // Poll less often the more syncs are in progress, because most of them are only waiting in the operator's queue.
     const failingPollMs = Math.min(fallbackPollMs, Math.max(500, 125 * changes.watched));
     return this.#lastReadAt + (failing ? failingPollMs : fallbackPollMs) - clock.monotonic();
   }

@@ -72,7 +72,7 @@ async function predictEffect(subject: Subject, write: TracedWrite): Promise<Secr
   return { reader, state: 'overridden', by: overridingPath(subject, entries, write) };
 }
 
-/** The pinned versions of the path, if the write would reach the Secret without them. */
+/** Returns the versions to which the path is pinned, if removing the pins might let the write change the Secret. */
 async function blockingPins(
   subject: Subject,
   entries: readonly Entry[],

@@ -48,7 +48,9 @@ export class Members {
           : `cluster ${cluster} is not configured for this Vault`,
       state: 'Nothing changed in that cluster.',
       next:
-        cluster === undefined ? 'Put the cluster in front of it.' : 'Check `clusters` in the configuration.',
+        cluster === undefined
+          ? 'Prefix the name with the cluster, as in `staging:media/jellyfin`.'
+          : 'Check `clusters` in the configuration.',
     });
   }
 

@@ -34,7 +34,7 @@ export function explainAgent(
   if (agent?.paths.some((path) => readsLocation(path, mount, locations)) === true)
     return 'It gets this secret from the Vault Agent Injector, which Chatelaine can’t check. Restart it yourself after a change.';
   return agent?.isIncomplete === true && locations.secrets.some((each) => each.namespace === namespace)
-    ? 'It uses the Vault Agent Injector, and its annotations don’t show every path that it reads. If it reads this secret, restart it yourself after a change.'
+    ? 'It uses the Vault Agent Injector and may read paths that aren’t in its annotations. If it reads this secret, restart it yourself after a change.'
     : undefined;
 }
 

@@ -100,7 +100,7 @@ export async function locateUnshared(
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
     wrong: `the file is shared: ${shared}`,
-    next: `To change it for all of them, edit it in your own pull request. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
+    next: `To change it for all of them, open a pull request yourself. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
   });
 }
 

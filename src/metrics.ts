@@ -112,7 +112,7 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
     }),
     operations: new Counter({
       name: 'chatelaine_operations_total',
-      help: 'Number of completed operations, including those started by a merge. success: verified. warning: incomplete or unverified.',
+      help: 'Number of completed operations, including those started by a merge. The outcome is success if the result was verified, and warning if it was incomplete or unverified.',
       labelNames: ['kind', 'outcome'],
       registers,
     }),
@@ -125,7 +125,7 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   });
   const duration = new Histogram({
     name: 'chatelaine_operation_duration_seconds',
-    help: 'Time from the request to the end of the operation. For set-by-hand and access, this includes time spent waiting for people.',
+    help: 'Time from the request to the end of the operation. For the set-by-hand and access kinds, this includes time spent waiting for people.',
     labelNames: ['kind'],
     buckets: [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800],
     registers,

@@ -34,7 +34,7 @@ export function cacheLimitOf({ maxObjects }: RemoteCluster, usability: ClusterUs
     onExceeded: (kind) =>
       usability.disable({
         wrong: `there are more than ${maxObjects} ${resources[kind].plural}, which is the cluster’s cache limit`,
-        next: 'Raise its `maxObjects` in `clusters` and the bot’s memory limit, then restart the bot.',
+        next: 'Increase `maxObjects` for this cluster in `clusters`, raise the bot’s memory limit, then restart the bot.',
       }),
   };
 }

@@ -62,7 +62,7 @@ export function describeDetails(
   switch (record.kind) {
     case 'freeze':
       return hasSignedFreezes
-        ? ['This freeze is not in effect: someone has thawed it since the upgrade. Signing it restores it.']
+        ? ['This freeze was lifted after the upgrade. If you sign the record, the freeze takes effect again.']
         : ['Sign the record to keep this freeze, or delete it to lift the freeze.'];
     case 'confirmation':
       return [`It claims that ${confirmationTexts[record.confirmation.item].claim}.`];
@@ -73,7 +73,7 @@ export function describeDetails(
     case 'deleted-path': {
       const { actor, at, requestId, replyTo } = record.deletedPath;
       return [
-        `Removed by ${describeActor(actor)} at ${at} (request ${requestId}). Remind: ${describePlace(replyTo)}.`,
+        `Removed by ${describeActor(actor)} at ${at} (request ${requestId}). The reminder goes to ${describePlace(replyTo)}.`,
         'Neither choice changes anything in Vault.',
       ];
     }
@@ -136,7 +136,7 @@ function finishWrite(target: string): string {
 }
 
 function checkPullRequest(): string {
-  return 'Look for its pull request on the Git host. If the bot has no record of it, close it and request the change again.';
+  return 'Look for its pull request on the Git host. If the bot isn’t tracking that pull request, close it and request the change again.';
 }
 
 /** The wording for each kind of journal. */
@@ -160,7 +160,7 @@ const operations: ReadonlyMap<string, OperationWords> = new Map<string, Operatio
     {
       noun: 'rollout after the merge',
       howToFinish: (target) =>
-        `Sign its pull request's record if there is one. Otherwise check \`chatelaine secret status ${target}\`.`,
+        `If there is a record for its pull request, sign that record. Otherwise run \`chatelaine secret status ${target}\`.`,
     },
   ],
   [

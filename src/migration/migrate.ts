@@ -59,7 +59,7 @@ function reportForeign(names: readonly string[], options: MigrateOptions): void 
   if (names.length === 0) return;
   print(options, [
     `These Leases have no valid signature, but are not from the old release: ${listSome(names, maxForeignListed)}.`,
-    'This command never changes them. If you removed a signing key too early, add it again.',
+    'This command never changes them. If they were signed with a key that you removed, add that key again.',
     'Otherwise, find out who wrote them, then delete them yourself.',
   ]);
 }

@@ -121,6 +121,6 @@ export function unknownReadersError(grant: Grant, cause: ChatelaineError): Chate
     doing: 'checking your permissions',
     wrong: cause.wrong,
     state: 'Nothing was read or changed.',
-    next: `Your grant (${grant.key}) only allows this change if nothing outside the grant reads the value, which can’t be checked right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
+    next: `Your grant (${grant.key}) only allows this change if it covers every secret that reads the value. Chatelaine can’t check that right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
   });
 }

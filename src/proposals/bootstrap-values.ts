@@ -41,7 +41,8 @@ export async function askForValues(
   const fields = userProvidedNames(request.sources);
   const asked = { kind: 'new', subject, fields, actor, replyTo, requestId, state: request };
   const card = valueLinkCard(subject, await valueRequests.ask(asked, call));
-  const otherwise = 'If you don’t enter it in time, the request is cancelled and no pull request is opened.';
+  const otherwise =
+    'If you don’t enter the value in time, the request is cancelled and no pull request is opened.';
   return { card: { ...card, lines: [...(card.lines ?? []), otherwise] } };
 }
 

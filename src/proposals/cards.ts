@@ -134,7 +134,7 @@ export function pullRequestLinks({ proposal }: ProposalProgress): readonly Link[
 export function approverLines({ approvers, approval }: ProposalProgress): readonly Text[] {
   if (approval?.state === 'skipped') return ['Merging the pull request counts as approval.'];
   if (Array.isArray(approvers) && approvers.length === 0)
-    return ['No one else can approve it, because git.people in the configuration lists no second person.'];
+    return ['No one else can approve it, because git.people in the configuration doesn’t list anyone else.'];
   return [[...namePeople(approvers), ' must approve the pull request. After that, anyone can merge it.']];
 }
 

@@ -135,7 +135,7 @@ function loginNotes(
   const taken = `${operator} will set the password for ${user} in ${formatObjectName(database)} from the Secret ${secret}, and update it whenever the Secret changes.`;
   if (isDeclared) return [taken];
   const role = isInUse
-    ? `The operator will then manage all attributes of ${user}. Any other privileges (such as createdb or inRoles) must be declared in its role, or they will be removed.`
+    ? `The operator will then manage all attributes of ${user}. Declare any other privileges (such as createdb or inRoles) in the user’s role definition, or the operator will remove them.`
     : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, use the \`adopt\` command to keep the existing password.`;
   return [taken, role];
 }

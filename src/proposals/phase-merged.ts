@@ -96,7 +96,7 @@ async function findBaseProblem(
   if (head === undefined || !(await gitHost.isDescendant({ ancestor: commit, of: head }, call))) {
     return {
       what: `not into ${base}`,
-      next: `It was merged into ${pull.base} as ${commit.slice(0, 7)}, and that commit is not in ${base}. Merge it into ${base} as well.`,
+      next: `It was merged into ${pull.base} as ${commit.slice(0, 7)}, but that commit is not in ${base}. Merge the change into ${base} as well.`,
     };
   }
   if (path === undefined) return undefined;

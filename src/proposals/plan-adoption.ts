@@ -60,7 +60,7 @@ export async function planAdoption(
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
       wrong: `the settings that ${found.database.operator} needs are already in Git, but haven’t been deployed yet`,
-      next: say`To find out why ${context.deployer.name} hasn’t applied it, run ${suggest('/vault doctor')}.`,
+      next: say`To find out why ${context.deployer.name} hasn’t applied them, run ${suggest('/vault doctor')}.`,
     });
   }
   const facts: Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'> = {
@@ -110,7 +110,7 @@ async function findLogin(
   const database = await findCluster(context, secret.target, request.database);
   if (user !== undefined) return { reader: secret.target, database, user, isDeclared: false };
   throw loginRefused(secret.name, {
-    wrong: `${formatObjectName(database)} declares no user with this password, and Chatelaine can’t tell which user the app logs in as`,
+    wrong: `${formatObjectName(database)} doesn’t declare a user with this password, and Chatelaine can’t tell which user the app logs in as`,
     next: 'Specify the app’s database user with `--user NAME`.',
     argument: 'user',
   });

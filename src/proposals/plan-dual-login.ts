@@ -79,6 +79,6 @@ async function findUsers(
   if (missing.length === 0) return users;
   throw loginRefused(target, {
     wrong: `Vault is missing ${missing.join(', ')}`,
-    next: 'Ask a Vault admin to create both users and set the active one, then try again. The commands are in docs/databases.md.',
+    next: 'Ask a Vault admin to create both users and record which one is active, then try again. The commands are in docs/databases.md.',
   });
 }

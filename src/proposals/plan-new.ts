@@ -172,7 +172,7 @@ function pathForNewSecret(
     doing: 'planning a new secret',
     wrong: `${formatObjectName(target)} is a new secret, so its values are stored at ${path}`,
     state: 'Nothing changed.',
-    next: 'Omit `--path`. It only selects one of the paths of an existing secret.',
+    next: 'Omit `--path`, which only applies to existing secrets.',
   });
 }
 

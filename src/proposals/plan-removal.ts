@@ -208,7 +208,7 @@ function vaultNotes(
     ];
   return ownPath === undefined
     ? [
-        'Nothing will be deleted from Vault, because Chatelaine can’t tell which path is used only by this secret.',
+        'Nothing will be deleted from Vault, because Chatelaine can’t identify a path that only this secret uses.',
       ]
     : [];
 }

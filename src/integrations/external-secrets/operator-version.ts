@@ -19,8 +19,7 @@ const Deployments = z.object({ items: listOf(z.object({ spec: z.object({ templat
 
 const question = 'whether External Secrets has known vulnerabilities';
 
-const advice =
-  'Check your version: releases from 0.20.2 up to, but not including, 1.2.0 have CVE-2026-22822.';
+const advice = 'Check your version: CVE-2026-22822 affects 0.20.2 and later, and is fixed in 1.2.0.';
 
 export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
   try {

@@ -111,7 +111,7 @@ function checkUnlistedVaults(
     return findings.error(
       `some stores point at Vault ${name}, which isn’t configured for this cluster, so the bot doesn’t sync their secrets`,
       listSome(found.map(describeStore)),
-      `Add ${name} to this cluster’s \`vaults\`. If the URL leads to one of this cluster’s own Vaults, add it to that Vault’s \`knownAs\` instead.`,
+      `Add ${name} to this cluster’s \`vaults\`. If the stores actually use one of this cluster’s own Vaults, add their URL to that Vault’s \`knownAs\` instead.`,
     );
   });
 }
@@ -127,7 +127,7 @@ function checkUnlistedMounts(
     return findings.warning(
       `some stores can read mount ${identity.mount}, which this cluster doesn’t list, so the bot may miss their secrets`,
       listSome(found.map(describeStore)),
-      `Add ${identity.mount} to this cluster’s \`mounts\`, or set the \`path\` of these stores to a mount that it lists.`,
+      `Add ${identity.mount} to this cluster’s \`mounts\`, or set the \`path\` of these stores to a mount that is already listed.`,
     );
   });
 }
@@ -155,7 +155,7 @@ function describeStore(store: InspectedStore): string {
 function checkStore(store: InspectedStore, role: string | undefined): readonly Finding[] {
   const { ready, vault, auth } = store;
   const name = describeResource(storeResource(store));
-  const fix = `Compare it with ${storeManifest}, and its role in Vault with manifests/vault/setup.sh.`;
+  const fix = `Compare the store with ${storeManifest}, and check its Vault role against manifests/vault/setup.sh.`;
   return [
     ready.status === 'True'
       ? findings.ok(`${name} is Ready`, describeStore(store))

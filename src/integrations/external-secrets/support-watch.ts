@@ -44,7 +44,7 @@ export class SupportWatch {
       doing: 'reading the cluster’s ExternalSecrets',
       wrong: `${found.wrong}: ${found.evidence}`,
       state: 'Nothing changed.',
-      next: `${found.next} Vault status and seal alerts work without it.`,
+      next: `${found.next} Vault status and seal alerts work without External Secrets.`,
     });
   }
 

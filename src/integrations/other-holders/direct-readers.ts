@@ -32,7 +32,7 @@ export function explainAgent(
   locations: ValueLocations,
 ): string | undefined {
   if (agent?.paths.some((path) => readsLocation(path, mount, locations)) === true)
-    return 'It gets this secret from the Vault Agent Injector, which Chatelaine can’t check. Restart it yourself after a change.';
+    return 'It gets this secret from the Vault Agent Injector, so Chatelaine can’t check which value it has. Restart it yourself after a change.';
   return agent?.isIncomplete === true && locations.secrets.some((each) => each.namespace === namespace)
     ? 'It uses the Vault Agent Injector and may read paths that aren’t in its annotations. If it reads this secret, restart it yourself after a change.'
     : undefined;
@@ -73,14 +73,14 @@ export function directReaderSources(
     const reads = [...parameters.objects.matchAll(secretPath)];
     if (!reads.some(([, path = '']) => readsLocation(path, mount, locations))) return undefined;
     return {
-      why: 'The Secrets Store CSI driver reads this secret for it, which Chatelaine can’t check. Restart the pods that mount it after a change.',
+      why: 'It provides this secret through the Secrets Store CSI driver, which Chatelaine can’t check. After a change, restart the pods that mount the secret.',
     };
   };
   const inspectOperator: HolderSource['inspect'] = (object) => {
     const { spec } = OperatorSecret.parse(object);
     if (!readsLocation(`${spec.mount}/${spec.path}`, mount, locations)) return undefined;
     return {
-      why: 'Vault Secrets Operator syncs this secret for it, which Chatelaine can’t check. After a change, wait for the sync and restart the workloads that use its Secret.',
+      why: 'It syncs this secret through Vault Secrets Operator, which Chatelaine can’t check. After a change, wait for the sync and restart the workloads that use its Secret.',
     };
   };
   if (paths.length + roles.length === 0) return [];

@@ -63,7 +63,11 @@ function holderIn({ kind, inspect }: HolderSource, object: unknown): Unverifiabl
     return found && { kind, ...name, ...found };
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error;
-    return { kind, ...name, why: 'Chatelaine can’t parse it, so it may use this value. Check it yourself.' };
+    return {
+      kind,
+      ...name,
+      why: 'Chatelaine can’t parse this resource. Check manually whether it uses this value.',
+    };
   }
 }
 

@@ -19,7 +19,7 @@ const versionLine = /^(version:[ \t]*["']?)(v?\d{1,9}\.\d{1,9}\.)(\d{1,9})(["']?
 const ownComment = /[ \t]*# raised for \S+$/;
 
 const unknownDeployerNote =
-  'This file is part of a Helm chart. If the chart is deployed by version, bump the version in Chart.yaml.';
+  'This file is part of a Helm chart. If the chart is only redeployed when its version changes, bump the version in Chart.yaml.';
 
 /** Returns the plan with the new Chart.yaml, if one is needed. Throws manifest-not-editable. */
 export async function withChartVersion(

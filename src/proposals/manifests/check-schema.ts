@@ -27,7 +27,7 @@ function schemaMismatch(kind: string, violations: readonly string[]): Error {
     code: 'manifest-refused',
     doing: `validating the new ${kind} against the cluster’s CRD`,
     wrong: violations.join('; '),
-    next: 'Check that the operator is installed, and that this version of Chatelaine supports its version.',
+    next: 'Check that the operator is installed, and that Chatelaine supports the installed version.',
   });
 }
 

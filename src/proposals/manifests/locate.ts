@@ -100,7 +100,7 @@ export async function locateUnshared(
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
     wrong: `the file is shared: ${shared}`,
-    next: `To change it for all of them, open a pull request yourself. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
+    next: `To change it everywhere it is used, open a pull request yourself. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
   });
 }
 
@@ -126,7 +126,7 @@ function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): 
       ? [
           `${applier} from ${source ?? 'another source'}, which doesn’t track this branch of this repository`,
           isFromArtifact === true
-            ? 'If that artifact is built from this repository, add it to git.artifacts in the configuration. Otherwise make the change in its own repository.'
+            ? 'If that artifact is built from this repository, add it to git.artifacts in the configuration. Otherwise make the change in the repository that the artifact is built from.'
             : 'Make the change in that source.',
         ]
       : [

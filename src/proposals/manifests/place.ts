@@ -69,7 +69,7 @@ async function externalAppError(
     code: 'manifest-refused',
     doing: `choosing a directory for ${formatObjectName(target)}`,
     wrong,
-    next: 'Add a source with a directory in this repository to that Application, or set gitops.paths in the configuration to a directory that another Application deploys.',
+    next: 'In that Application, add a source that points to a directory in this repository. Alternatively, set gitops.paths in the configuration to a directory that another Application deploys.',
   });
 }
 
@@ -160,7 +160,7 @@ async function freePath(survey: Survey, preferred: string, { name }: ObjectName)
   throw planRefused({
     code: 'manifest-exists',
     doing: `choosing a file name in ${survey.folder}`,
-    wrong: `${preferred} and its alternative names already exist`,
+    wrong: `${preferred} already exists, and the alternative file names are also taken`,
     next: 'Set gitops.paths in the configuration to a different location.',
   });
 }

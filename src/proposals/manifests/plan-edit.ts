@@ -192,6 +192,6 @@ export function blockedKustomizationNotes(
   if (pending.length === 0 || holdsUp.length === 0) return [];
   const names = pending.map(({ property }) => property).join(', ');
   return [
-    `Be ready to enter ${names} when this is merged. Until then, Flux can’t apply changes to ${holdsUp.join(', ')}.`,
+    `Be ready to enter ${names} as soon as this is merged. While a value is missing, Flux can’t apply changes to ${holdsUp.join(', ')}.`,
   ];
 }

@@ -182,7 +182,7 @@ test('a value that is entered after the merge is noted if others depend on it', 
     manifests().addProperties(snapshot, { ...change(), properties });
   expect((await plan(change('token').properties)).notes).toEqual([]);
   expect((await plan([pending ?? expect.fail()])).notes).toEqual([
-    'Be ready to enter token when this is merged. Until then, Flux can’t apply changes to flux-system/apps, media/web.',
+    'Be ready to enter token as soon as this is merged. While a value is missing, Flux can’t apply changes to flux-system/apps, media/web.',
   ]);
 });
 

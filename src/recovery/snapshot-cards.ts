@@ -25,7 +25,7 @@ export function takeSnapshotCard(state: TakeSnapshotState, status: OperationStat
     actions: [{ label: 'Readiness', command: 'vault readiness' }],
     steps,
     details: [
-      `Snapshots are taken by CronJob ${state.cronJob}, using its own identity.`,
+      `Snapshots are taken by CronJob ${state.cronJob}, which logs in to Vault with its own identity.`,
       `Took ${describeDuration(status.tookMs)}.`,
     ],
   };
@@ -65,7 +65,7 @@ function resultOf({
       return {
         state: 'success',
         title: 'Took a Vault snapshot',
-        lines: ['The Job verified its checksums.'],
+        lines: ['The Job verified the snapshot’s checksums.'],
       };
     case 'failed':
       return {

@@ -56,7 +56,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
       `These will be rotated one at a time: ${listSome(names)}.`,
       isLeak
         ? 'Their workloads will restart. Old versions will be deleted once nothing needs them.'
-        : 'Workloads will restart if they need to.',
+        : 'Workloads will be restarted if necessary.',
       ...(state.spansClusters
         ? ['Each value is delivered to every cluster that reads it, in rollout order.']
         : []),

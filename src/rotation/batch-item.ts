@@ -63,7 +63,7 @@ export async function planItem(
     throw new ChatelaineError({
       code: 'no-such-property',
       doing: `rotating ${target}`,
-      wrong: `Vault no longer has all of ${properties.join(', ')}`,
+      wrong: `at least one of the selected keys (${properties.join(', ')}) is no longer in Vault`,
       state: 'Nothing changed.',
       next: say`To list its keys, run ${suggest(`/secret status ${target}`)}.`,
     });

@@ -93,7 +93,12 @@ function describeKept(where: string, kept: Retention['kept'], canSee: Visibility
     return `Kept ${versions} of ${where}, which ${plural(group.length, 'is', 'are')} still readable: ${reason}`;
   });
   const others = groups.slice(maxReasons).flatMap(([, group]) => group).length;
-  return [...named, ...(others > 0 ? [`Kept ${others} more for other reasons.`] : [])].join(' ');
+  return [
+    ...named,
+    ...(others > 0
+      ? [`Kept ${others} more ${plural(others, 'version', 'versions')} for other reasons.`]
+      : []),
+  ].join(' ');
 }
 
 const reasonsWithoutReader = {

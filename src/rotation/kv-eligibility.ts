@@ -66,7 +66,7 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
     doing: `rotating ${target}`,
     wrong: `${unclassified.join(', ')} may also be stored outside Vault`,
     state: 'Nothing changed.',
-    next: 'You only need to confirm where it is stored once. The answer is saved with the secret.',
+    next: 'Confirm where the value is stored. The answer is saved with the secret, so you only need to do this once.',
     candidates: unclassified,
   });
 }

@@ -175,7 +175,8 @@ async function finishInBatch(
   const unverified = unverifiedResult(context, 'value');
   if (unverified !== undefined || write.state !== 'written' || write.version === undefined) {
     const why =
-      unverified?.why ?? 'Vault’s response was lost, so someone else may have written the new version.';
+      unverified?.why ??
+      'Vault’s response was lost, so Chatelaine can’t confirm that it wrote the new version.';
     return withNotes({ state: 'unproven' }, why, isLeak && 'The old versions are still readable.', unsaved);
   }
   const rotation = {

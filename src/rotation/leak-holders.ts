@@ -54,7 +54,7 @@ const appeared =
   'It started using the Secret during the rotation, so it may have the leaked value. Restart it.';
 
 const notRestarted =
-  'It mounts the Secret as a file and may have read the leaked value at startup. Chatelaine couldn’t restart it, so ask someone who can.';
+  'It mounts the Secret as a file and may have read the leaked value at startup. Chatelaine couldn’t restart it. Ask someone with access to restart it.';
 
 function mayHoldValue({ kind, replicas, isUnaffected }: Workload): boolean {
   return kind !== 'CronJob' && replicas > 0 && isUnaffected !== true;

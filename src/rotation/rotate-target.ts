@@ -196,7 +196,7 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
         ? 'that is not a valid pattern or list of secrets'
         : `${unusable.join(', ')} can’t be used in a bulk rotation`,
     state: 'Nothing changed.',
-    next: 'Specify only the secrets, such as `media/*` or `media/sonarr,media/radarr`. Each value keeps its current format.',
+    next: 'Specify only which secrets to rotate, such as `media/*` or `media/sonarr,media/radarr`. Each value keeps its current format.',
   });
 }
 

@@ -79,7 +79,7 @@ export async function requireActiveLogin(
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw dualLoginError(name, {
-      wrong: `it reads two database passwords, but its template doesn’t choose between them by \`${activeLogin}\` alone`,
+      wrong: `it reads two database passwords, but its template doesn’t choose between them based only on \`${activeLogin}\``,
       next: 'Update the template to match the example in docs/databases.md.',
     });
   }
@@ -89,7 +89,7 @@ export async function requireActiveLogin(
   const where = `${context.vault.mount}/${dualLogin.path}`;
   throw dualLoginError(name, {
     wrong: `\`${activeLogin}\` in the metadata of ${where} is neither ${one.key} nor ${other.key}`,
-    next: `Ask someone with write access in Vault to record which user the app has: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
+    next: `Ask someone with write access in Vault to record which user the app logs in as: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
   });
 }
 
@@ -137,7 +137,7 @@ export function assertIdle(target: string, login: ActiveLogin): void {
   if (isActiveLoginVerified(login)) return;
   const { active, idle } = login;
   throw dualLoginError(target, {
-    wrong: `an app may still be logging in with ${idle.role.name}, whose password would change`,
+    wrong: `an app may still be logging in with ${idle.role.name}, and this would change its password`,
     next: say`First switch every app to ${active.role.name} with ${suggest(`/secret sync ${target} --restart`)}. Then try again.`,
   });
 }

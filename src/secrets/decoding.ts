@@ -135,7 +135,7 @@ export function decodingWarnings(decodings: readonly KeyDecoding[]): readonly st
   const warnings = decodings.flatMap(({ key, decoding }) => {
     if (decoding === 'None') return [];
     return decoding === 'Auto'
-      ? `External Secrets decodes ${key} if it looks like base64. If it does, enter it base64-encoded.`
+      ? `External Secrets decodes ${key} if it looks like base64. If your value could be mistaken for base64, enter it base64-encoded.`
       : `External Secrets decodes ${key}, so enter it base64-encoded.`;
   });
   return [...new Set(warnings)];

@@ -148,7 +148,7 @@ function protectObject(
   return {
     code: 'not-rotatable',
     wrong: `\`${name}\` is an object, and a new value would replace all the keys inside it`,
-    next: inside.length === 0 ? changeInVault(target) : `Name the key to ${verb} instead: ${listed}.`,
+    next: inside.length === 0 ? changeInVault(target) : `Specify which nested key to ${verb}: ${listed}.`,
   };
 }
 

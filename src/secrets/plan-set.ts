@@ -181,7 +181,7 @@ function locationWarnings(
     ...(unknown.length === 0
       ? []
       : [
-          `Chatelaine doesn’t know where else ${unknown.join(', ')} is stored. If a database or an API also uses it, change it there first. To save the answer, use ${commandExample(`/secret policy ${target}`)}.`,
+          `Chatelaine doesn’t know where else ${unknown.join(', ')} is stored. If a database or an API also uses it, change it there first. To record where it is stored, use ${commandExample(`/secret policy ${target}`)}.`,
         ]),
   ];
 }

@@ -71,7 +71,7 @@ export function unreadableLocation(target: string, name: PropertyName): Protecti
   return {
     code: 'not-rotatable',
     wrong: `the location stored for \`${name}\` is not recognised`,
-    next: say`A newer release or a manual edit may have written it. Check the path’s custom metadata, then set it again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)} (${locations.join(', ')}).`,
+    next: say`A newer release or a manual edit may have written it. Check the path’s custom metadata, then set the location again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)} (${locations.join(', ')}).`,
   };
 }
 

@@ -58,7 +58,7 @@ export function assertWithinLimits(check: {
   throw limitError(
     check,
     `it was ${check.words.done} ${recent.length} times in 24 hours`,
-    `The limit is ${limit}. It prevents the last working version from being discarded, because Vault keeps ${describeMaxVersions(metadata)}.${good} Find out why it is ${check.words.done} so often.`,
+    `The limit is ${limit}. Vault keeps ${describeMaxVersions(metadata)}, so more changes could discard the last working version.${good} Find out why it is ${check.words.done} so often.`,
   );
 }
 

@@ -50,7 +50,10 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ],
           ...state.warnings,
         ]
-      : ['Chatelaine can’t confirm who wrote this version. The Vault audit log shows it.', ...state.warnings],
+      : [
+          'Chatelaine can’t confirm who wrote this version. To find out, check the Vault audit log.',
+          ...state.warnings,
+        ],
   });
 }
 

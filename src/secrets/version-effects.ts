@@ -46,7 +46,7 @@ async function predictOne(
     return { version: { ...version, partial }, others: recipients.others, doubtAbout: recipients.doubtAbout };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
-    const why = `Chatelaine couldn’t check which Secrets get its keys: ${error.wrong}.`;
+    const why = `Chatelaine couldn’t check which Secrets receive the keys at this path: ${error.wrong}.`;
     const name = `${context.vault.mount}/${path}`;
     return { version, others: [{ kind: '', name, state: 'unverifiable', why }] };
   }

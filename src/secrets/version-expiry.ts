@@ -16,7 +16,7 @@ export function expiryLines(where: string, { versions }: SecretMetadata, now: nu
       `Vault will delete v${version} of ${where} ${when} because `,
       { code: 'delete_version_after' },
       ' is set on the path or the mount. After that, the secret can’t be synced or rotated. ' +
-        'Rotate it before then. While the setting is on, new versions expire too.',
+        'Rotate it before then. New versions will also expire unless you remove that setting.',
     ],
   ];
 }

@@ -217,7 +217,7 @@ async function valuesLost(
     code: 'vault-no-answer',
     doing: `writing ${vault.mount}/${path}`,
     wrong: 'the bot pod that held the value stopped before writing it to Vault',
-    state: `${newest === 0 ? 'The path is still empty in Vault' : `Vault still has v${newest}`}. The value wasn’t kept anywhere.`,
+    state: `${newest === 0 ? 'The path is still empty in Vault' : `Vault still has v${newest}`}. The value you entered wasn’t saved anywhere.`,
     next: say`Enter it again: ${suggest(`/secret set ${target}`)}`,
   });
 }

@@ -218,7 +218,7 @@ function notSlackTargetError(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting a message in Slack',
-    wrong: 'this message wasn’t created in Slack',
+    wrong: 'the request didn’t come from Slack',
     state: 'The operation continues without progress updates.',
     next: say`Run ${suggest('/secret status')} to check the current state.`,
   });

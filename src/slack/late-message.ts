@@ -49,7 +49,7 @@ function lateCard(request: LateRequest, sentAt: string): Card {
     ],
     actions: [action],
     details: [
-      'The limit is one minute. If this happens to every message, check the clock of the bot’s node.',
+      'Messages more than a minute old aren’t run automatically. If this happens to every message, check the clock on the bot’s node.',
     ],
   };
 }

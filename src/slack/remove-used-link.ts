@@ -16,7 +16,7 @@ const replacements: Readonly<Record<Exclude<LinkState, 'open'>, Card>> = {
     state: 'info',
     title: 'This one-time link has been used',
     lines: [
-      'The page showed whether the value was saved. If you didn’t submit it, someone else had the link: set the value again.',
+      'The result was shown on the one-time page. If you didn’t submit a value, someone else used the link, and you should set the value again.',
     ],
   },
   expired: {

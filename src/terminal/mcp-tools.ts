@@ -20,7 +20,7 @@ export function toolOf(command: Command): Tool {
   const { summary, details, writes, needsPerson } = command;
   const more =
     needsPerson?.({}) === true
-      ? 'This requires a person. The response contains the command that they must run.'
+      ? 'Only a person can do this. The response contains the command that they must run.'
       : details;
   return {
     name: toolName(command),

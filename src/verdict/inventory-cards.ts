@@ -75,5 +75,5 @@ export function noWorkloadLines(inventory: Inventory): readonly string[] {
     ? [
         'No running workload was verified. Mounted files update within minutes, and new pods read the new value.',
       ]
-    : ['No running workload was found that uses it.'];
+    : ['Chatelaine found no running workload that uses this secret.'];
 }

@@ -143,7 +143,7 @@ export const pageTexts = {
     },
     unknown: {
       title: 'This link is not valid',
-      lines: ['It may be incomplete, or it may have expired. Nothing was written.', askAgain],
+      lines: ['The link may be incomplete or expired. Nothing was written.', askAgain],
     },
     used: {
       title: 'This link has already been used',

@@ -127,7 +127,9 @@ test('nothing is rotated while pods may still have the last login, and a sync fi
   stuckRollouts.clear();
 
   const again = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
-  expect(again.text).toContain('An app may still be logging in with wallabag-b, whose password would change');
+  expect(again.text).toContain(
+    'An app may still be logging in with wallabag-b, and this would change its password',
+  );
   const synced = await withoutOutage(() => ask(world, '/secret sync home/wallabag'));
   expect(synced.text).toContain('✅ home/wallabag is up to date');
   expect((await withoutOutage(() => ask(world, '/secret rotate home/wallabag'))).state).toBe('success');

@@ -41,7 +41,7 @@ test('a rotation has Flux apply it, and ends when Flux has', async () => {
   expect(shownText(card)).toMatchInlineSnapshot(`
     "✓ Rotated token in media/sonarr   asked by @robin
       Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
-      No running workload was found that uses it.
+      Chatelaine found no running workload that uses this secret.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       ✓ Flux reconciled Kustomization media/apps with the new value TOOK

@@ -42,7 +42,7 @@ describe('secret set with the one-time page', () => {
       "· Enter smtp-password in home/paperless
         Enter the value on the one-time page. Don’t share the link. It works once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
-        Nothing changes until you submit the page. Never paste the value into a message.
+        Nothing changes until you submit the value. Never paste the value into a message.
         Written to   kv/home/paperless
         Read by      home/paperless, home/search
         Used by      no workloads found

@@ -18,7 +18,7 @@ describe('a successful rotation with no verified workload', () => {
     ]) {
       const card = await house.ask(command);
       expect(card.state).toBe('success');
-      expect(wordsOf(card)).toContain('No running workload was');
+      expect(wordsOf(card)).toMatch(/no running workload/i);
       expect(wordsOf(card)).not.toMatch(/\blive\b|every app/i);
     }
   });

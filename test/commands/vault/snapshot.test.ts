@@ -18,10 +18,10 @@ describe('vault snapshot', () => {
     const card = await house.ask('vault snapshot');
     expect(shownText(card).replace(/asked-[0-9a-f]{8}/, 'asked-ID')).toMatchInlineSnapshot(`
       "✓ Took a Vault snapshot   asked by @robin
-        The Job verified its checksums.
+        The Job verified the snapshot’s checksums.
         ✓ Job vault-snapshots-asked-ID created
         ✓ Snapshot taken and verified
-        Snapshots are taken by CronJob vault-snapshots/vault-snapshots, using its own identity.
+        Snapshots are taken by CronJob vault-snapshots/vault-snapshots, which logs in to Vault with its own identity.
         Took TOOK.
         Readiness: /vault readiness
         Request ID

@@ -24,13 +24,13 @@ interface LabelledGauge {
 const labelledGauges: readonly LabelledGauge[] = [
   {
     name: 'chatelaine_cluster_available',
-    help: '1 if this pod can watch the cluster. At 0, changes cannot be verified there. Only with several clusters.',
+    help: '1 if this pod can watch the cluster. At 0, changes cannot be verified there. Reported only if several clusters are configured.',
     labelNames: ['cluster_name'],
     read: ({ clusters = new Map() }) => [...clusters].map(([name, isUp]) => [{ cluster_name: name }, isUp]),
   },
   {
     name: 'chatelaine_cluster_externalsecrets_failing',
-    help: 'Number of failing ExternalSecrets in the cluster. Absent while it is unavailable. Only with several clusters. Leader only.',
+    help: 'Number of failing ExternalSecrets in the cluster. Absent while the cluster is unavailable. Reported only if several clusters are configured. Leader only.',
     labelNames: ['cluster_name'],
     read: ({ readings }) =>
       [...(readings.failingByCluster ?? [])].map(([name, count]) => [{ cluster_name: name }, count]),

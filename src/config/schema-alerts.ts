@@ -43,7 +43,7 @@ export const AlertsSection = z.strictObject({
     }),
   calmSeconds: z.number().min(1).max(3600).default(300).meta({
     description:
-      'Seconds of healthy status before an incident is closed. A recurrence within this window counts as the same incident.',
+      'Number of seconds that the status must stay healthy before an incident is closed. If the problem returns within this time, it counts as the same incident.',
   }),
   failingSeconds: z.number().min(1).max(3600).default(60).meta({
     description: 'How long an ExternalSecret must be failing before it is reported, in seconds',

@@ -50,7 +50,7 @@ const ClusterEntry = z.strictObject({
   }),
   local: z.boolean().default(false).meta({
     description:
-      'Whether this is the bot’s own cluster, which it reaches as `kubernetes` specifies. Exactly one cluster must be local.',
+      'Whether this is the bot’s own cluster, which it connects to with the settings in `kubernetes`. Exactly one cluster must be local.',
   }),
   server: url
     .optional()
@@ -77,7 +77,7 @@ const ClusterEntry = z.strictObject({
   }),
   maxObjects: z.int().min(1).max(1_000_000).default(20_000).meta({
     description:
-      'Maximum number of cached objects of one kind in a remote cluster. The bot stops using a cluster that has more, so that it can’t exhaust the memory that the others need.',
+      'Maximum number of cached objects of one kind in a remote cluster. If a cluster exceeds this limit, the bot stops using it, to leave enough memory for the other clusters.',
   }),
   gitops: GitopsOverrides.optional().meta({
     description: 'Overrides of the top-level `gitops` for this cluster',

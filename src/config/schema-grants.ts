@@ -46,6 +46,6 @@ export const GrantSection = z.strictObject({
   }),
   paths: z.array(pattern).optional().meta({
     description:
-      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` across segments. If unset, a grant for the namespace `*` covers every path. Any other grant can then change only paths that are read exclusively by ExternalSecrets in its namespaces, which Flux must deploy from the repository in `git`. With Argo CD, such a grant needs `paths` to change any value.',
+      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` across segments. If unset, a grant for the namespace `*` covers every path. Any other grant without `paths` can change a path only if every ExternalSecret that reads the path is in the grant’s namespaces and is deployed by Flux from the repository in `git`. With Argo CD, such a grant needs `paths` to change any value.',
   }),
 });

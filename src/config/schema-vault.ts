@@ -19,7 +19,7 @@ export const VaultName: z.ZodType<string, string> = ClusterName;
 export const VaultSection = z.strictObject({
   name: VaultName.default('vault').meta({
     description:
-      'Name of this Vault in `clusters` and in messages. Open operations refer to it, so let them finish before you rename it.',
+      'Name of this Vault in `clusters` and in messages. Running operations refer to this name, so let them finish before you change it.',
   }),
   address: vaultUrl.meta({
     description: 'Vault URL, usually the address of the Vault Service. A `/ui/…` or `/v1` path is ignored.',
@@ -60,7 +60,7 @@ export const VaultSection = z.strictObject({
               .meta({ description: 'Vault role that the bot logs in with' }),
             tokenFile: z.string().min(1).default('/var/run/secrets/vault/token').meta({
               description:
-                'ServiceAccount token file with Vault’s audience. It is read again for each login.',
+                'File that contains a ServiceAccount token with the audience that Vault expects. The file is read again for each login.',
             }),
           }),
         }),
@@ -104,11 +104,12 @@ export const VaultsSection = z
   .array(
     VaultSection.extend({
       name: VaultName.meta({
-        description: 'Name of this Vault in `clusters` and in messages. It is part of the Vault’s lock keys.',
+        description:
+          'Name of this Vault in `clusters` and in messages. The bot also uses this name to identify its locks on paths in this Vault.',
       }),
       skipDuplicateCheck: z.boolean().default(false).meta({
         description:
-          'Use this Vault even if it has the cluster ID of an earlier one. Set it only for a separate Vault that was restored from the other’s snapshot.',
+          'Use this Vault even if it has the same cluster ID as a Vault listed before it. Set it only for a separate Vault that was restored from the other’s snapshot.',
       }),
     }),
   )

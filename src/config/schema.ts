@@ -23,7 +23,7 @@ const Limits = z
   .strictObject({
     rotationsPerDay: z.int().min(1).max(maxVersionRecords).default(5).meta({
       description:
-        'Maximum rotations of one path per day. If half of the path’s `max_versions` is lower, that limit applies instead.',
+        'Maximum rotations of one path per day. The limit is never more than half of the path’s `max_versions`.',
     }),
     pauseSeconds: z
       .int()
@@ -122,7 +122,7 @@ export const Configuration = z.strictObject({
     .prefault({})
     .meta({
       description:
-        'Keys that sign the records that the bot stores in Leases. Records without a valid signature are never acted on.',
+        'Keys for signing the records that the bot stores in Leases. The bot never acts on a record without a valid signature.',
     }),
   web: Web.optional().meta({
     description: 'HTTP endpoints: health checks (`/healthz` and `/readyz`), the one-time page and metrics',

@@ -85,7 +85,7 @@ export const activity = defineCommand({
         lines: [
           ...shown.map(activityLine),
           ...uncheckedLines(unchecked),
-          ...(hasKey ? [] : ['Incidents aren’t listed either, because reading them requires a signing key.']),
+          ...(hasKey ? [] : ['Incidents aren’t shown, because reading them requires a signing key.']),
           ...unreadableLines(unreadable, written.why ?? roles.why),
           ...staleCacheLines(cluster),
           ...coverageLines(issued.note, rejected, person !== undefined),

@@ -65,7 +65,7 @@ export function frozenCard(
       `${covered === undefined ? '' : `The freeze covers ${covered}. `}Reason: ${quoted(reason)}.`,
       ...(fleet?.clusters.some((cluster: string) => cluster === scope) === true
         ? [
-            `This freezes the namespace ${scope}. To freeze the cluster of that name, use the scope \`${scope}:\`.`,
+            `This freezes the namespace ${scope}. To freeze the cluster with the same name, use the scope \`${scope}:\`.`,
           ]
         : []),
       may.text === ''

@@ -150,14 +150,14 @@ function unknownPersonError({ id, surface }: Actor): ChatelaineError {
 function noApproverError(): ChatelaineError {
   return refusal(
     'no one else could approve it, because you are the only person in `vault.people`',
-    'Ask an admin to add a second person.',
+    'Ask an admin to add a second person who can approve requests.',
   );
 }
 
 function roleNotSetUpError(role: AccessRole, person: RoleName): ChatelaineError {
   return refusal(
     `Vault has no role with that name that ${person} can request`,
-    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to add you to it.`,
+    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to let you request that role.`,
   );
 }
 

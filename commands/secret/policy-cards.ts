@@ -41,7 +41,7 @@ export function intervalLines(every: string | undefined, auto = false): readonly
   if (every === undefined || every === 'never') return [];
   return [
     auto
-      ? 'Chatelaine rotates it the night after it becomes due, and reports the result here.'
+      ? 'When a rotation is due, Chatelaine runs it in the next nightly window and reports the result here.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
 }
@@ -49,7 +49,7 @@ export function intervalLines(every: string | undefined, auto = false): readonly
 export function locationLines(location: Location | undefined): readonly Text[] {
   if (location === undefined) return [];
   if (location === 'encryption-key')
-    return ['Chatelaine will never rotate it, including in bulk, after a leak or on a schedule.'];
+    return ['Chatelaine will never rotate it, not even in a bulk rotation, after a leak or on a schedule.'];
   return [
     location === 'vault-only'
       ? 'You can now rotate it with a single command.'

@@ -99,7 +99,7 @@ function failureLine(reader: SyncedSecret): string {
 function outdatedLines(outdated: Inventory): readonly string[] {
   if (outdated.length === 0) return [];
   const names = outdated.map(({ name }) => name).join(', ');
-  return [`Still using an older value: ${names}. Run a sync to update them, including any restarts.`];
+  return [`Still using an older value: ${names}. Run a sync to update them and restart them if needed.`];
 }
 
 /** The title says whether every workload has the newest version. */

@@ -168,7 +168,7 @@ export async function readDynamicRole(
   return {
     where: newUserPath(role),
     line: Number.isNaN(age)
-      ? 'Vault has not created a user for it yet.'
+      ? 'Vault has not created a user for this secret yet.'
       : `Vault created its user ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
     fields: [],
     details: [`Vault role: ${role.mount}/${role.name}`],

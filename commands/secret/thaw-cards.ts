@@ -38,8 +38,8 @@ export function clearedCard(rejected: RejectedRecord): Card {
       ...unsignedFreezeLines(rejected),
     ],
     details: [
-      `The unsigned text is kept in the annotations of the Lease ${rejected.lease.name}.`,
-      'If it didn’t come from an older release, find out who wrote it. Only the bot should write Leases in its namespace.',
+      `The unsigned record is kept in the annotations of the Lease ${rejected.lease.name}.`,
+      'Unless an older Chatelaine release wrote the record, find out who did. Only the bot should write Leases in its namespace.',
     ],
   };
 }

@@ -162,7 +162,7 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
       say`Check the secret with ${suggest(`/secret status ${target}`)}.`,
     );
   const lines = [
-    'Its message will update in a few seconds. If the rollback was already written to Vault, it will still be synced.',
+    'The progress message will update in a few seconds. If the rollback was already written to Vault, it will still be synced.',
   ];
   return { card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines } };
 }

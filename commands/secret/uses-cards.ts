@@ -53,14 +53,16 @@ export function usesCard(
         ? []
         : [['Check the key name. Available keys: ', { command: `/secret status ${secret.name}` }]]),
       restarted.length === 0
-        ? 'A rotation would restart nothing.'
+        ? 'A rotation wouldn’t restart any workloads.'
         : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,
       ...(reconciled.length === 0
         ? []
         : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
       ...databaseUsers.map(databaseLine),
       ...startupNotes,
-      ...secret.dynamicRoles.map((role) => `Vault creates a dedicated user for it at ${newUserPath(role)}.`),
+      ...secret.dynamicRoles.map(
+        (role) => `Vault creates a dedicated user for this secret at ${newUserPath(role)}.`,
+      ),
       ...consumers.map(consumerLine),
       ...others.map(otherLine),
       ...staleCacheNotes,

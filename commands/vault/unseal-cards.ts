@@ -40,7 +40,7 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
     state: problem === '' && others === '' ? 'success' : 'warning',
     title: problem === '' ? `${name} is unsealed` : problem,
     lines: [
-      ...(problem === '' ? [] : ['It may be sealed, but that can’t be checked until it responds.']),
+      ...(problem === '' ? [] : ['The node may be sealed. Chatelaine can’t check until the node responds.']),
       ...requested.map((each) => `${describeReplica(each)}.`),
       ...(others === '' ? [] : [`Other nodes: ${others}.`]),
     ],

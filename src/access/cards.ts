@@ -57,12 +57,12 @@ function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly 
     return {
       state: 'failure',
       title: `Can’t track the request for ${name}`,
-      lines: [...why, 'An approval in Vault still works, but it won’t be shown here.'],
+      lines: [...why, 'The request can still be approved in Vault, but the approval won’t be shown here.'],
     };
   return {
     state: 'warning',
     title: `Can’t track when access to ${name} expires`,
-    lines: [...why, `Vault revokes it automatically ${describeLength(length)} after the login.`],
+    lines: [...why, `Vault revokes the access automatically ${describeLength(length)} after the login.`],
   };
 }
 
@@ -102,7 +102,7 @@ function activeCard(state: AccessState, fields: Fields): Card {
       state: 'warning',
       title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
       lines: [
-        'The access has expired, but Vault hasn’t confirmed that it was revoked. Vault revokes it as soon as it is unsealed and can reach the database.',
+        'The access has expired, but Vault hasn’t confirmed that it was revoked. As soon as Vault is unsealed and can reach the database, it revokes the access.',
         ['If that doesn’t happen, a Vault admin can run ', revoke],
         ...shared,
       ],

@@ -89,7 +89,7 @@ function endedCard(
       return {
         state: 'warning',
         title: `Certificate ${name} was deleted or replaced during the renewal`,
-        lines: ['Chatelaine can’t tell whether it was renewed. Check who changed it.'],
+        lines: ['Chatelaine can’t tell whether the renewal succeeded. Check who changed the Certificate.'],
       };
     default:
       return {

@@ -68,7 +68,7 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
       { code: command(consumer) },
       '. To automate this, add ',
       { code: watchLabel },
-      ` to spec.target.template.metadata.labels in the ExternalSecret. ${reconciler.deployer} will then upgrade it as soon as the Secret changes.`,
+      ` to spec.target.template.metadata.labels in the ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`,
     ],
   ];
 }

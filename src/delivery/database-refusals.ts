@@ -45,15 +45,15 @@ export function assertNotLockedOut(
     throw refuse(
       `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
       updateBlocker.isAdoptable
-        ? say`To open a pull request that would ${updateBlocker.fix}, run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. Then rotate it again.`
-        : `In Git, ${updateBlocker.fix}. Then rotate it again.`,
+        ? say`To open a pull request that would ${updateBlocker.fix}, run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. Then try the rotation again.`
+        : `In Git, ${updateBlocker.fix}. Then try the rotation again.`,
     );
   }
   const [superuser] = atStart.ofSuperuser;
   if (superuser !== undefined) {
     throw refuse(
       `\`${superuser}\` is the PostgreSQL superuser password, and nothing would update it in the database, so apps couldn’t start`,
-      say`Change it in PostgreSQL first, then enter it: ${suggest(`/secret set ${target} ${superuser}`)}.`,
+      say`Change it in PostgreSQL first, then enter the new password: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
   // A first value is allowed, because a new database is waiting for it. Replacing the root password would lock out
@@ -62,7 +62,7 @@ export function assertNotLockedOut(
   if (initialOnly !== undefined) {
     throw refuse(
       `the database server only reads \`${initialOnly}\` from its Secret when it is first initialized`,
-      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. With mariadb-operator 26.6 or later, you only need to enter a new root password, because the operator updates the database.`,
+      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. With mariadb-operator 26.6 or later, you only need to enter a new root password, because the operator updates the database.`,
     );
   }
 }
@@ -171,6 +171,6 @@ function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
   if (kind === undefined) return 'Fix that first, then try again.';
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
-    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade it as soon as the Secret changes.`
+    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`
     : say`Ask someone who has permission to restart it. Or run the command again with \`--no-restart\`, restart it yourself, and immediately restart the other workloads: ${suggest(`/secret sync ${target} --restart`)}.`;
 }

@@ -138,7 +138,7 @@ export function reportAddedClusters(context: StepContext<DeliveryState>): void {
   const { clusters: planned = focus && [focus], others = [] } = context.state;
   if (clusters === undefined || planned === undefined) return;
   const why =
-    'It was added to the configuration after this operation started, so Chatelaine hasn’t checked it.';
+    'This cluster was added to the configuration after the operation started, so Chatelaine hasn’t checked it.';
   const added = clusters
     .filter((name) => !planned.includes(name))
     .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why }) as const);

@@ -252,7 +252,7 @@ export function notStartedError({ name }: Command): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: `running /${name}`,
-    wrong: 'Chatelaine couldn’t acknowledge the request to Slack in time',
+    wrong: 'Chatelaine couldn’t respond to Slack in time',
     state: 'Nothing changed.',
     next: 'Try again.',
   });

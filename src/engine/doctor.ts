@@ -90,6 +90,6 @@ function unreadableFinding(unreadable: readonly Problem[]): Finding {
       unreadable.map(({ lease, reason }) => `${lease.name} ${reason}`),
       maxListed,
     ),
-    'Upgrade Chatelaine to the release that wrote them. As a last resort, review each Lease and delete it.',
+    'Upgrade Chatelaine to the release that wrote these records. As a last resort, review each Lease and delete it.',
   );
 }

@@ -117,7 +117,7 @@ async function assertFree(
 function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineError {
   const wait =
     rejected.problem === 'unsigned'
-      ? 'An older release may still be working on it, so try again in a few minutes.'
+      ? 'An older Chatelaine release may still be running that operation, so try again in a few minutes.'
       : 'If an upgrade is in progress, try again when it has finished.';
   return new ChatelaineError({
     code: 'record-rejected',

@@ -91,7 +91,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     } catch (error) {
       if (!isKnownError(error, 'already-at-work')) throw error;
       const { code, doing, wrong, next } = error;
-      const state = 'The operation was not resumed. Its message shows the steps that were completed.';
+      const state = 'The operation was not resumed. Its progress message shows which steps were completed.';
       await journal.save({ phase: 'ended', fault: { code, doing, wrong, state, next } }, call);
     }
   }
@@ -383,7 +383,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting the result',
-    wrong: 'Slack rejected the message with the result',
+    wrong: 'Slack rejected the message that reports the result',
     state: `The result was: ${textWithCommands(title)}.`,
     next: say`Run ${suggest('/secret status')} to check the current state. For details, search the log for request ID ${requestId ?? ''}.`,
     outcomeUnknown: true,

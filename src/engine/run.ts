@@ -519,7 +519,7 @@ export function assertNotExpired(
   throw new ChatelaineError({
     code: 'asked-too-long-ago',
     doing: 'starting this request',
-    wrong: `no bot pod was available to start it for ${describeDuration(age)}`,
+    wrong: `it waited ${describeDuration(age)} because no bot pod was available to start it`,
     state: 'Nothing was changed.',
     next: `If @${actor.name} still needs it, run the command again.`,
   });

@@ -138,7 +138,7 @@ export class Freezes {
     throw new ChatelaineError({
       code: 'kubernetes-conflict',
       doing,
-      wrong: `other requests changed the freezes during all ${maxTries} attempts`,
+      wrong: `all ${maxTries} attempts conflicted with other requests that were changing the freezes`,
       state: 'Nothing changed.',
       next: say`Run ${suggest('/vault status')} to see the current freezes, then try again.`,
     });

@@ -28,12 +28,12 @@ const Claimed = z.object({ freezes: z.array(z.unknown()) });
 /** One line for each freeze, marked as unverified. */
 export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly string[] {
   const freezes = Claimed.safeParse(readContent()).data?.freezes;
-  if (freezes === undefined) return ['The record contained no list of freezes.'];
+  if (freezes === undefined) return ['The record didn’t contain a list of freezes.'];
   if (freezes.length === 0) return ['The freeze record was empty, but its signature couldn’t be verified.'];
   const lines = freezes.slice(0, maxShown).map((each) => {
     const freeze = ClaimedFreeze.safeParse(each).data;
     return freeze === undefined
-      ? 'Unverified: an entry that can’t be read.'
+      ? 'Unverified: this entry can’t be read.'
       : `Unverified: ${freeze.by.name} froze ${freeze.scope} at ${freeze.since}: ${quoted(freeze.reason)}.`;
   });
   return freezes.length > maxShown ? [...lines, `And ${freezes.length - maxShown} more.`] : lines;

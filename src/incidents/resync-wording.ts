@@ -24,7 +24,8 @@ export function describeResyncResult({ total, live, since, endedAt = since }: Re
 export function describeResyncProgress({ total, live, stores }: Resync): string {
   if (stores !== undefined)
     return `External Secrets hasn’t reconnected yet, which can take a few minutes: ${stores}. No action is needed.`;
-  if (total === 0) return 'Checking for ExternalSecrets that failed during the outage, to resync them.';
+  if (total === 0)
+    return 'Checking whether any ExternalSecrets failed during the outage and need to be resynced.';
   return `Resyncing after the outage: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
 }
 

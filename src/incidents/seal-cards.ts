@@ -114,7 +114,7 @@ function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
   if (spare < 0) return 'Vault is still serving secrets.';
   return spare === 0
     ? 'Vault is still serving secrets, but can’t tolerate another node failure.'
-    : `Vault is still serving secrets, and can tolerate the loss of ${spare} more.`;
+    : `Vault is still serving secrets, and can tolerate the loss of ${spare} more of its nodes.`;
 }
 
 /** Says who has to do what first, with the exact command. */

@@ -147,7 +147,7 @@ export function askLocation<Choice>(
   const list = described.map(([path, remark], index) => `  ${index + 1}. ${path} (${remark})`);
   return prompt.ask<Choice>({
     key: 'location',
-    ask: 'Which location should the bot use?',
+    ask: 'Where should the bot’s manifests go?',
     hint: ['Enter a number or a path:', ...list].join('\n'),
     required: `the location is unclear. Choose one of: ${paths.join(', ')}`,
     read: (typed) => {
@@ -173,6 +173,6 @@ function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError
     doing: 'looking for a place for the bot in this repository',
     wrong: reasons || 'every directory that Flux applies belongs to another app',
     state: 'Nothing was written.',
-    next: 'Add a Flux Kustomization named apps for a new directory, without targetNamespace. When Flux has applied it, run init again.',
+    next: 'Add a Flux Kustomization named apps that applies a new directory and doesn’t set targetNamespace. When Flux has applied it, run init again.',
   });
 }

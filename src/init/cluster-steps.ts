@@ -36,7 +36,7 @@ export function clusterSteps(
     `Copy the ServiceAccount token to the bot’s cluster. Replace ${name} and ${local} after --context if your kubeconfig contexts have other names. Never commit the token unencrypted.\n${copy}`,
     ...(isListed ? [] : [configurationStep(cluster, local, bot)]),
     `If ${name} has its own Vault, add it to \`vaults\`. If it reaches the same Vault at another URL, add that URL to vault.knownAs.`,
-    `Add \`clusters: [${name}, ${local}]\` to each grant that should cover both clusters. A grant without \`clusters\` covers only the bot’s own.`,
+    `Add \`clusters: [${name}, ${local}]\` to each grant that should cover both clusters. A grant without \`clusters\` covers only the bot’s own cluster.`,
     'Deploy the new configuration, then run /vault doctor in Slack.',
   ];
 }

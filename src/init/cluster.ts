@@ -56,7 +56,7 @@ function chooseInstallation(found: readonly Installation[]): Installation | unde
   if (listing !== undefined && more.length === 0) return listing;
   throw invalid(
     `this repository installs several bots: ${found.map(({ path }) => path).join(', ')}`,
-    'Add `clusters: [{ name: NAME, local: true }]` to the configuration of the one that should manage the clusters.',
+    'Add `clusters: [{ name: NAME, local: true }]` to the configuration of the bot that should manage the clusters.',
   );
 }
 

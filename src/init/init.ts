@@ -187,7 +187,7 @@ async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Pro
   const { survey } = context;
   if (!isClusterReachable(survey) || (survey.isDeployerUnknown === true && site.unit === undefined)) {
     return [
-      `Check that ${site.deployer} applies ${site.path}. init can check this if your kubeconfig can list ${site.deployer} resources.`,
+      `Check that ${site.deployer} applies ${site.path}. The init command can check this for you if you have permission to list ${site.deployer} resources.`,
     ];
   }
   const problem = await findSiteProblem(context, site, plan);

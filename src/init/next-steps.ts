@@ -44,7 +44,7 @@ function missingSettings(outcome: Outcome): readonly string[] {
   const isUnpinned = chart.image !== undefined && chart.revision === undefined;
   const missing = [
     !hasTokens &&
-      `Run init again and provide the tokens for the Secret ${tokensSecretName}. The bot can’t start without it. Without SOPS, let init create it in the cluster (createSecret: true in an answers file).`,
+      `Run init again and provide the tokens for the Secret ${tokensSecretName}. The bot can’t start without it. If you don’t use SOPS, let init create the Secret in the cluster (createSecret: true in an answers file).`,
     lacksGitToken &&
       `Add the Git credentials to the Secret ${tokensSecretName}, or remove \`git\` from the configuration.`,
     configuration?.grants.length === 0 &&
@@ -75,7 +75,7 @@ function missingReplicas({ configuration, plan: { values } }: Outcome): readonly
 function missingPaths({ lacksPaths, configuration }: Outcome): readonly string[] {
   return lacksPaths && configuration?.git !== undefined
     ? [
-        'Optional: set gitops.paths to a deployed directory for new secrets. No common directory was found for your apps. See docs/repository-layout.md.',
+        'Optional: set gitops.paths to choose where the files for new secrets go. Use a directory that is deployed to the cluster. No common directory was found for your apps. See docs/repository-layout.md.',
       ]
     : [];
 }

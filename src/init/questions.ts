@@ -60,7 +60,7 @@ export function askVaultAddress(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
     key: 'vault',
     ask: 'What is the in-cluster URL of Vault or OpenBao?',
-    hint: 'The URL of its Service, with namespace and port. You can copy it from your ClusterSecretStore.',
+    hint: 'Enter the URL of the Service, including the namespace and port. You can copy it from your ClusterSecretStore.',
     default: 'http://vault.security.svc:8200',
     read: (typed) => {
       const url = trimEndSlashes(withoutVaultUiPath(typed));
@@ -284,7 +284,7 @@ export function askLogins(
   return prompt.ask<readonly GitLogin[]>({
     key: 'gitAccounts',
     ask: `What are the admins’ usernames on ${new URL(address).hostname}? Use this order: ${people.map(({ name }) => name).join(', ')}`,
-    hint: 'Separate them with commas. The bot uses them to check that someone other than the requester approved a pull request. Press Enter to add them later.',
+    hint: 'Separate the usernames with commas. The bot uses them to check that someone other than the requester approved a pull request. Press Enter to add them later.',
     default: '',
     read: (typed) => {
       const names = typed.split(',').map((name) => name.trim().replace(/^@/, ''));
@@ -333,7 +333,7 @@ export function askChartRevision(prompt: Prompt, known: string | undefined): Pro
   return prompt.ask<string | undefined>({
     key: 'chartRevision',
     ask: 'Which commit or tag did you build the image from?',
-    hint: 'The chart is pinned to it, so it must exist in that repository. To get the commit, run `git rev-parse HEAD` in your clone of Chatelaine.',
+    hint: 'The chart will be pinned to this commit or tag, which must exist in the chart’s repository. To get the commit, run `git rev-parse HEAD` in your clone of Chatelaine.',
     default: known ?? '',
     read: (typed) => {
       if (typed === '') return { answer: undefined };

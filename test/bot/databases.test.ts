@@ -319,7 +319,7 @@ test('is refused where the server took it when it was new', async () => {
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/wiki')).text;
   await vi.waitFor(async () => expect(await uses()).toContain('StatefulSet home/wiki-postgres'), 10_000);
   expect((await ask(world, '/secret rotate home/wiki password')).text).toContain(
-    'Change it in the database first, then enter it: /secret set home/wiki password',
+    'Change it in the database first, then enter the new value: /secret set home/wiki password',
   );
 });
 
@@ -525,7 +525,7 @@ describe('of a user that Vault makes at each read', () => {
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
     expect(uses.text).toContain('A rotation would restart Deployment home/reports.');
-    expect(uses.text).toContain('Vault creates a dedicated user for it at database/creds/reports.');
+    expect(uses.text).toContain('Vault creates a dedicated user for this secret at database/creds/reports.');
   });
 
   test('is another one after a rotation, and the old one outlives the restart', async () => {

@@ -285,7 +285,7 @@ describe('without the admission policy', () => {
         loose.kubernetes.objects('ExternalSecret').map(({ metadata }) => metadata),
       );
       const uses = await ask(loose, '/secret uses media/loose');
-      expect(uses.text).toContain('A rotation would restart nothing.');
+      expect(uses.text).toContain('A rotation wouldn’t restart any workloads.');
       const card = await ask(loose, '/secret rotate media/loose');
       expect(card.state).toBe('warning');
       for (const words of [

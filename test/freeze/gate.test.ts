@@ -358,7 +358,7 @@ describe('an operation that nobody started', () => {
     expect(world.versions).toHaveLength(7);
     const [card] = world.lastCards();
     expect(wordsOf(card)).toContain('was not rotated');
-    expect(wordsOf(card)).toMatch(/No bot pod was available to start it for 1 h 1 min/);
+    expect(wordsOf(card)).toMatch(/It waited 1 h 1 min because no bot pod was available to start it/);
   });
 
   it.each([

@@ -138,7 +138,7 @@ describe('a slash command', () => {
     const { slack, bot, dispatcher } = await startBot();
     dropSocketsOnceKept({ slack, bot, dispatcher });
     void slack.say({ ...robin, text: '/secret rotate media/jellyfin' });
-    await expect.poll(() => JSON.stringify(slack.history)).toContain('couldn’t acknowledge the request');
+    await expect.poll(() => JSON.stringify(slack.history)).toContain('couldn’t respond to Slack in time');
     expect(dispatcher.requests).toEqual([]);
   });
 

@@ -165,7 +165,7 @@ async function inspectProtection(
           findings.warning(
             `the bot can push directly to ${gitHost.base}`,
             gitHost.repository,
-            `The bot only needs to open pull requests. Protect ${gitHost.base} under “Branches” in the repository settings, and leave the bot out of the users who can push.`,
+            `The bot only needs to open pull requests. Protect ${gitHost.base} under “Branches” in the repository settings, and don’t allow the bot to push to that branch.`,
           ),
         ]
       : []),
@@ -174,7 +174,7 @@ async function inspectProtection(
           findings.warning(
             `${approvalContext} is a required check on ${gitHost.base}, which blocks all pull requests except the bot’s`,
             `required: ${listSome(requiredChecks)}`,
-            'Remove it from the required checks. The bot checks the approval itself before it acts.',
+            'Remove it from the required checks. The bot verifies approvals itself before it changes Vault.',
           ),
         ]
       : []),

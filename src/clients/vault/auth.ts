@@ -151,7 +151,7 @@ function refusedLogin(
   if (status === 403) {
     return loginError(
       `Vault rejected the bot’s ServiceAccount, or can’t verify it with the API server (${how})`,
-      'Compare the role’s namespace, name and audience with the pod’s, then check manifests/vault/token-reviewer.yaml.',
+      'Check that the Vault role matches the namespace, name and token audience of the bot’s ServiceAccount. Then check manifests/vault/token-reviewer.yaml.',
       status,
     );
   }

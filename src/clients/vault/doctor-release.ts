@@ -26,7 +26,7 @@ export function checkRelease(replicas: readonly Replica[]): readonly Finding[] {
   const versions = [...new Set(reachable.map(({ version = '' }) => parseVersion(version)))];
   const known = versions.filter((version) => version !== undefined);
   if (product === undefined || known.length < versions.length) {
-    const fix = 'Compare the server’s version with its security advisories.';
+    const fix = 'Look up the server’s version, and check whether any security advisories apply to it.';
     return [
       findings.unknown(
         'whether the server has known vulnerabilities',

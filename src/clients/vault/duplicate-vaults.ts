@@ -67,7 +67,7 @@ export class DuplicateVaults {
       doing: `connecting to Vault ${name}`,
       wrong: `${name} and ${same.name} are the same Vault, so ${name} isn’t used`,
       state: 'Nothing changed.',
-      next: `Remove ${name} from \`vaults\`, list ${same.name} for its clusters, and add its URL to the \`knownAs\` of ${same.name}.`,
+      next: `Remove ${name} from \`vaults\`, and add its URL to the \`knownAs\` list of ${same.name}. In \`clusters\`, replace ${name} with ${same.name}.`,
     });
   }
 

@@ -85,7 +85,8 @@ function checkRepository(
   { repository }: ArgoCheckOptions,
 ): readonly Finding[] {
   if (applications.length === 0) {
-    const fix = 'If one of them does, set its destination to the server https://kubernetes.default.svc.';
+    const fix =
+      'If an Application does deploy to this cluster, set its destination server to https://kubernetes.default.svc.';
     return [
       findings.warning(
         'no Application appears to deploy to this cluster',
@@ -108,7 +109,7 @@ function checkRepository(
     findings.warning(
       `some Applications don’t track the branch ${branch}, so the bot can’t change their secrets in Git`,
       listSome(pinned),
-      `Set their targetRevision to ${branch}, or make those changes in your own pull requests.`,
+      `Set their targetRevision to ${branch}, or open pull requests for those secrets yourself.`,
     ),
   ];
 }

@@ -22,7 +22,7 @@ const rotation = 'secret rotate media/sonarr token --location vault-only';
 test('uses lists what Flux fills the value into, and what it would do', async () => {
   expect(shownText(await withFlux(apps, release).ask('secret uses media/sonarr'))).toMatchInlineSnapshot(`
     "· Kustomization media/apps and HelmRelease media/sonarr use media/sonarr
-      A rotation would restart nothing.
+      A rotation wouldn’t restart any workloads.
       Flux would reconcile Kustomization media/apps and HelmRelease media/sonarr.
       Kustomization media/apps (substituteFrom): Flux would be asked to reconcile it
       HelmRelease media/sonarr (valuesFrom): Flux would reconcile it automatically
@@ -90,7 +90,7 @@ test('a HelmRelease that Flux upgrades in its own time keeps the card from sayin
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
       v8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
-      To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade it as soon as the Secret changes.
+      To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade the release as soon as the Secret changes.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       – HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h

@@ -260,7 +260,7 @@ describe('secret lease', () => {
     await until('the channel is warned', isWarned);
     expect(stable(shown(house))).toMatchInlineSnapshot(`
       "▲ @kim may still have access to database/readonly   asked by @kim
-        The access has expired, but Vault hasn’t confirmed that it was revoked. Vault revokes it as soon as it is unsealed and can reach the database.
+        The access has expired, but Vault hasn’t confirmed that it was revoked. As soon as Vault is unsealed and can reach the database, it revokes the access.
         If that doesn’t happen, a Vault admin can run bao lease revoke auth/lease/database/readonly/login/h0
         Reason   invoices
         Vault status: /vault status
@@ -280,7 +280,7 @@ describe('secret lease', () => {
     house.vault.fails.set('accessTicket', fault('vault-denied', 'the policy lacks it'));
     const card = await ended;
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('Vault revokes it automatically 30 min after the login');
+    expect(shownText(card)).toContain('Vault revokes the access automatically 30 min after the login');
   });
 
   test.each([

@@ -39,7 +39,7 @@ describe('secret uses', () => {
     expect(shownText(await openHouse().ask('secret uses media/jellyfin api-kye'))).toMatchInlineSnapshot(`
       "· No ExternalSecret reads api-kye in media/jellyfin
         Check the key name. Available keys: /secret status media/jellyfin
-        A rotation would restart nothing.
+        A rotation wouldn’t restart any workloads.
         Path: kv/media/jellyfin
         Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
         Status: /secret status media/jellyfin

@@ -62,7 +62,7 @@ describe('vault unseal', () => {
     );
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 can’t be reached
-        It may be sealed, but that can’t be checked until it responds.
+        The node may be sealed. Chatelaine can’t check until the node responds.
         vault-0 is active.
         vault-1 can’t be reached: it refused the connection.
         Check again: /vault unseal

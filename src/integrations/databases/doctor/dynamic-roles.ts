@@ -119,7 +119,8 @@ function unknownTokenLifetime(logins: readonly Login[]): Finding {
 function fixTokenLifetime(logins: readonly Login[]): Text {
   const first = logins.find(({ through }) => through.auth !== undefined);
   const { auth } = first?.through ?? {};
-  if (auth === undefined) return 'Each generator’s token must outlive the refresh interval plus a restart.';
+  if (auth === undefined)
+    return 'Each generator’s token must stay valid for longer than the refresh interval plus the time needed to restart the workloads.';
   const hours = Math.ceil((2 * (refreshMs(first?.reader) ?? 0)) / 3_600_000);
   return [
     'Ask a Vault admin to run ',

@@ -7,6 +7,7 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { categories } from '../../src/proposals/manifests/manifests.ts';
 import { planRemoval } from '../../src/proposals/plan-removal.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
+import { withSharingClusters } from '../../src/proposals/shared-files.ts';
 import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.ts';
 import { previewCard } from './remove-cards.ts';
 
@@ -57,7 +58,10 @@ export const remove = defineCommand({
       target: targetOfChange(context, request),
       reason,
     });
-    if (!confirm) return { card: previewCard(removal, request) };
+    if (!confirm) {
+      const state = await withSharingClusters(context, removal.state);
+      return { card: previewCard({ ...removal, state }, request) };
+    }
     const operationCard = await startProposal(context, removal.state);
     return { operationCard };
   },

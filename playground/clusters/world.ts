@@ -5,6 +5,7 @@ import { stringify } from 'yaml';
 import { clusterDigest } from '../../src/core/cluster-digest.ts';
 import { grants } from '../configuration.ts';
 import { gitHostSeed, otherClusterFiles } from '../git-host/seed.ts';
+import { homelabs } from '../homelabs.ts';
 import type { Manifest } from '../kubernetes/api/kube-object.ts';
 import type { VaultSeed } from '../vault/seed.ts';
 import { homelab } from '../vault/seed.ts';
@@ -106,7 +107,10 @@ function seedsOf(names: readonly string[], options: ClustersOptions): WorldOptio
   });
   const mounts = shape === 'mount-per-cluster' ? names : [];
   return {
-    gitSeed: { ...gitHostSeed, files: { ...gitHostSeed.files, ...Object.fromEntries(files) } },
+    gitSeed: {
+      ...gitHostSeed,
+      files: { ...homelabs[options.deployer ?? 'flux'].files(), ...Object.fromEntries(files) },
+    },
     vaultSeed:
       shape === 'shared-vault'
         ? verifiedIn([...names, 'production'], [...vaultSeed, previewSecret])

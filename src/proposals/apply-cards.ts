@@ -121,9 +121,10 @@ function liveCard(state: ApplyState): Card {
   const outcome = `${changedSubject(progress)} ${verbFor(progress, 'is', 'are')} ${outcomes[change]}`;
   return proposalCard(progress, {
     state: cardStateOf(verdictOf(applyInventory(state))),
-    title: `${outcome}${missing.length === 0 ? '' : `, but ${plural(missing.length, 'a value is', 'values are')} missing`}`,
+    title: `${outcome}${caveatOf(state)}`,
     lines: [
       ...(shown === undefined || shown === written ? [] : [describeStep(shown)]),
+      ...unverifiedClusters(progress).map(describeStep),
       ...unconfirmedWriteLines(progress),
       ...missingValueLines(state),
       ...usageLines(state),
@@ -131,6 +132,17 @@ function liveCard(state: ApplyState): Card {
     ],
     actions: missing.length === 0 ? actionsOf(progress) : [setValuesAction(progress, missing)],
   });
+}
+
+function unverifiedClusters({
+  otherClusters = [],
+}: ProposalProgress): NonNullable<ProposalProgress['otherClusters']> {
+  return otherClusters.filter(({ state }) => state !== 'done');
+}
+
+function caveatOf({ progress, missing = [] }: ApplyState): string {
+  if (missing.length > 0) return `, but ${plural(missing.length, 'a value is', 'values are')} missing`;
+  return unverifiedClusters(progress).length === 0 ? '' : ', but not verified in every cluster';
 }
 
 function unconfirmedWriteLines({ written, where, target }: ProposalProgress): readonly Text[] {

@@ -13,12 +13,13 @@ const holderStates: Readonly<Record<StepProgress['state'], HolderState>> = {
 };
 
 export function applyInventory({ progress, missing = [] }: ApplyState): Inventory {
-  const { target, where = 'Vault', file, written, deleted, applied, live } = progress;
+  const { target, where = 'Vault', file, written, deleted, applied, live, otherClusters = [] } = progress;
   const parts = [
     [where, written],
     [where, deleted],
     [file, applied],
     [target, live ?? { state: 'waiting', words: '' }],
+    ...otherClusters.map((step) => [`${file} in another cluster`, step] as const),
   ] as const;
   return [
     ...parts.flatMap(

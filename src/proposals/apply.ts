@@ -20,6 +20,7 @@ import type { ProposalContext, ProposalServices } from './services.ts';
 import { requireProposalServices, servicesInView } from './services.ts';
 import { softDelete } from './soft-delete.ts';
 import { waitForObject } from './verify-live.ts';
+import { verifyInOtherClusters } from './verify-shared.ts';
 import { recordApproved, writeApproved } from './write-values.ts';
 
 export const applyType = { kind: 'apply', state: ApplyState };
@@ -46,7 +47,13 @@ export function applyOperation({ random, gitops }: ApplyOptions): Operation {
       { name: 'write', run: (context) => writeApproved(context, random) },
       { name: 'record', run: recordApproved },
       { name: 'apply', run: deployCommit },
-      { name: 'see', run: waitForObject },
+      {
+        name: 'see',
+        async run(context) {
+          await waitForObject(context);
+          await verifyInOtherClusters(context, gitops);
+        },
+      },
       { name: 'end', run: (context) => finishInVault(context, gitops) },
     ],
   });
@@ -78,6 +85,7 @@ async function finishInVault(
 function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
+  if (progress.otherClusters?.some((each) => each.state !== 'done') === true) return false;
   return progress.change === 'new' || secretSync.readersOf(path).length <= readers.length;
 }
 

@@ -65,7 +65,6 @@ export interface BootstrapValueOptions extends Omit<PlanningContext, 'actor' | '
  * values before it starts the proposal.
  */
 export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHandler {
-  const { operations, gitops } = options;
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
     const asked = parseStored(NewSecretRequest, request.state);
@@ -77,7 +76,7 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
       request,
     };
     return startProposal(
-      { operations, actor, requestId, replyTo, gitops },
+      { ...options, actor, requestId, replyTo, call },
       state,
       writeOperationId(request),
     ).then((card) => outcomeOf(card, answered), refusedOutcome);

@@ -117,6 +117,7 @@ function stepsAfterApproval(progress: ProposalProgress): readonly (StepProgress 
     written,
     applied ?? waitingStep('apply to the cluster'),
     live ?? waitingStep(change === 'remove' ? 'verify the removal' : `verify ${target} in the cluster`),
+    ...(progress.otherClusters ?? []),
     deleted,
   ];
 }

@@ -1,5 +1,6 @@
 /** Plans a pull request that removes a secret, or some of its keys. */
 
+import { clusterOf } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
@@ -54,8 +55,10 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     throw refused(`nothing in Git would change. ${filePlan.notes.join(' ')}`.trim());
   // If only some keys are removed, the path's other keys are still in use.
   const isWhole = request.properties.length === 0;
+  const readingClusters = otherClustersReading(context, request, ownPath);
+  const isOwn = request.properties.length + readingClusters.length === 0;
   const path =
-    ownPath !== undefined && isWhole && (await isReadInGit(base.snapshot, filePlan, ownPath))
+    ownPath !== undefined && isOwn && (await isReadInGit(base.snapshot, filePlan, ownPath))
       ? ownPath
       : undefined;
   await assertCanDelete(base.snapshot, vault.mount, path);
@@ -67,7 +70,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     notes: [
       ...filePlan.notes,
       ...workloadNotes(users, filePlan),
-      ...vaultNotes(request, isWhole ? path : ownPath),
+      ...vaultNotes(request, isWhole ? path : ownPath, readingClusters),
     ],
   };
   const { category, reason } = request;
@@ -106,6 +109,16 @@ async function assertCanDelete(
     state: 'Nothing changed.',
     next: `Remove the manifest in your own pull request. Once nothing refers to ${where}, delete it in Vault yourself.`,
   });
+}
+
+/** The path is checked again in every cluster before it is deleted. */
+function otherClustersReading(
+  { secretSync }: RequestContext,
+  { properties }: RemovalRequest,
+  path: VaultPath | undefined,
+): readonly string[] {
+  const readers = path === undefined || properties.length > 0 ? [] : secretSync.readersOf(path);
+  return [...new Set(readers.flatMap(({ namespace }) => clusterOf(namespace) ?? []))];
 }
 
 interface ParsedRequest {
@@ -200,7 +213,10 @@ function workloadNotes(workloads: readonly Workload[], { object }: Plan): readon
 function vaultNotes(
   { properties, category }: RemovalRequest,
   ownPath: VaultPath | undefined,
+  readingClusters: readonly string[],
 ): readonly string[] {
+  if (readingClusters.length > 0)
+    return [`The values stay in Vault, because they are also read in ${readingClusters.join(', ')}.`];
   if (kindByCategory[category] !== 'ExternalSecret') return [];
   if (properties.length > 0)
     return [

@@ -1,5 +1,6 @@
 /** Works out what a proposal affects, for freezes and permission checks. */
 
+import { inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { namespaceOf } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { ProposalRecord } from './proposal.ts';
@@ -10,10 +11,14 @@ export function touchedByProposal({
   object,
   path,
 }: Pick<ProposalRecord, 'progress' | 'object' | 'path'>): readonly string[] {
-  const { target, database } = progress;
+  const { target, database, sharedWith = [] } = progress;
   return [
     target,
     object.namespace,
+    ...sharedWith.flatMap((each) => [
+      inCluster(each, withoutCluster(target)),
+      inCluster(each, object.namespace),
+    ]),
     ...(path === undefined ? [] : [path]),
     ...(database === undefined ? [] : [database, namespaceOf(database)]),
   ];

@@ -9,7 +9,15 @@
 import { z } from 'zod';
 import { errorCodes } from '../core/errors.ts';
 import { BranchName, RepoPath } from '../core/git-names.ts';
-import { CommitId, Namespace, PropertyName, ResourceName, StoredActor, VaultPath } from '../core/names.ts';
+import {
+  ClusterName,
+  CommitId,
+  Namespace,
+  PropertyName,
+  ResourceName,
+  StoredActor,
+  VaultPath,
+} from '../core/names.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
@@ -79,6 +87,10 @@ export const ProposalProgress = z.strictObject({
   merged: StepProgress.optional(),
   applied: StepProgress.optional(),
   live: StepProgress.optional(),
+  /** The other clusters that were found to apply the same file when the change was planned. */
+  sharedWith: z.array(ClusterName).optional(),
+  /** The outcome in each other cluster that applies the file, or may apply it. */
+  otherClusters: z.array(StepProgress).optional(),
   /** The outcome of deleting the Vault path after a removal. */
   deleted: StepProgress.optional(),
 });

@@ -17,18 +17,22 @@ import { lastingCard, proposeCard } from './propose-cards.ts';
 import { assertNotProposed } from './repository.ts';
 import type { ProposalContext, ProposalServices } from './services.ts';
 import { requireGitHost, requireProposalServices } from './services.ts';
+import type { SharingContext } from './shared-files.ts';
+import { withSharingClusters } from './shared-files.ts';
 
 const proposeType = { kind: 'propose', state: ProposeState };
 
-type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
+type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo'> &
+  SharingContext;
 
 /** Returns the final card, or undefined if another bot pod is handling the same request. */
-export function startProposal(
+export async function startProposal(
   request: ProposeRequest,
-  planned: ProposeState,
+  plan: ProposeState,
   id: string = request.requestId,
 ): Promise<Card | undefined> {
   const { actor } = request;
+  const planned = await withSharingClusters(request, plan);
   const approvers = findApprovers(requireProposalServices(request.gitops), actor);
   const state = { ...planned, progress: { ...planned.progress, approvers } };
   const locks = [{ key: `git/${state.object.path}`, what: `proposing ${state.progress.target}` }];

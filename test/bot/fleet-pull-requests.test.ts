@@ -1,4 +1,5 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
+import { argoCdConfiguration, grants } from '../../playground/configuration.ts';
 import { people } from '../../playground/slack/seed.ts';
 import type { FleetWorld, FleetWorldOptions, MockCluster } from '../support/fleet-world.ts';
 import { startFleetWorld } from '../support/fleet-world.ts';
@@ -20,14 +21,15 @@ function shown(title: RegExp): Promise<string> {
       .find((each) => title.test(each?.text ?? ''));
     return found && JSON.stringify(found);
   };
-  return world.slack.until(find, String(title), 40_000);
+  return world.slack.until(find, String(title), 20_000);
 }
 
 /** Returns the number of the pull request. */
 async function propose(line: string): Promise<number> {
+  const before = world.gitHost.pulls().length;
   const { text } = await world.say(line, people.requester);
-  expect(text).toContain('waiting for approval');
-  return Number(/Open pull request #(\d+)/.exec(text)?.[1]);
+  await expect.poll(() => world.gitHost.pulls().length, { timeout: 10_000, message: text }).toBe(before + 1);
+  return world.gitHost.pulls()[0].number;
 }
 
 async function approveAndMerge(number: number): Promise<void> {
@@ -88,4 +90,131 @@ test('writes nothing for a cluster that was removed from the configuration', asy
   expect(stored(world.production, 'media/ombi')).toBeUndefined();
   await world.restart({ clusters: world.clusterEntries });
   await shown(/staging:media\/ombi is applied/);
+});
+
+test('a typed value goes to the Vault of its cluster, and other commands name that cluster', async () => {
+  await open({ shape: 'vault-per-cluster' });
+  await approveAndMerge(await propose('/secret new staging:media/ombi token --kind typed'));
+  expect(await shown(/Now enter token for staging:media\/ombi/)).toContain(
+    'secret set staging:media/ombi token',
+  );
+  expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
+  expect((await world.say('/secret activity')).text).toContain('proposed token in staging:media/ombi');
+  world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');
+  await shown(/staging:media\/ombi is applied\./);
+});
+
+test('never overwrites values that another cluster reads', async () => {
+  await open();
+  expect((await ask(world, '/secret new production:media/preview api-key')).text).toContain(
+    'already exists in Vault',
+  );
+  const [first, second] = [
+    await propose('/secret new staging:media/ombi token'),
+    await propose('/secret new production:media/ombi token'),
+  ];
+  await approveAndMerge(first);
+  await shown(/staging:media\/ombi is applied/);
+  await approveAndMerge(second);
+  await shown(/production:media\/ombi is merged, but not in effect/);
+  expect(stored(world.production, 'media/ombi')?.version).toBe(1);
+});
+
+describe('a removal', () => {
+  test('keeps a path that another cluster reads, and drops warnings meant for before the merge', async () => {
+    await open();
+    const { text } = await ask(world, '/secret remove production:media/radarr');
+    expect(text).toContain('Before you merge');
+    await approveAndMerge(await propose('/secret remove production:media/radarr --confirm'));
+    const card = await shown(/production:media\/radarr is removed/);
+    expect(card).toContain('also read in staging');
+    expect(card).not.toContain('Before you merge');
+    expect(stored(world.staging, 'radarr')?.data).toHaveProperty('RADARR_API_KEY');
+  });
+
+  test('keeps a path while another cluster is unreachable', async () => {
+    await open();
+    const number = await propose('/secret remove media/tautulli --confirm');
+    world.staging.link.cut('refused');
+    await approveAndMerge(number);
+    expect(await shown(/production:media\/tautulli is removed, but/)).toMatch(
+      /kept kv\/media\/tautulli in Vault: [^"]*staging/i,
+    );
+    expect(stored(world.production, 'media/tautulli')?.data).toBeDefined();
+  });
+
+  test('deletes the path in the Vault of its cluster', async () => {
+    await open({ shape: 'vault-per-cluster' });
+    await approveAndMerge(await propose('/secret remove media/preview --confirm'));
+    expect(await shown(/staging:media\/preview is removed/)).toContain('Vault deleted kv/media/preview');
+    expect((await world.say('/secret activity')).text).toContain('removed staging:media/preview');
+  });
+});
+
+describe('a directory that both clusters apply', () => {
+  const source = { kind: 'GitRepository', name: 'flux-system' };
+  const remoteObjects = [
+    {
+      apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+      kind: 'Kustomization',
+      metadata: { name: 'plex', namespace: 'flux-system' },
+      spec: {
+        interval: '1h',
+        path: './kubernetes/apps/media/plex/app',
+        prune: true,
+        sourceRef: source,
+        targetNamespace: 'media',
+      },
+    },
+  ];
+  const command = '/secret new production:media/plex EXTRA_KEY';
+
+  function fetchInStaging(): void {
+    const { kubernetes } = world.staging;
+    const { metadata, ...rest } = kubernetes.object(source.kind, 'flux-system', source.name);
+    kubernetes.put({
+      ...rest,
+      metadata: { ...metadata, annotations: { 'reconcile.fluxcd.io/requestedAt': 'now' } },
+    });
+  }
+
+  test('is verified in both', async () => {
+    await open({ remoteObjects, limits: { syncSeconds: 60 } });
+    const number = await propose(command);
+    expect(world.gitHost.pulls()[0]?.body).toContain('also affects cluster staging');
+    await approveAndMerge(number);
+    await shown(/now applying/);
+    await expect.poll(() => stored(world.production, 'media/plex')?.data).toHaveProperty('EXTRA_KEY');
+    fetchInStaging();
+    await shown(/production:media\/plex is applied\./);
+  });
+
+  test.each([
+    ['shared-vault', 'hasn’t been seen there yet'],
+    ['vault-per-cluster', 'secret new staging:media/plex EXTRA_KEY'],
+  ] as const)('is reported as not verified in the other cluster (%s)', async (shape, advice) => {
+    await open({ shape, remoteObjects, limits: { syncSeconds: 3 } });
+    await approveAndMerge(await propose(command));
+    expect(await shown(/is applied, but not verified in every cluster/)).toContain(advice);
+  });
+
+  test('needs the permission in both, and stops at a freeze in either', async () => {
+    const [admins, ...others] = grants;
+    await open({ remoteObjects, configuration: { grants: [{ ...admins, clusters: ['*'] }, ...others] } });
+    for (const line of [command, '/secret new staging:media/ombi token'])
+      expect((await world.say(line, people.requester)).text).toMatch(/permission/);
+    await world.say('/secret freeze staging:media --reason moving');
+    for (const line of [command, '/secret new staging:media/ombi token'])
+      expect((await ask(world, line)).text).toContain('frozen');
+    await propose('/secret new production:media/ombi token');
+  });
+});
+
+test('follows Argo CD in one cluster, while Flux deploys the other', async () => {
+  const configuration = { gitops: argoCdConfiguration.gitops };
+  await open({ deployer: 'argocd', configuration });
+  await approveAndMerge(await propose('/secret new production:media/ombi token'));
+  expect(await shown(/production:media\/ombi is applied\./)).toContain('Argo CD applied');
+  await approveAndMerge(await propose('/secret new staging:media/wizarr token'));
+  expect(await shown(/staging:media\/wizarr is applied\./)).toContain('Flux applied');
 });

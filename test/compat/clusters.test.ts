@@ -94,6 +94,20 @@ describe.each(frozenShapes)('%s', (shape: FleetShape) => {
         await expect.poll(value, patiently).toBe('entered-later');
       });
 
+      test('a pull request keeps its cluster', async () => {
+        const installation = await restore(Object.values(sample().leases));
+        const proposals = Object.values(sample().leases).filter((lease) => roleOf(lease) === 'proposal');
+        expect(proposals.map(recordOf)).toEqual(
+          expect.arrayContaining(
+            ['staging', 'production'].map((focus) =>
+              expect.objectContaining({ view: expect.objectContaining({ focus }) }),
+            ),
+          ),
+        );
+        await installation.run('/secret activity --since 3650d');
+        expect(JSON.stringify(installation.messages())).toContain('staging:media/ombi');
+      });
+
       test('a freeze in one cluster still applies only there', async () => {
         const installation = await restore(Object.values(sample().leases));
         expect((await installation.run('/secret rotate staging:media/radarr')).errorCode).toBe('frozen');

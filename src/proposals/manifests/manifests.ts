@@ -82,7 +82,10 @@ export interface Manifests {
    * a Secret, also searches the manually applied bootstrap files, and `namespace/name.sops.yaml` for an encrypted
    * file that isn't a Kubernetes object.
    */
-  find(snapshot: RepositorySnapshot, name: ManifestName): Promise<FoundManifest | undefined>;
+  find(
+    snapshot: RepositorySnapshot,
+    name: ManifestName & { readonly path?: string },
+  ): Promise<FoundManifest | undefined>;
   /** Whether the new object's namespace is created by a manifest near its path, or by the unit that will apply it. */
   createsNamespace(snapshot: RepositorySnapshot, object: NewObject): Promise<boolean>;
   /**

@@ -4,12 +4,12 @@
  */
 import type { FleetShape } from '../../../playground/clusters/world.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
-import { ada, Installation } from './installation.ts';
+import { ada, Installation, robin } from './installation.ts';
 import { hasRecord, journalOf, roleOf } from './leases.ts';
 import { locksByOperation, recordLeases } from './observations.ts';
 import { listOperations } from './product.ts';
 import type { ClustersSample, SigningKeys } from './releases.ts';
-import { requestLink, runOrThrow } from './scenario.ts';
+import { mergeAndApply, requestLink, runOrThrow } from './scenario.ts';
 
 export const frozenShapes: readonly FleetShape[] = ['shared-vault', 'vault-per-cluster'];
 
@@ -24,6 +24,10 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     await run('/secret rotate staging:media/preview api-key');
     await run('/secret sync staging:media/jellyfin');
     await run('/secret sync media/jellyfin');
+    await runOrThrow(installation, '/secret new staging:media/ombi token', robin);
+    await runOrThrow(installation, '/secret new production:media/jellyseerr token', robin);
+    await runOrThrow(installation, '/secret new staging:media/wizarr token', robin);
+    await mergeAndApply(installation, 3);
     await run('/secret freeze staging:media/radarr --reason staging-is-moving');
     const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');

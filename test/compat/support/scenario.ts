@@ -114,7 +114,7 @@ function hasJournal(installation: Installation, kind: string, phase?: string): b
   return journalsOf(installation, kind, phase).length > 0;
 }
 
-async function mergeAndApply(installation: Installation, pullRequest: number): Promise<void> {
+export async function mergeAndApply(installation: Installation, pullRequest: number): Promise<void> {
   const applied = (): readonly string[] => journalsOf(installation, 'apply', 'closed');
   const before = applied();
   await installation.approveAndMerge(pullRequest);

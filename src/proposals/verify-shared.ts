@@ -1,0 +1,92 @@
+/** Verifies a merged proposal in the other clusters that apply its file, or reports it as unverified there. */
+
+import { inCluster, withoutCluster } from '../core/cluster-names.ts';
+import { commandExample } from '../core/message.ts';
+import type { ClusterName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { syncReaders } from '../delivery/sync-step.ts';
+import type { StepContext } from '../engine/operation.ts';
+import { mountOf } from '../ports/fleet.ts';
+import type { ApplyState, StepProgress } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
+import type { OtherCluster } from './shared-files.ts';
+import { askOtherClusters } from './shared-files.ts';
+import { waitForArrival } from './verify-live.ts';
+
+/** Asks the clusters again, because one may have been unreachable or added since the plan. Safe to repeat. */
+export async function verifyInOtherClusters(
+  context: StepContext<ApplyState>,
+  gitops: ProposalServices | undefined,
+): Promise<void> {
+  const { object, commit, progress } = context.state;
+  // Without a pull request, Git didn't change.
+  if (progress.proposal === undefined || progress.otherClusters !== undefined) return;
+  const others = await askOtherClusters({ ...context, gitops }, { object, commit });
+  const otherClusters: StepProgress[] = [];
+  for (const other of others) {
+    if (other.applies !== false || progress.sharedWith?.includes(other.name) === true)
+      otherClusters.push(await verifyIn(context, other));
+  }
+  if (otherClusters.length > 0)
+    await context.save({ progress: { ...context.state.progress, otherClusters } });
+}
+
+function unverified(cluster: ClusterName, why: string): StepProgress {
+  return { state: 'unsure', words: `not verified in cluster ${cluster}: ${why}`.slice(0, 500) };
+}
+
+async function verifyIn(
+  context: StepContext<ApplyState>,
+  { name, applies }: OtherCluster,
+): Promise<StepProgress> {
+  const { object, progress, sources } = context.state;
+  if (applies === 'unknown')
+    return unverified(name, `it can’t be reached, and may also apply ${object.path}`);
+  const target = inCluster(name, withoutCluster(progress.target));
+  const isSameMount = usesMount(context, name);
+  if (!isSameMount && sources.length > 0) {
+    const command = commandExample(`/secret new ${target} ${progress.properties.join(' ')}`);
+    return unverified(
+      name,
+      `it applies the same file, but uses another Vault. Create its own values with ${command}`,
+    );
+  }
+  // Permissions and freezes were only checked for the clusters that the plan found.
+  const canCheck = isSameMount && progress.sharedWith?.includes(name) === true && isCheckable(context.state);
+  return canCheck ? checkExternalSecret(context, name) : unverified(name, `it also applies ${object.path}`);
+}
+
+function usesMount({ fleet, view }: StepContext<ApplyState>, cluster: ClusterName): boolean {
+  return (
+    fleet !== undefined && view !== undefined && mountOf(fleet, view)?.clusters.includes(cluster) === true
+  );
+}
+
+function isCheckable({ object, progress: { live, database } }: ApplyState): boolean {
+  return object.kind === 'ExternalSecret' && database === undefined && live?.state === 'done';
+}
+
+/** The other cluster's deployer isn't triggered, so that it keeps its own schedule for rolling out changes. */
+async function checkExternalSecret(
+  context: StepContext<ApplyState>,
+  cluster: ClusterName,
+): Promise<StepProgress> {
+  const { state } = context;
+  const name = { namespace: inCluster(cluster, state.object.namespace), name: state.object.name };
+  const label = formatObjectName(name);
+  const there = { ...context, state: { ...state, object: { ...state.object, ...name } } };
+  const next = `After it applies the commit, check it with ${commandExample(`/secret status ${label}`)}`;
+  const arrival = await waitForArrival(there, context.within(state.syncMs));
+  if (arrival === 'late') return unverified(cluster, `the change hasn’t been seen there yet. ${next}`);
+  if (arrival === 'invisible')
+    return unverified(cluster, `${label} doesn’t show whether it has the change. ${next}`);
+  if (state.progress.change === 'remove') return { state: 'done', words: `the removal has reached ${label}` };
+  const isThere = (reader: ApplyState['readers'][number]): boolean => reader.namespace === name.namespace;
+  if (!state.readers.some(isThere))
+    await context.save({ readers: [...state.readers, { ...name, state: 'waiting' }] });
+  await syncReaders(context);
+  const reader = context.state.readers.find(isThere);
+  return reader?.state === 'live'
+    ? { state: 'done', words: `${label} has synced` }
+    : unverified(cluster, reader?.why ?? `${label} has not synced`);
+}

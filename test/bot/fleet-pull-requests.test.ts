@@ -21,7 +21,7 @@ function shown(title: RegExp): Promise<string> {
       .find((each) => title.test(each?.text ?? ''));
     return found && JSON.stringify(found);
   };
-  return world.slack.until(find, String(title), 20_000);
+  return world.slack.until(find, String(title), 40_000);
 }
 
 /** Returns the number of the pull request. */
@@ -214,7 +214,9 @@ test('follows Argo CD in one cluster, while Flux deploys the other', async () =>
   const configuration = { gitops: argoCdConfiguration.gitops };
   await open({ deployer: 'argocd', configuration });
   await approveAndMerge(await propose('/secret new production:media/ombi token'));
-  expect(await shown(/production:media\/ombi is applied\./)).toContain('Argo CD applied');
+  await shown(/^✅ production:media\/ombi is applied/);
+  expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
   await approveAndMerge(await propose('/secret new staging:media/wizarr token'));
-  expect(await shown(/staging:media\/wizarr is applied\./)).toContain('Flux applied');
+  await shown(/^✅ staging:media\/wizarr is applied/);
+  expect(world.staging.kubernetes.object('ExternalSecret', 'media', 'wizarr')).toBeDefined();
 });

@@ -38,7 +38,11 @@ const fromOldRelease: Damage = (lease, { progress, ...record }) => ({
 describe('a proposal that the requester merged alone', () => {
   test.each<[string, Damage, string]>([
     ['has an unknown enum value', unknownValue, 'Upgrade Chatelaine'],
-    ['has a newer format', (lease, record) => signedInFormat(3, lease, 'proposal', record), 'format 3'],
+    [
+      'has a newer format',
+      (lease, record) => signedInFormat(3, lease, 'proposal', record),
+      'format version 3',
+    ],
     ['names no path', (lease) => signed(lease, 'proposal', {}), 'Upgrade Chatelaine'],
     ['names no valid path', (lease) => signed(lease, 'proposal', { path: ['a'] }), 'Upgrade Chatelaine'],
     ['is unsigned', fromOldRelease, 'chatelaine migrate'],

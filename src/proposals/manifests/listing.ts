@@ -44,7 +44,7 @@ function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: s
       : '';
   return {
     files: tool === 'kustomize' ? [{ path: join(folder, 'kustomization.yaml'), text }] : [],
-    notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.${namespace}`],
+    notes: [`${describeUnit(unit)} generates a new Application for ${unit.path}.${namespace}`],
   };
 }
 

@@ -10,7 +10,9 @@ import { decodeText } from '../core/yaml.ts';
 
 const scalar = z.union([z.string(), z.int(), z.boolean()]);
 
-/** Accepts anything that could be typed at a prompt, and converts it to text. The question checks the content. */
+/**
+ * Accepts anything that could be typed at a prompt, and converts it to text. Each question validates that text later.
+ */
 function typedText(error = 'must be text, a number or a list') {
   return z.union([scalar, z.array(scalar)], { error }).transform((value) => [value].flat().join(', '));
 }
@@ -20,7 +22,10 @@ const secret = z.union([z.literal(''), ...secretSource.options], {
   error: 'must be `{ file: /path }` or `{ env: NAME }`, not the secret itself',
 });
 
-/** The key of every question. The file refers to secrets by file or environment variable, and never contains them. */
+/**
+ * The schema of the answers file, with one key for each question. A secret is given as a file path or an environment
+ * variable name, so the answers file never contains one.
+ */
 const AnswerValues = z
   .strictObject({
     store: typedText(),
@@ -64,7 +69,10 @@ export const noAnswers: Answers = {
   invalid: (key, wrong) => answersError('reading the answers', `${key}: ${wrong}`),
 };
 
-/** Throws config-invalid with all errors at once. They never quote a value, which may be a misplaced token. */
+/**
+ * Reads and validates an answers file. Throws a single config-invalid error that lists every problem. The messages
+ * never quote a value, because the user may have pasted a token under the wrong key.
+ */
 export function readAnswers(path: string): Answers {
   const doing = `reading the answers file ${path}`;
   let text: string;

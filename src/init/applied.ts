@@ -1,4 +1,7 @@
-/** Builds the clone's files in the way that the deployer would, to find out what each unit applies. */
+/**
+ * Works out which files and objects each deploy unit (a Flux Kustomization or an Argo CD Application) applies from
+ * the local clone, by following the same rules as Flux and Argo CD.
+ */
 
 import { basename, dirname, join } from 'node:path/posix';
 import type { DeployUnit } from '../ports/deployer.ts';
@@ -22,9 +25,14 @@ export interface BuiltObject extends FoundObject {
 
 export interface BuiltUnit extends Built {
   readonly unit: DeployUnit;
-  /** The tool that builds it, after looking at its files. */
+  /**
+   * The tool that builds the unit's directory. If the unit doesn't name a tool, it is detected from the files there.
+   */
   readonly tool: Awaited<ReturnType<typeof toolOf>>;
-  /** Only the workloads, the namespaces, and the objects that declare other units. */
+  /**
+   * The objects that the unit applies, as far as `init` needs them: only files with a workload, a Namespace, a
+   * Kustomization, an Application or an ApplicationSet are parsed.
+   */
   readonly objects: readonly BuiltObject[];
 }
 
@@ -44,7 +52,9 @@ export function buildUnits(files: Files, units: readonly DeployUnit[]): Promise<
   );
 }
 
-/** Other files aren't parsed, because a repository can have thousands of them. */
+/**
+ * Matches the files that are worth parsing. All others are skipped, because a repository can have thousands of them.
+ */
 const parsedKinds =
   /^kind:[ \t]*["']?(?:HelmRelease|Deployment|StatefulSet|DaemonSet|Namespace|Kustomization|Application|ApplicationSet)\b/m;
 
@@ -91,7 +101,7 @@ export function kustomizationsAbove(files: Files, path: string, top: string): re
     .flatMap((folder) => kustomizationAt(files, folder) ?? []);
 }
 
-/** Nearest first. The last one is the root, which is an empty string. */
+/** Lists the directories that contain a path, nearest first. The last one is the repository root, written as ''. */
 export function foldersAbove(path: string): readonly string[] {
   const segments = path.split('/');
   return segments.map((_, index) => segments.slice(0, segments.length - 1 - index).join('/'));

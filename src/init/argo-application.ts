@@ -20,7 +20,10 @@ export interface ApplicationSettings {
   readonly isAutomated: boolean;
   /** The bot's namespace. */
   readonly namespace: Namespace;
-  /** Whether other workloads use that namespace, so that its labels must be left alone. */
+  /**
+   * Whether other workloads use the bot's namespace. If so, the Application doesn't set the namespace's labels, which
+   * would enforce the bot's Pod Security level on those workloads.
+   */
   readonly isNamespaceShared: boolean;
 }
 
@@ -46,7 +49,10 @@ export function applicationManifest(release: Release, settings: ApplicationSetti
   };
 }
 
-/** Argo CD expects an OCI Helm repository without its scheme. */
+/**
+ * Returns the fields of an Application's `source` that locate the chart. For an OCI repository, Argo CD expects the
+ * URL without `oci://`.
+ */
 export function applicationSource(chart: Chart) {
   const { url, version, revision = 'main' } = chart;
   if (!isPublished(chart)) return { repoURL: url, path: chartPath, targetRevision: revision };
@@ -59,12 +65,19 @@ function splitChartUrl(url: string): { readonly repository: string; readonly nam
   return { repository: url.slice(0, slash), name: url.slice(slash + 1) };
 }
 
-/** Whether a chart can be a dependency of another one under the release's name. A chart in Git can't. */
+/**
+ * Whether a wrapper chart can list this chart as a dependency named `chatelaine`. The chart must be published under
+ * that name, because Helm can't fetch a dependency from Git.
+ */
 export function canBeDependency(chart: Chart): boolean {
   return isPublished(chart) && splitChartUrl(chart.url).name === releaseName;
 }
 
-/** The ApplicationSet chooses the release name, so `fullnameOverride` keeps the names that the Vault role expects. */
+/**
+ * Returns the files of a chart that installs Chatelaine as its dependency, for an ApplicationSet to deploy. The
+ * ApplicationSet chooses the release name, which would change the name of the bot's ServiceAccount.
+ * `fullnameOverride` prevents that, because the Vault role is bound to that name.
+ */
 export function wrapperChart(
   folder: string,
   release: Release,
@@ -88,7 +101,10 @@ export function wrapperChart(
   ];
 }
 
-/** `manualPath` is the Application's file, if no other Application or ApplicationSet applies it. */
+/**
+ * Returns the instructions for deploying the new files with Argo CD. Pass the Application's file as `manualPath` if
+ * no other Application or ApplicationSet applies it. The user is then told to apply it with kubectl.
+ */
 export function argoDeploySteps(how: {
   readonly manualPath?: string | undefined;
   readonly isAutomated: boolean;

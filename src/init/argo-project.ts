@@ -5,7 +5,10 @@ import { trimEndSlashes } from '../core/text.ts';
 import type { ArgoProject } from '../ports/survey.ts';
 
 export interface ProjectNeeds {
-  /** The repository that the Application reads. Absent if the project's other Applications read it too. */
+  /**
+   * The URL of the repository that the Application reads. Omit it to skip this check, if the project's other
+   * Applications already read the same repository.
+   */
   readonly url?: string | undefined;
   readonly namespace: string;
   /** Whether the Application installs the chart, which has cluster-scoped objects. */
@@ -20,7 +23,10 @@ const chartKinds = [
   'admissionregistration.k8s.io/ValidatingAdmissionPolicyBinding',
 ];
 
-/** Returns the step that makes the project allow the Application, if one is needed. Unknown projects need none. */
+/**
+ * Returns an instruction that tells the user what to allow in the Argo CD project. Returns none if the project
+ * already allows the Application, or if it isn't among `projects`.
+ */
 export function projectBlockers(
   projects: readonly ArgoProject[],
   name: string,
@@ -37,7 +43,10 @@ export function projectBlockers(
   return missing.length === 0 ? [] : [`In the Argo CD project ${name}, allow ${missing.join('; ')}.`];
 }
 
-/** A pattern that starts with `!` denies what it matches. */
+/**
+ * Whether a list of glob patterns allows a value. A pattern that starts with `!` denies what it matches, and
+ * overrides the others.
+ */
 function allows(patterns: readonly string[], value: string): boolean {
   const isDenied = patterns.some((each) => each.startsWith('!') && matchesGlob(each.slice(1), value));
   return !isDenied && patterns.some((each) => !each.startsWith('!') && matchesGlob(each, value));

@@ -41,7 +41,10 @@ function startSearch(context: SiteContext, namespace: Namespace): Search {
   return { ...context, units, namespace, applications: context.survey.argoCd?.applications ?? [] };
 }
 
-/** The sites haven't been verified yet. */
+/**
+ * Lists the candidate places for the bot's files: under each Application that deploys several apps, and in a
+ * directory that an ApplicationSet would pick up. The caller must still check each one with `findSiteProblem`.
+ */
 export function findArgoSites(context: SiteContext, namespace: Namespace): readonly Site[] {
   const search = startSearch(context, namespace);
   const hosts = search.units.filter(({ role, tool }) => role !== 'app' && tool !== 'plugin');
@@ -53,7 +56,10 @@ export function findArgoSites(context: SiteContext, namespace: Namespace): reado
   ];
 }
 
-/** Where nothing applies new Applications from Git, the file goes next to the others, to be applied with kubectl. */
+/**
+ * Returns the fallback for when Argo CD wouldn't pick up a new Application from Git. The Application's file goes next
+ * to those of other Applications, or else in the repository root, and the user applies it with kubectl.
+ */
 export function manualArgoSite(context: SiteContext, namespace: Namespace): Site {
   const search = startSearch(context, namespace);
   const others = [...context.checkout.files].flatMap(([path, text]) =>
@@ -96,7 +102,10 @@ function applicationNamed(
   return applications.find((each) => each.namespace === namespace && each.name === name);
 }
 
-/** An app of apps: an existing Application applies the bot's Application. */
+/**
+ * Returns the site for the "app of apps" pattern, in which an existing Application (`host`) applies the bot's
+ * Application.
+ */
 function parentSite(search: Search, host: ClassifiedUnit): Site {
   const { checkout, applications } = search;
   const parent = applicationNamed(search, host.unit.id);
@@ -130,7 +139,10 @@ function parentSite(search: Search, host: ClassifiedUnit): Site {
   };
 }
 
-/** Applications in a base that other clusters share aren't followed: the new file stays under the parent's own path. */
+/**
+ * Returns the path pattern for a new Application's file, modelled on the Applications that the parent already
+ * applies. Files outside the parent's own path are ignored, because they may be in a base that other clusters share.
+ */
 function applicationPattern({ unit, tool, objects }: ClassifiedUnit): string {
   const patterns = objects
     .filter((each) => isApplication(each) && each.name !== unit.id.name)
@@ -174,7 +186,10 @@ function planApplication(
   };
 }
 
-/** A directory for which an ApplicationSet generates an Application. */
+/**
+ * Returns the site for a new directory from which an ApplicationSet would generate an Application. Undefined if it
+ * wouldn't generate one, or would build the directory with a plugin.
+ */
 function generatedSite(search: Search, generator: DirectoryGenerator): Site | undefined {
   const { set, deploysElsewhere } = generator;
   const siblings = search.units.filter(
@@ -187,14 +202,19 @@ function generatedSite(search: Search, generator: DirectoryGenerator): Site | un
     ...siteAt(search, unit.path),
     unit,
     apps: siblings.length,
-    // The set deploys a new app's directory too, so its pattern also works for an app that doesn't exist yet.
+    // The ApplicationSet deploys any new directory that matches its pattern. If no existing app shows a pattern, the
+    // bot's own path therefore serves as the pattern for other apps.
     appDirectory: appDirectoryPattern(siblings) ?? unit.path.replace(releaseName, '{app}'),
     rank: deploysElsewhere || isInfrastructure(unit.path) ? ranks.doubtful : ranks.withApps,
     plan: (release) => planGenerated(search, release, { generator, unit }),
   };
 }
 
-/** The last wildcard stands for the app. An earlier one stands for the namespace, or else for what other apps have there. */
+/**
+ * Returns the bot's directory, by filling in the wildcards of the generator's pattern. The last wildcard becomes the
+ * bot's name. An earlier one becomes the most common name that other apps have in that position. If they have their
+ * own namespace there, or if there are no other apps, it becomes the bot's namespace.
+ */
 function generatedFolder(
   { namespace }: Search,
   { pattern }: DirectoryGenerator,
@@ -214,7 +234,11 @@ function generatedFolder(
   return filled.join('/');
 }
 
-/** The template may build a subdirectory of the generated one, such as an overlay. */
+/**
+ * Predicts the Application that the ApplicationSet would generate for `folder`, or returns undefined if there would
+ * be none. The set's template may point to a subdirectory of `folder`, such as an overlay, which is inferred from the
+ * existing Applications.
+ */
 function predictUnit(
   { survey, source }: Search,
   { set, pattern }: DirectoryGenerator,
@@ -234,8 +258,9 @@ function predictUnit(
 }
 
 /**
- * Writes a chart if the generated Application can install it in the bot's namespace. Otherwise the directory gets an
- * Application of its own, whose name must differ from the generated one.
+ * Plans the files in a directory from which an ApplicationSet generates an Application. If that Application can
+ * install a chart in the bot's namespace, the directory gets a wrapper chart. Otherwise it gets the manifest of a
+ * second Application, which installs the chart and needs a different name from the generated one.
  */
 function planGenerated(
   search: Search,
@@ -273,7 +298,7 @@ function planGenerated(
   };
 }
 
-/** Returns the files that the template's build tool requires, for a directory with a single manifest. */
+/** Returns the extra files that Kustomize or Helm needs to build a directory whose only manifest is the file `name`. */
 function buildFiles(search: Search, unit: DeployUnit, name: string): SitePlan['changes'] {
   if (unit.tool === 'kustomize') return [newKustomization({ files: [] }, unit.path, { names: [name] })];
   if (unit.tool !== 'helm') return [];
@@ -282,7 +307,10 @@ function buildFiles(search: Search, unit: DeployUnit, name: string): SitePlan['c
   return [chart, ...emptyValueFiles(search, unit, true)];
 }
 
-/** Helm fails if a value file that the template names is missing. */
+/**
+ * Returns an empty file for each missing Helm value file that the ApplicationSet names, because Helm would fail
+ * without it. The chart's own values.yaml is included only if `withDefault` is set.
+ */
 function emptyValueFiles(
   { checkout }: Search,
   { path, valueFiles = [] }: DeployUnit,

@@ -86,13 +86,15 @@ function imageValue({ image }: Chart): object {
 }
 
 /**
- * Makes Flux install only charts signed by that repository's release workflow. For other registries the signer is
+ * Returns the fields that make Flux verify the chart's signature. A chart at `ghcr.io/OWNER/charts/chatelaine` must
+ * be signed by the release workflow of the GitHub repository `OWNER/chatelaine`. For any other URL the signer is
  * unknown, so nothing is verified.
  */
 function signatureVerification({ url }: Chart): object {
   const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
   if (owner === undefined) return {};
-  // The registry URL is lowercase, but the signing certificate has the owner's name as it is capitalised on GitHub.
+  // The owner is matched case-insensitively: the registry URL is lowercase, but the signing certificate capitalises
+  // the name as GitHub does.
   const subject = String.raw`^https://github\.com/(?i:${owner}/chatelaine)/\.github/workflows/release\.yaml@refs/tags/v.+$`;
   const issuer = String.raw`^https://token\.actions\.githubusercontent\.com$`;
   return { verify: { provider: 'cosign', matchOIDCIdentity: [{ issuer, subject }] } };

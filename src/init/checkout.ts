@@ -84,7 +84,10 @@ function noCheckout(start: string): ChatelaineError {
   });
 }
 
-/** In a worktree, `.git` is a file that points to the real Git directory. */
+/**
+ * Returns a clone's Git directory. That is `.git`, except in a worktree, where `.git` is a file that points to the
+ * real directory.
+ */
 function gitFolder(folder: string): string {
   const path = join(folder, '.git');
   if (statSync(path).isDirectory()) return path;
@@ -119,14 +122,20 @@ function parseRemoteUrl(config: string): string | undefined {
   return found && withoutCredentials(found);
 }
 
-/** Threat: a repository cloned with a token has that token in its remote URL, which `init` prints. */
+/**
+ * Removes the username and token from a remote URL. Threat: a repository that was cloned with a token has the token
+ * in its remote URL, and `init` prints that URL.
+ */
 function withoutCredentials(remote: string): string {
   return remote.replace(/^(https?:\/\/)[^/]*@/, '$1');
 }
 
 const maxBytes = 1024 * 1024;
 
-/** Skips hidden directories, `node_modules`, and symbolic links, which could point anywhere. */
+/**
+ * Yields the path and text of each YAML file under a directory. Skips hidden directories, `node_modules`, and
+ * symbolic links, which could point anywhere.
+ */
 function* yamlFiles(root: string, folder: string): Generator<[string, string]> {
   for (const name of readdirSync(join(root, folder)).toSorted()) {
     const path = folder === '' ? name : `${folder}/${name}`;

@@ -25,7 +25,7 @@ import { isClusterReachable } from './survey-report.ts';
 import { classifyUnits } from './unit-roles.ts';
 import { findSiteProblem } from './verify-site.ts';
 
-/** Works out what the cluster's deployers build from this clone. */
+/** Works out which files the Flux Kustomizations and Argo CD Applications in the cluster apply from this clone. */
 export async function readSiteContext(checkout: Checkout, survey: ClusterSurvey): Promise<SiteContext> {
   const { remote } = checkout;
   if (remote === undefined) return { checkout, survey, source: undefined, units: [] };
@@ -40,7 +40,10 @@ export async function readSiteContext(checkout: Checkout, survey: ClusterSurvey)
   return { checkout, survey, source, units: classifyUnits(built, new Set(parents.map(formatObjectName))) };
 }
 
-/** `HEAD` stands for the default branch. */
+/**
+ * Replaces the branch name `HEAD` with the clone's default branch, or with its current branch if the default is
+ * unknown.
+ */
 function resolveBranch(
   { defaultBranch, branch: current = 'main' }: Checkout,
   followed: GitBranch,
@@ -55,7 +58,10 @@ export interface ChosenSite {
   readonly installation?: Installation;
 }
 
-/** Throws config-invalid if the deployer applies this repository, but no site would work. */
+/**
+ * Chooses where the bot's files go, preferring an existing installation, and asks the user if the choice is unclear.
+ * Throws config-invalid if Flux applies this repository, but no place in it would work.
+ */
 export async function chooseSite(prompt: Prompt, context: SiteContext): Promise<ChosenSite> {
   const existing = await Promise.all(
     findInstallations(context.checkout.files).map(async (installation) => ({
@@ -63,7 +69,8 @@ export async function chooseSite(prompt: Prompt, context: SiteContext): Promise<
       site: await existingSite(context, installation),
     })),
   );
-  // An installation that nothing here applies may belong to another cluster.
+  // Ignore an installation that this cluster doesn't deploy, because it may belong to another cluster that shares the
+  // repository.
   const own = existing.filter(
     ({ site }) => site.unit !== undefined || site.isManual || context.units.length === 0,
   );
@@ -106,7 +113,11 @@ async function tryPlan(context: SiteContext, site: Site): Promise<string | undef
   }
 }
 
-/** If the cluster can't show which deployer it runs, the repository's files decide. */
+/**
+ * Returns the site to use when no candidate works: a manually applied Application, the usual Flux directory, or the
+ * Helm CLI. The choice depends on whether the cluster runs Argo CD or Flux. If `init` couldn't find that out, it
+ * guesses from the manifests in the repository.
+ */
 function fallbackSite(context: SiteContext, namespace: Namespace): Site {
   const { survey, checkout, units } = context;
   const mentions = (group: string): boolean =>
@@ -126,7 +137,7 @@ function isClearlyBest([best, next]: readonly Site[]): boolean {
   return next === undefined || next.rank > best.rank || best.apps > 2 * next.apps;
 }
 
-/** The `location` answer overrides the obvious choice. */
+/** Returns the obvious choice without asking, unless there is none or the answers file sets `location`. */
 async function chooseAmong<Choice extends ChosenSite>(
   prompt: Prompt,
   choices: readonly Choice[],
@@ -136,7 +147,7 @@ async function chooseAmong<Choice extends ChosenSite>(
   return askLocation(prompt, choices, ({ site }) => [site.path, describeSite(site)]);
 }
 
-/** `describe` returns a choice's path and a remark about it. */
+/** Asks the user where the bot's manifests go. `describe` returns the path and a remark to show for each choice. */
 export function askLocation<Choice>(
   prompt: Prompt,
   choices: readonly Choice[],

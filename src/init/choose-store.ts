@@ -8,7 +8,10 @@ import type { Prompt } from './prompt.ts';
 
 /** One ClusterSecretStore, or all the SecretStores that read the same mount. */
 interface StoreGroup {
-  /** Has the group's most common name, and the paths of all members. */
+  /**
+   * The store that represents the group. It has the most common name among the members, and the Vault paths of all of
+   * them.
+   */
   readonly store: VaultStore;
   readonly members: readonly VaultStore[];
 }

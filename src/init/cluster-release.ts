@@ -20,7 +20,10 @@ export interface RemoteRelease {
   readonly deployStep: string;
 }
 
-/** Plans files for a deployer, which install the same chart at the same version as the bot's own release. */
+/**
+ * Plans the files from which Flux or Argo CD installs the chart in a remote cluster. They use the same chart and
+ * version as the bot's own release.
+ */
 export interface RemotePlanner {
   readonly defaultDirectory: string | undefined;
   readonly hint: string;
@@ -31,7 +34,10 @@ const values = { remoteCluster: { enabled: true } };
 
 const why = 'installs the bot’s ServiceAccount, RBAC and admission policy, and contains no token';
 
-/** Undefined if no deployer installs the bot, or if its chart's source can't be found in the repository. */
+/**
+ * Returns the planner for Flux or Argo CD, whichever installs the bot. Undefined if neither a HelmRelease nor an
+ * Application installs it, or if the chart's source can't be found in the repository.
+ */
 export function remotePlanner(
   files: Files,
   bot: Installation,
@@ -103,7 +109,10 @@ function fluxPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
   };
 }
 
-/** Finds the source that a HelmRelease refers to. One in its own directory wins, and any other must be unique. */
+/**
+ * Finds the manifest of the Flux source that the bot's HelmRelease refers to. A match in the HelmRelease's own
+ * directory is preferred. Otherwise the repository must have exactly one match.
+ */
 function findSource(files: Files, bot: BotManifest, reference: unknown): PlainMap | undefined {
   const [kind, name] = [valueAt(reference, 'kind'), valueAt(reference, 'name')];
   if (typeof kind !== 'string' || typeof name !== 'string') return undefined;
@@ -149,7 +158,10 @@ function argoPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
   };
 }
 
-/** Leaves out what the repository already has, so that running the command again changes nothing. */
+/**
+ * Returns the manifest file, and the kustomization file that lists it, if the directory has one. Files that are
+ * already up to date are left out, so that running the command again changes nothing.
+ */
 function changesFor(files: Files, path: string, manifests: readonly PlainMap[]): readonly PlannedChange[] {
   const text = manifests.map((each) => writeManifest(each, { ...defaultFormatting, marker: true })).join('');
   const list = kustomizationAt(files, dirname(path));

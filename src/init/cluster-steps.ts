@@ -13,7 +13,10 @@ export interface NewCluster {
   readonly server?: string | undefined;
 }
 
-/** Undefined if the configuration lists no clusters yet. */
+/**
+ * Returns the name that the configuration gives to the cluster in which the bot runs. Undefined if it lists no
+ * clusters yet.
+ */
 export function localClusterOf(bot: Installation | undefined): ClusterName | undefined {
   const local = mapsIn(bot?.configuration?.['clusters']).find((entry) => entry['local'] === true);
   return ClusterName.safeParse(local?.['name']).data;
@@ -46,7 +49,10 @@ interface Place {
   readonly namespace: string;
 }
 
-/** The token goes through a pipe, so it is never in a file, a command line or the terminal. */
+/**
+ * Returns the command that copies the ServiceAccount token from the remote cluster to the bot's cluster. It uses a
+ * pipe, so that the token never appears in a file, a command line or the terminal.
+ */
 export function copyTokenCommand(from: Place, to: Place): string {
   const secret = `{"apiVersion":"v1","kind":"Secret","metadata":{"name":"${releaseName}-cluster-${from.context}"},"data":{"token":"{{.data.token}}","ca.crt":"{{index .data "ca.crt"}}"}}`;
   return `kubectl --context ${from.context} get secret ${remoteReleaseName}-token -n ${from.namespace} -o go-template='${secret}' | kubectl --context ${to.context} apply --server-side -n ${to.namespace} -f -`;

@@ -18,7 +18,10 @@ export interface ClusterSetup extends NewCluster {
   readonly directory?: string | undefined;
 }
 
-/** Contacts no cluster. Returns false if the user declined to write the files. Throws config-invalid. */
+/**
+ * Writes the manifests for a remote cluster and prints the remaining steps, without contacting any cluster. Returns
+ * false if the user declined to write the files. Throws config-invalid.
+ */
 export async function setUpCluster(
   prompt: Prompt,
   checkout: Checkout,
@@ -48,7 +51,10 @@ export async function setUpCluster(
   return true;
 }
 
-/** Only one bot can manage the clusters, so one that already lists clusters is the intended one. */
+/**
+ * Chooses the bot that will manage the new cluster. If the repository installs several, it is the one whose
+ * configuration already lists clusters. Throws config-invalid unless exactly one does.
+ */
 function chooseInstallation(found: readonly Installation[]): Installation | undefined {
   const [first, ...others] = found;
   if (others.length === 0) return first;

@@ -18,7 +18,10 @@ export interface GitRemote {
   readonly repository: RepositoryName;
 }
 
-/** Returns undefined if the URL's path isn't `owner/name`, or if the bot can't open pull requests on that host. */
+/**
+ * Parses a remote URL. Returns undefined if its path isn't `owner/name`, or if the bot can't open pull requests on
+ * that host.
+ */
 export function parseGitRemote(remote: string): GitRemote | undefined {
   const short = /^(?:[^@/\s]+@)?([^:/\s]+):(?!\/\/)(\S+)$/.exec(remote);
   const url = short === null ? remote : `ssh://${short[1]}/${short[2]}`;

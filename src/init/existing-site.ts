@@ -22,7 +22,10 @@ import type { PlannedChange, Site, SiteContext } from './site.ts';
 import { ranks } from './site.ts';
 import { buildWithDeclared } from './verify-site.ts';
 
-/** `unit` is absent if nothing in this cluster applies the installation. */
+/**
+ * Returns the site of an existing installation. Its `unit` is absent if no Flux Kustomization or Argo CD Application
+ * in this cluster applies the installation.
+ */
 export async function existingSite(context: SiteContext, installation: Installation): Promise<Site> {
   const { checkout, units } = context;
   const { deployer, namespace, path } = installation;
@@ -55,13 +58,22 @@ export async function existingSite(context: SiteContext, installation: Installat
 }
 
 interface Appliers {
-  /** The unit in the cluster that leads to the installation. */
+  /**
+   * The Flux Kustomization or Argo CD Application that applies the installation's file, either directly or by
+   * creating the bot's own Flux Kustomization.
+   */
   readonly unit?: DeployUnit | undefined;
-  /** The unit that builds the installation's file. It differs from `unit` until Flux has created it. */
+  /**
+   * The unit that builds the installation's file. It is the same as `unit`, except if the bot's own Flux
+   * Kustomization is in Git but not yet in the cluster.
+   */
   readonly builder?: DeployUnit | undefined;
 }
 
-/** A Kustomization that isn't in the cluster yet may get its decryption from a patch, as its neighbours do. */
+/**
+ * Whether Flux will decrypt a SOPS file next to the installation. A Kustomization that isn't in the cluster yet may
+ * get `spec.decryption` from a patch, so it is assumed to decrypt if those of most other apps do.
+ */
 function decrypts({ unit, builder }: Appliers, layout: AppLayout | undefined): boolean {
   if (builder === undefined) return layout === undefined || layout.decryption !== undefined;
   return builder.decrypts === true || (unit !== builder && layout?.decryption === 'inherited');
@@ -86,7 +98,10 @@ async function findApplier(
     : {};
 }
 
-/** Where no Application manages other Applications, each one is applied with kubectl. */
+/**
+ * Whether the user has to apply the bot's Application with kubectl. That is assumed if its file is in the repository
+ * root, or if no Application manages other Applications.
+ */
 function isAppliedByHand({ survey, units }: SiteContext, { deployer, keys, path }: Installation): boolean {
   if (deployer !== 'Argo CD' || keys[0] !== 'spec' || survey.argoCd === undefined) return false;
   return !path.includes('/') || !units.some(({ role }) => role === 'parent');
@@ -100,7 +115,10 @@ function deployStepsFor({ deployer, namespace, path }: Installation, isManual: b
   return [`Install or upgrade the chart. Replace CHART with its oci:// URL or its directory:\n${command}`];
 }
 
-/** Without a kustomization file, Flux builds every file in the directory. */
+/**
+ * Adds the Secret's file to the nearest kustomization file. If there is none, no change is needed, because Flux then
+ * builds every file in the directory.
+ */
 function listSecret(
   { files }: Checkout,
   path: string,

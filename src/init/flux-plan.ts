@@ -141,8 +141,8 @@ function fluxChanges(options: PlanOptions): readonly PlannedChange[] {
   const list = kustomizationAt(checkout.files, namespaceFolder);
   const own = fluxKustomization(options, join(namespaceFolder, releaseName, each.file));
   if (list !== undefined) return [own, addToKustomization(list, own.path)];
-  // Don't add a kustomization file to an existing directory. Flux builds every file there now, and would then build
-  // only the listed ones.
+  // The namespace's directory has no kustomization file, so Flux builds every file in it. If the directory already
+  // exists, don't add one, because Flux would then stop applying the files that it doesn't list.
   const folderExists = [...checkout.files.keys()].some((path) => isUnder(path, namespaceFolder));
   if (folderExists) return [own];
   return [

@@ -43,7 +43,7 @@ function startSearch(context: SiteContext, namespace: Namespace): Search {
   return { ...context, units, namespace, manifests, declarations };
 }
 
-/** The sites haven't been verified yet. */
+/** Lists the candidate places for the bot's directory. The caller must still check each one with `findSiteProblem`. */
 export function findFluxSites(context: SiteContext, namespace: Namespace): readonly Site[] {
   const search = startSearch(context, namespace);
   const hosts = search.units.filter((each) => each.role !== 'app' && !isRestricted(search, each));
@@ -61,7 +61,10 @@ export function findFluxSites(context: SiteContext, namespace: Namespace): reado
   ];
 }
 
-/** Returns the usual location, for when the cluster doesn't show what Flux applies from this repository. */
+/**
+ * Guesses the bot's directory from the repository alone. Used if the cluster doesn't show which directories Flux
+ * applies from this repository.
+ */
 export function guessFluxSite(context: SiteContext, namespace: Namespace): Site {
   const search = startSearch({ ...context, units: [] }, namespace);
   const perApp = perAppLayout(search.manifests, []);
@@ -69,7 +72,10 @@ export function guessFluxSite(context: SiteContext, namespace: Namespace): Site 
   return layoutSite(search, isUsual ? perApp : sharedLayout(search.manifests, undefined));
 }
 
-/** A unit that deploys to another cluster, or with a tenant's permissions, can't install the bot here. */
+/**
+ * Whether a Flux Kustomization deploys to another cluster (`kubeConfig`), or with a tenant's permissions
+ * (`serviceAccountName`). Such a Kustomization can't install the bot in this cluster.
+ */
 function isRestricted({ declarations }: Search, { unit }: ClassifiedUnit): boolean {
   return declarations.some(
     (each) =>
@@ -82,7 +88,10 @@ function isRestricted({ declarations }: Search, { unit }: ClassifiedUnit): boole
   );
 }
 
-/** Threat: other clusters build the same directory, and would each run a bot with this cluster's configuration. */
+/**
+ * Whether other clusters appear to build this Flux Kustomization's directory too. Threat: if the bot were added
+ * there, each of those clusters would run a copy with this cluster's configuration.
+ */
 function isSharedWithOtherClusters(
   { checkout, units, declarations }: Search,
   { unit }: ClassifiedUnit,
@@ -111,7 +120,10 @@ function rankOf(search: Search, host: ClassifiedUnit, folder: string, best: Site
   return isDoubtful ? ranks.doubtful : best;
 }
 
-/** The bot's directory is built by an existing unit. */
+/**
+ * Returns the site in which an existing Flux Kustomization (`host`) builds the bot's directory, so that the bot needs
+ * none of its own.
+ */
 function directSite(search: Search, host: ClassifiedUnit): Site {
   const site = layoutSite(search, sharedLayout(search.manifests, host.unit));
   const apps = host.objects.filter((each) => isWorkload(each) && each.namespace !== 'flux-system').length;
@@ -130,8 +142,8 @@ function directSite(search: Search, host: ClassifiedUnit): Site {
 }
 
 /**
- * If apps have no directories of their own, Chatelaine gets a subdirectory only when its namespace's directory
- * already exists.
+ * Returns the site that follows the layout of the other apps, normally `ROOT/NAMESPACE/chatelaine`. If apps have no
+ * directories of their own, the bot's files go directly in `ROOT/NAMESPACE`, unless that directory already exists.
  */
 function layoutSite(search: Search, layout: AppLayout): Site {
   const { checkout, namespace } = search;
@@ -179,19 +191,23 @@ function planOptions(
   };
 }
 
-/** An app whose Flux Kustomization is declared by a parent unit. */
+/** An app with its own Flux Kustomization, whose manifest (`declaration`) is applied by a parent Kustomization. */
 interface Child {
   readonly declaration: BuiltObject;
   readonly app: ClassifiedUnit;
 }
 
-/** The bot gets its own Flux Kustomization, like the apps that a parent unit declares. */
+/**
+ * Returns the sites in which the bot gets its own Flux Kustomization, applied by `parent`. There is one for each
+ * directory pattern among the apps whose Kustomizations `parent` already applies.
+ */
 function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
   const children = parent.objects.filter(isFluxUnit).flatMap((declaration): readonly Child[] => {
     const app = search.units.find(
       ({ unit }) => unit.id.name === declaration.name && unit.path === declaredPath(declaration),
     );
-    // A Kustomization in the bot's namespace couldn't be applied before that namespace exists.
+    // Only use an app as a model if its Kustomization is in the parent's namespace. A Kustomization in the bot's own
+    // namespace couldn't be applied, because that namespace doesn't exist yet.
     const isUsable =
       app?.pattern !== undefined &&
       declaration.namespace === parent.unit.id.namespace &&
@@ -222,7 +238,10 @@ function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
   });
 }
 
-/** `apps/cert-manager/{app}` describes the parts of one app, so it isn't a pattern for other apps. */
+/**
+ * Whether a directory pattern lies inside one app's directory, like `apps/cert-manager/{app}`. It then describes the
+ * parts of that app, and isn't a pattern for other apps.
+ */
 function isInsideApp({ units }: Search, pattern: string): boolean {
   const folders = pattern.slice(0, pattern.indexOf('{')).split('/');
   return units.some(({ objects }) => objects.some((each) => isWorkload(each) && folders.includes(each.name)));
@@ -264,7 +283,11 @@ function ownUnit(
   return { path, text: writeManifest(manifest, style), why: 'the Flux Kustomization that deploys the bot' };
 }
 
-/** If the bot's manifests are under the declaration's directory, a kustomization file hides them from the parent. */
+/**
+ * Returns the changes that make the parent apply the bot's Flux Kustomization, whose file is at `path`. A new
+ * directory for that file gets a kustomization file that lists nothing else. Otherwise the parent would also apply
+ * the bot's manifests, if they are in a subdirectory.
+ */
 function listOwnUnit({ checkout, layout, location }: PlanOptions, path: string): readonly PlannedChange[] {
   const folder = cleanPath(dirname(path));
   const isNew = ![...checkout.files.keys()].some((each) => isUnder(each, folder));

@@ -1,4 +1,4 @@
-/** Plans an installation with the Helm CLI, for a cluster without a deployer. */
+/** Plans an installation with the Helm CLI, for a cluster that runs neither Flux nor Argo CD. */
 
 import type { Namespace } from '../core/names.ts';
 import { defaultFormatting, writeYaml } from '../proposals/manifests/formatting.ts';
@@ -11,7 +11,10 @@ import { ranks } from './site.ts';
 
 export const helmValuesPath = `${releaseName}-values.yaml`;
 
-/** A values file doesn't specify a namespace, so a comment records it for later runs of `init` and `init vault`. */
+/**
+ * Returns the text of a Helm values file. Such a file has no field for the namespace, so a comment records it for
+ * later runs of `init` and `init vault`.
+ */
 export function writeValuesFile(values: PlainMap, namespace: Namespace): string {
   const comment = `# Chatelaine runs in the namespace ${namespace}. \`chatelaine init\` reads this line.`;
   return `${[comment, ...writeYaml(values, defaultFormatting)].join('\n')}\n`;
@@ -52,7 +55,10 @@ export function helmSite(namespace: Namespace): Site {
   };
 }
 
-/** Helm can't install from a Git URL, so such a chart is cloned first. */
+/**
+ * Returns the commands that install the chart. Helm can't install from a Git URL, so for a chart in Git the first
+ * command clones the repository.
+ */
 function helmCommands(chart: Chart, namespace: Namespace): readonly string[] {
   const { url, version, revision = 'main' } = chart;
   const flags = `--namespace ${namespace} --create-namespace --values ${helmValuesPath}`;

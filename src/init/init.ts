@@ -149,7 +149,10 @@ function describeChoice({ source }: SiteContext, { site, installation }: ChosenS
   return lines.filter((line) => line !== false);
 }
 
-/** `secret` is the encrypted file, if the tokens are stored in Git. */
+/**
+ * Decides where the tokens are stored, and asks the user for them and the other settings. In the result, `secret` is
+ * the SOPS-encrypted file, if the tokens are stored in Git.
+ */
 async function collectAnswers(options: InitOptions, { survey, source }: SiteContext, chosen: ChosenSite) {
   const { prompt, checkout, ports, call } = options;
   const { encrypter, checks } = ports;
@@ -182,7 +185,10 @@ async function collectAnswers(options: InitOptions, { survey, source }: SiteCont
   return { answers, tokens, storage, isRunning, secret };
 }
 
-/** Returns the step that is left to do, if the deployer isn't shown to pick up the files. */
+/**
+ * Checks that Flux or Argo CD would apply the planned files. Returns an instruction for the user if it wouldn't, or
+ * if that can't be checked.
+ */
 async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Promise<readonly string[]> {
   const { survey } = context;
   if (!isClusterReachable(survey) || (survey.isDeployerUnknown === true && site.unit === undefined)) {
@@ -194,7 +200,10 @@ async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Pro
   return problem === undefined ? [] : [`Make ${site.deployer} apply the bot’s files: ${problem}.`];
 }
 
-/** Returns the step that is left to do, if the Secret couldn't be created. */
+/**
+ * Creates the Secret with the tokens directly in the cluster. If that fails, returns the error as a remaining step
+ * for the user.
+ */
 async function createSecret(
   { prompt, ports, call }: InitOptions,
   site: Site,

@@ -75,7 +75,10 @@ function settings(configuration: unknown, namespace: unknown) {
   };
 }
 
-/** Tries each way of setting the namespace, in the order in which they override each other. */
+/**
+ * Returns the namespace in which a HelmRelease installs the bot. Several settings can determine it, so they are tried
+ * in order of precedence. The last resort is the name of the directory above `chatelaine/`.
+ */
 function fluxNamespace(files: Files, release: BuiltObject, objects: readonly BuiltObject[]): unknown {
   const own = objects.find(
     (each) => isFluxUnit(each) && each.name === releaseName && isUnder(release.path, declaredPath(each)),

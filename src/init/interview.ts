@@ -40,7 +40,10 @@ export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | '
   readonly tokens?: Tokens;
 }
 
-/** Skips the settings that an earlier run has written. */
+/**
+ * Asks for the tokens, the admins, the alerts channel and the Git settings. The admins and the channel are skipped if
+ * an existing installation already configures them.
+ */
 export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   const { prompt, checks, installation, needsTokens } = options;
   const isKnown = (section: string): boolean =>
@@ -48,7 +51,8 @@ export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   const slack = needsTokens ? await askSlack(prompt, checks) : noSlack;
   const people = isKnown('groups') ? [] : await askAdministrators(prompt, slack.people);
   const alerts = isKnown('alerts') ? undefined : await askAlerts(prompt);
-  // The Git token is stored in the same Secret as the Slack tokens, so it is asked for whenever that is written.
+  // The Git token is stored in the same Secret as the Slack tokens. Without Slack tokens that Secret isn't written,
+  // so skip the Git questions.
   if (slack.values.size === 0) return { administrators: withoutProposals(people).administrators, alerts };
   const { administrators, git, values } = await askProposals(options, people, options.source);
   return { administrators, git, alerts, tokens: new Map([...slack.values, ...values]) };
@@ -93,7 +97,7 @@ async function askProposals(
   };
 }
 
-/** What the CLI knows about the chart that matches it. */
+/** The chart that belongs to this version of the CLI, as far as the CLI can tell. It supplies the default answers. */
 export interface KnownChart {
   /** Absent if the chart's publisher is unknown. */
   readonly url?: string | undefined;

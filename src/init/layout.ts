@@ -48,7 +48,10 @@ export interface AppFile extends TextFile {
 
 const defaultRoot = 'kubernetes/apps';
 
-/** Several clusters can share a repository, so only the files that Flux applies in this cluster are read. */
+/**
+ * Reads the manifests that Flux applies in this cluster, including those in shared bases. Other files are skipped,
+ * because they may belong to another cluster. If `applied` is empty, the whole repository is read.
+ */
 export function readAppFiles(files: Checkout['files'], applied: readonly DeployUnit[]): readonly AppFile[] {
   const isOwn = (path: string): boolean =>
     applied.length === 0 || applied.some((each) => isUnder(path, each.path));
@@ -95,7 +98,10 @@ function unitApplying(applied: readonly DeployUnit[], folder: string): DeployUni
     .toSorted((a, b) => b.path.length - a.path.length)[0];
 }
 
-/** Returns undefined unless apps have their own Flux Kustomization, two directories under a common root. */
+/**
+ * Detects the layout `ROOT/NAMESPACE/APP/ks.yaml`, in which each app has its own Flux Kustomization. Undefined if no
+ * app follows it.
+ */
 export function perAppLayout(
   manifests: readonly AppFile[],
   applied: readonly DeployUnit[],
@@ -217,7 +223,10 @@ export function commonManifest(files: readonly AppFile[], names: Names): PlainMa
 
 type Replacement = readonly [name: string, by: string];
 
-/** Replaces whole path segments only, so `plex` doesn't match `plexamp`. */
+/**
+ * Replaces names in every string of a manifest. Only whole strings or path segments are replaced, so `plex` doesn't
+ * match `plexamp`.
+ */
 function replaceNames(value: unknown, replacements: readonly Replacement[]): unknown {
   if (typeof value === 'string') {
     const named = (part: string): string =>

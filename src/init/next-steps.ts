@@ -24,7 +24,10 @@ export interface Outcome {
   readonly command: string;
 }
 
-/** Returns whether the installation is complete, apart from the steps that every installation ends with. */
+/**
+ * Prints the remaining steps. Returns true if no problem blocks the installation, and only routine or optional steps
+ * remain.
+ */
 export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   const { values } = outcome.plan;
   const blockers = [...outcome.blockers, ...(outcome.plan.blockers ?? []), ...missingSettings(outcome)];
@@ -59,7 +62,10 @@ function missingSettings(outcome: Outcome): readonly string[] {
   return missing.filter((each) => each !== false);
 }
 
-/** A Service URL reaches one node at a time, so the bot needs each node's own URL to find a sealed one. */
+/**
+ * Returns a step that asks the user to list the Vault nodes, if the configuration has none. The bot needs each node's
+ * own URL to detect a sealed one, because a Service sends each request to only one of them.
+ */
 function missingReplicas({ configuration, plan: { values } }: Outcome): readonly string[] {
   if (configuration === undefined || configuration.vault.replicas.length > 0) return [];
   return [
@@ -80,7 +86,10 @@ function missingPaths({ lacksPaths, configuration }: Outcome): readonly string[]
     : [];
 }
 
-/** If the bot is already running, the doctor reports any missing Vault setup instead. */
+/**
+ * Returns the steps that end every installation. The Vault setup is left out if the bot is already running, because
+ * `/vault doctor` then reports anything that is missing.
+ */
 function usualSteps({ command, isRunning, plan, configuration }: Outcome): readonly string[] {
   return [
     ...(isRunning

@@ -14,8 +14,9 @@ export function fillPattern(pattern: string, namespace: Namespace): string {
 }
 
 /**
- * Returns the path pattern of a file that declares an app's unit: `clusters/home/{app}.yaml` or `apps/{app}/ks.yaml`.
- * If the file isn't named after the app, the pattern is for a new file next to it.
+ * Generalises the path of a file that defines an app's Flux Kustomization or Argo CD Application:
+ * `clusters/home/{app}.yaml` or `apps/{app}/ks.yaml`. If neither the file nor a directory is named after the app, the
+ * pattern is `{app}.yaml` in the same directory.
  */
 export function declarationPattern({ path, name }: BuiltObject, namespace: string | undefined): string {
   const folders = dirname(path).split('/');
@@ -28,7 +29,10 @@ export function declarationPattern({ path, name }: BuiltObject, namespace: strin
   return join(folder, at < 0 ? '{app}.yaml' : file);
 }
 
-/** Returns the directory pattern for an app's manifests, if most apps have a unit of their own. */
+/**
+ * Returns the most common directory pattern among the apps that have their own Flux Kustomization or Argo CD
+ * Application. Patterns in infrastructure directories are a last resort. Undefined if no app shows a pattern.
+ */
 export function appDirectoryPattern(units: readonly ClassifiedUnit[]): string | undefined {
   const patterns = units.flatMap(({ pattern, tool }) =>
     pattern === undefined ? [] : join(pattern, tool === 'helm' ? 'templates' : ''),

@@ -20,7 +20,10 @@ export interface Question<Answer> {
   readonly hint: string;
   /** The answer used for an empty line. Without a default, an answer is required. */
   readonly default?: string | undefined;
-  /** Why an answer is needed, for the error that `--yes` causes if there is no default. */
+  /**
+   * Why an answer is needed. It appears in the error if `--yes` is set and the question has neither an answer nor a
+   * default.
+   */
   readonly required?: string;
   readonly read: (typed: string) => Checked<Answer> | Promise<Checked<Answer>>;
 }

@@ -328,7 +328,10 @@ export function askImage(prompt: Prompt): Promise<string> {
   });
 }
 
-/** A chart that follows a branch would be upgraded without its image, so only a commit or a release tag is accepted. */
+/**
+ * Asks for the revision at which to pin a chart from Git. Only a commit or a release tag is accepted, because a chart
+ * that follows a branch would be upgraded while the user's image stays the same.
+ */
 export function askChartRevision(prompt: Prompt, known: string | undefined): Promise<string | undefined> {
   return prompt.ask<string | undefined>({
     key: 'chartRevision',

@@ -12,13 +12,16 @@ export const tokensSecretName = `${releaseName}-tokens` as ResourceName;
 /** The labels of a namespace that is created for the bot. */
 export const namespaceLabels = { 'pod-security.kubernetes.io/enforce': 'restricted' } as const;
 
-/** Taking over a namespace that others use would enforce the bot's Pod Security level on their workloads. */
+/**
+ * Whether the namespace already exists and isn't named `chatelaine`, so that other workloads probably use it. `init`
+ * leaves such a namespace alone, because its labels would enforce the bot's Pod Security level on those workloads.
+ */
 export function isSharedNamespace({ namespaces }: ClusterSurvey, namespace: string): boolean {
   return namespace !== releaseName && namespaces.includes(namespace);
 }
 
 /**
- * The release in a remote cluster, and its namespace. It differs from the bot's own, so that applying it to the wrong
- * cluster can't replace the bot.
+ * The name of the Helm release in a remote cluster, and of its namespace. It differs from the name of the bot's own
+ * release, so that installing it in the bot's cluster by mistake can't replace the bot.
  */
 export const remoteReleaseName = `${releaseName}-remote` as ResourceName;

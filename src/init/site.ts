@@ -13,14 +13,16 @@ export interface Site {
   /** The bot's directory, or its only file. It identifies the site in the `location` answer. */
   readonly path: string;
   readonly namespace: Namespace;
-  /** The existing unit that will pick up the new files. Absent if none is known. */
+  /**
+   * The existing Flux Kustomization or Argo CD Application that will pick up the new files. Absent if none is known.
+   */
   readonly unit?: DeployUnit | undefined;
-  /** Set if the user applies the files with a command, so that no unit has to pick them up. */
+  /** Set if the user applies the files with kubectl or Helm, so that neither Flux nor Argo CD has to pick them up. */
   readonly isManual?: true;
   readonly rank: (typeof ranks)[keyof typeof ranks];
   /** The number of apps that are deployed in the same way. */
   readonly apps: number;
-  /** The directory for a SOPS-encrypted Secret. Absent if the deployer wouldn't decrypt it. */
+  /** The directory for a SOPS-encrypted Secret. Absent if nothing would decrypt the file there. */
   readonly sopsFolder?: string | undefined;
   /** The directory pattern for the manifests that the bot proposes later. Absent if it can't be inferred. */
   readonly appDirectory?: string | undefined;
@@ -29,26 +31,26 @@ export interface Site {
 
 /** A lower rank is a better site. */
 export const ranks = {
-  /** Directories for each namespace and app, where each app has its own Flux Kustomization. */
+  /** The repository has a directory for each namespace and app, and each app has its own Flux Kustomization. */
   namespaceAndApp: 1,
   /** Next to the other apps. */
   withApps: 2,
-  /** In the directory that the cluster starts from. */
+  /** In the directory of the root Flux Kustomization, such as the one that `flux bootstrap` creates. */
   entryPoint: 3,
-  /** It would work, but it may not be what the user wants, so it is never chosen without asking. */
+  /** The site would work, but the user may not want the bot there, so `init` never chooses it without asking. */
   doubtful: 4,
 } as const;
 
-/** What the search for sites starts from. */
+/** The input for finding sites: the local clone, and the information that `init` collected from the cluster. */
 export interface SiteContext {
   readonly checkout: Checkout;
   readonly survey: ClusterSurvey;
   readonly source: GitBranch | undefined;
-  /** The units of this cluster that build the repository. */
+  /** The Flux Kustomizations and Argo CD Applications in this cluster that deploy from the repository. */
   readonly units: readonly ClassifiedUnit[];
 }
 
-/** What is installed at a site. */
+/** The chart, configuration and Secret to install at a site. */
 export interface Release {
   readonly chart: Chart;
   readonly configuration: PlainMap;
@@ -65,7 +67,7 @@ export interface SitePlan {
   readonly blockers?: readonly string[];
 }
 
-/** Where the chart's `config` value is. */
+/** The file that holds the chart's `config` value, and the YAML keys that lead to it. */
 export interface ValuesLocation {
   readonly path: string;
   readonly keys: readonly string[];

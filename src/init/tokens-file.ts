@@ -49,7 +49,10 @@ export function chooseTokensFile(
   throw first;
 }
 
-/** Throws sops-rule-unusable if the rule encrypts fields that Flux must read, or leaves a value in plaintext. */
+/**
+ * Returns the SOPS-encrypted Secret. Throws sops-rule-unusable if the SOPS rule encrypts fields that Flux must read,
+ * or leaves a value in plaintext.
+ */
 export async function encryptTokens(
   encrypter: Encrypter,
   { path, rule }: TokensFile,

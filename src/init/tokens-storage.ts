@@ -19,7 +19,10 @@ import { chooseTokensFile, findSopsRules } from './tokens-file.ts';
 
 export type Tokens = ReadonlyMap<PropertyName, SecretValue>;
 
-/** Vault is never an option, because the bot must be able to start and alert while Vault is sealed. */
+/**
+ * Where the tokens go: in a SOPS file, in a Secret that `init` creates, in a Secret that already exists, or nowhere.
+ * Vault is never an option, because the bot must be able to start and alert while Vault is sealed.
+ */
 export type TokensStorage =
   | { readonly kind: 'sops'; readonly file: TokensFile }
   | { readonly kind: 'cluster' }
@@ -34,7 +37,7 @@ export interface StorageOptions {
   readonly secrets: SecretCreator | undefined;
   /** The Secrets that Flux applies from Git. */
   readonly appliedSecrets: readonly AppliedSecret[];
-  /** A running bot shows that its Secret exists, even to a user who can't check that. */
+  /** Whether the bot is running. If so, its Secret must exist, even if the user lacks the permission to check that. */
   readonly isRunning: boolean;
   readonly call: Call;
 }
@@ -49,7 +52,8 @@ export async function chooseStorage(options: StorageOptions, chosen: ChosenSite)
   const secret = tokensSecretOf(chosen.site);
   const file = findSopsFile(options, chosen.site);
   const state = await secrets?.probe(secret, call);
-  // If Flux manages the Secret, the user has deleted its encrypted file in order to enter the tokens again.
+  // Keep an existing Secret, unless Flux applied it. In that case its encrypted file is no longer in the clone, so
+  // the user has deleted it in order to enter the tokens again.
   if (state === 'exists' && !isManagedByFlux(options, secret)) return keep(prompt, secret);
   if (typeof file !== 'string') return { kind: 'sops', file };
   if (state === 'exists' || (isRunning && state !== 'free')) return keep(prompt, secret);

@@ -1,13 +1,17 @@
-/** Tells the units that deploy a single app from those whose directory is meant to hold several. */
+/**
+ * Classifies deploy units (Flux Kustomizations and Argo CD Applications) by whether their directory belongs to a
+ * single app, or is meant to hold several. The bot is only added to the second kind.
+ */
 
 import type { BuiltObject, BuiltUnit } from './applied.ts';
 import { isApplication, isFluxUnit, isWorkload } from './applied.ts';
 
 /**
- * - 'app': its directory belongs to one app or one namespace. This is also the role of a unit that shows no clear
- *   sign of another role, because nothing is ever written in such a directory.
- * - 'collection': it applies several apps itself.
- * - 'parent': it is the cluster's entry point, or it declares other units.
+ * The purpose of a unit's directory:
+ * - 'app': it belongs to one app or one namespace. This is also the safe default for an unclear case, because `init`
+ * never writes in such a directory.
+ * - 'collection': it holds the manifests of several apps.
+ * - 'parent': the unit is `flux-system`, or it applies other Flux Kustomizations or Argo CD Applications.
  */
 type Role = 'app' | 'collection' | 'parent';
 
@@ -34,7 +38,10 @@ export function isInfrastructure(path: string): boolean {
   return path.split('/').some((segment) => infrastructureNames.test(segment));
 }
 
-/** `parents` has the names of the units that the cluster shows to manage other units, as `namespace/name`. */
+/**
+ * Gives each unit a role. `parents` has the `namespace/name` of each unit that is known from the cluster to manage
+ * other units.
+ */
 export function classifyUnits(
   units: readonly BuiltUnit[],
   parents: ReadonlySet<string>,
@@ -71,14 +78,21 @@ function roleOf(built: BuiltUnit, { units, isSpecific, isParent }: Surroundings)
   return holdsSeveralApps(built, names, units) ? 'collection' : 'app';
 }
 
-/** The namespace of a child unit is the deployer's own, so it says nothing about the app. */
+/**
+ * Whether an object's name starts with one of `names`, or whether it is a workload in a namespace with such a name.
+ * The namespace of a Kustomization or Application is ignored, because it is normally that of Flux or Argo CD, not of
+ * the app.
+ */
 function isNamedAfter(object: BuiltObject, names: readonly string[]): boolean {
   return names.some(
     (name) => `${object.name}-`.startsWith(`${name}-`) || (isWorkload(object) && object.namespace === name),
   );
 }
 
-/** `names` are the segments of the unit's path that could name an app. */
+/**
+ * Whether a unit's directory appears to hold several apps. `names` are the segments of its path that could be an
+ * app's name.
+ */
 function holdsSeveralApps(
   { unit, tool, objects }: BuiltUnit,
   names: readonly string[],

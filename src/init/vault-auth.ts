@@ -13,8 +13,9 @@ export interface AuthPlan {
 }
 
 /**
- * An auth method that is already configured is left alone, because other clients depend on it. If the user's token
- * can't read the auth methods, nothing is planned. Throws config-invalid if another kind of method uses the path.
+ * Returns the settings that are missing for Kubernetes auth. An auth method that is already configured is left alone,
+ * because other clients depend on it. If the user's token can't read the auth methods, nothing is planned. Throws
+ * config-invalid if another kind of method uses the path.
  */
 export async function planKubernetesAuth(
   settings: VaultSettings,
@@ -54,7 +55,11 @@ function enableSetting({ login }: VaultSetupTarget): RequiredSetting {
 
 const localApiServer = 'https://kubernetes.default.svc';
 
-/** A Vault pod verifies logins with its own ServiceAccount. A Vault outside the cluster has to be given a token. */
+/**
+ * Adds the step that configures the auth method. Vault in the cluster verifies logins with its own ServiceAccount, so
+ * the step can be automatic. Vault outside the cluster needs a token for that, so the user gets a command to
+ * complete.
+ */
 function withConfiguration(
   before: readonly RequiredSetting[],
   { login, address }: VaultSetupTarget,
@@ -75,7 +80,11 @@ function withConfiguration(
   return { missing: [...before, configuration] };
 }
 
-/** `vault.security` could also be a name outside the cluster, so it counts only if it starts like a Vault Service. */
+/**
+ * Whether a URL appears to name a Kubernetes Service. A short hostname such as `vault.security` could also be outside
+ * the cluster, so it is accepted only if it starts with `vault` or `openbao`, has port 8200, and doesn't end in a LAN
+ * domain.
+ */
 function isServiceUrl(address: string): boolean {
   const { hostname, port } = new URL(address);
   const isShort =

@@ -12,7 +12,7 @@ export interface VaultSettings {
    */
   read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined>;
   write(path: string, body: Readonly<Record<string, unknown>>, call: Call): Promise<void>;
-  /** Undefined if the server can't be identified. */
+  /** Detects whether the server is HashiCorp Vault or OpenBao. Undefined if it can't be identified. */
   product(call: Call): Promise<VaultProduct | undefined>;
 }
 

@@ -10,7 +10,10 @@ import type { Prompt } from './prompt.ts';
 import { releaseName } from './release.ts';
 import type { VaultSetupTarget } from './vault-settings.ts';
 
-/** Asks which installation is meant if the repository has several, and uses the defaults if it has none. */
+/**
+ * Reads the Vault settings from the bot's configuration in the repository. If the repository has several
+ * installations, asks the user to choose one. If it has none, returns the defaults.
+ */
 export async function findVaultTarget(
   prompt: Prompt,
   { files }: Checkout,

@@ -1,4 +1,4 @@
-/** Checks that the deployer would apply the bot's files, by building the repository with the planned changes. */
+/** Checks that Flux or Argo CD would apply the bot's files, by simulating its build with the planned changes added. */
 
 import { basename, dirname } from 'node:path/posix';
 import { Namespace } from '../core/names.ts';
@@ -20,7 +20,10 @@ import type { NewFile } from './checkout.ts';
 import { releaseName } from './release.ts';
 import type { Site, SiteContext, SitePlan } from './site.ts';
 
-/** Returns the reason why the plan wouldn't install the bot, as a sentence without its full stop. */
+/**
+ * Returns the reason why the plan wouldn't install the bot, as a sentence without its full stop. Undefined if the
+ * plan would work.
+ */
 export async function findSiteProblem(
   context: SiteContext,
   site: Site,
@@ -42,7 +45,10 @@ export async function findSiteProblem(
   return problems.find((each) => each !== undefined) ?? findDropped(context, built);
 }
 
-/** Builds a unit, and the bot's own Flux Kustomization if that unit declares it. */
+/**
+ * Works out which files a Flux Kustomization or Argo CD Application applies. If they define the bot's own Flux
+ * Kustomization, the result has a second entry for that one.
+ */
 export async function buildWithDeclared(files: Files, unit: DeployUnit): Promise<readonly BuiltUnit[]> {
   const built = await buildUnits(files, [unit]);
   const declared = built
@@ -71,8 +77,9 @@ function declaredUnit(object: BuiltObject, { id }: DeployUnit): DeployUnit {
 
 function findIntrusion({ units }: SiteContext, site: Site, added: readonly NewFile[]): string | undefined {
   const parent = units.find(({ unit, role }) => unit === site.unit && role === 'parent')?.unit.path;
-  // An app doesn't own the repository root, or a subdirectory from which another unit declares the apps: the Argo CD
-  // installation in `argocd` doesn't own `argocd/apps`.
+  // The bot's files must not go in another app's directory, with two exceptions. An app that is deployed from the
+  // repository root doesn't own the whole repository. Nor does an app own a subdirectory from which a parent
+  // Application deploys other apps: the Argo CD installation in `argocd` doesn't own `argocd/apps`.
   const owns = (home: string, path: string): boolean =>
     home !== '' &&
     isUnder(path, home) &&
@@ -102,13 +109,19 @@ function findFileProblem(
     : `the ${describeUnit(builder.unit)} moves ${path} to the namespace ${forced}`;
 }
 
-/** A Flux Kustomization works in any namespace. An Application must stay in the namespace that Argo CD watches. */
+/**
+ * Returns the namespace that one of the bot's objects must end up in. Undefined for a Flux Kustomization, which works
+ * in any namespace. An Application must stay in the namespace that Argo CD watches.
+ */
 function requiredNamespace(object: BuiltObject | undefined, site: Site): string | undefined {
   if (object !== undefined && isFluxUnit(object)) return undefined;
   return object?.kind === 'Application' ? object.namespace : site.namespace;
 }
 
-/** Threat: a new kustomization file hides manifests that were built without one, and the deployer prunes them. */
+/**
+ * Reports a file that is applied now, but wouldn't be after the change. Threat: a new kustomization file excludes the
+ * manifests that it doesn't list, and Flux or Argo CD then prunes their objects.
+ */
 function findDropped({ units }: SiteContext, [after]: readonly BuiltUnit[]): string | undefined {
   const before = units.find(({ unit }) => unit === after?.unit);
   const kept = new Set(after?.files.map(({ path }) => path));

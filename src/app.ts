@@ -28,7 +28,10 @@ import { surfaceWithVaultCli } from './with-vault-cli.ts';
 export interface Bot {
   /** The reasons why the bot isn't ready. Empty if it is ready. */
   problems(): readonly string[];
-  /** Stops receiving, finishes running work or hands it over, and closes all connections. Never throws. */
+  /**
+   * Stops receiving requests, finishes running work or hands it over to another bot pod, and closes all connections.
+   * Never throws.
+   */
   close(): Promise<void>;
 }
 
@@ -142,7 +145,7 @@ async function startPage(
   });
 }
 
-/** Throws config-invalid if the port is taken. */
+/** Starts the Prometheus metrics server, if one is configured. Throws config-invalid if the port is taken. */
 async function startMetrics(
   { loaded }: StartOptions,
   metrics: Metrics | undefined,
@@ -156,8 +159,9 @@ async function startMetrics(
 const checkRequestTimeoutMs = 10_000;
 
 /**
- * Serves the Git host's webhook, if one is configured. The proposals that it reports are checked soon, whichever bot
- * pod is the leader. Throws config-invalid.
+ * Serves the Git host's webhook, if one is configured. When an event names one of the bot's pull requests, this pod
+ * stores a request to check that pull request, so the leader finds the request even if another pod received the
+ * event. Throws config-invalid.
  */
 export async function startWebhook(
   { loaded, clock, log }: StartOptions,
@@ -212,7 +216,10 @@ export async function startTerminal(
   };
 }
 
-/** How long a command waits for the other clusters to load. After that, it reports them as unseen. */
+/**
+ * How long a command waits for the caches of the remote clusters to fill. After that, the command runs anyway, and
+ * reports the clusters that it couldn't read.
+ */
 const otherClustersTimeoutMs = 10_000;
 
 function hasSettled(cluster: Cluster): boolean {

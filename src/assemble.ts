@@ -72,7 +72,10 @@ export type Parts = CommandRunner & {
   readonly kubernetes: KubernetesAdapter;
   /** The main Vault. */
   readonly vault: VaultAdapter;
-  /** The default view, with the fleet if several clusters or mounts are configured. */
+  /**
+   * The ports (Vault, cluster, Git host) for the main KV mount. If several clusters or mounts are configured, its
+   * `fleet` gives access to the others (ports/fleet.ts).
+   */
   readonly home: DefaultView;
   readonly connections: FleetConnections;
   readonly records: RecordStore;
@@ -163,7 +166,10 @@ export async function assemble(
     onEnd: metrics?.countCommand,
     noSigningKey,
   });
-  /** Handles entered values in the view in which they were asked for. */
+  /**
+   * Wraps a handler for the values that a user entered on the one-time page, so that it works with the Vault, mount
+   * and cluster (the "view") that were stored with the request for those values.
+   */
   const inStoredView =
     (create: (view: typeof shared & { readonly operations: Operations }) => ValueHandler): ValueHandler =>
     async (entered, call) => {
@@ -249,7 +255,9 @@ interface RecordParts {
 }
 
 /**
- * Undefined if no one-time page is configured. A process that doesn't serve the page can create requests for it, too.
+ * Creates the store for requests to enter values on the one-time page. Returns undefined if no such page is
+ * configured. A process that doesn't serve the page, such as the CLI, also gets a store, so that it can create links
+ * to the page.
  */
 function createValueRequestStore(
   { loaded }: StartOptions,

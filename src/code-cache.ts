@@ -1,8 +1,10 @@
 /**
- * Loads the bundle with a V8 code cache if one lies next to it, which saves parsing and compiling it. Node's own compile
- * cache can't be shipped in an image, because it is specific to the CPU model and the user.
+ * Loads the bundled program with a V8 code cache, if there is one next to the bundle. This saves parsing and
+ * compiling the bundle. Node's built-in compile cache isn't used, because it is specific to the CPU model and the
+ * user, and so can't be shipped in an image.
  *
- * The launcher includes this file, so it may use newer Node.js features only inside its functions.
+ * launcher.ts imports this file and must start on old versions of Node.js. So use newer Node.js features only inside
+ * functions here.
  */
 
 import { readFileSync } from 'node:fs';
@@ -17,10 +19,14 @@ export interface CompiledBundle {
   readonly run: () => void;
 }
 
-/** `file` contains one function expression in ASCII, which takes `require` and the bundle's directory. */
+/**
+ * Compiles the bundle without running it. `file` must contain one function expression in ASCII, whose parameters are
+ * `require` and the bundle's directory.
+ */
 export function compileBundle(file: string): CompiledBundle {
   const source = readFileSync(file);
-  // V8 compares only the length of the source, so it would run stale code if the bundle changed but kept its length.
+  // Put a checksum of the bundle in the name of the cache file. V8 checks only that the source has the same length as
+  // the cached one, so it would run stale code if the bundle changed but kept its length.
   const checksum = process.getBuiltinModule('node:zlib').crc32(source).toString(16);
   const cacheFile = `${file}.${checksum}-${process.version}-${process.arch}.cache`;
   const script = new Script(source.toString('latin1'), { filename: file, cachedData: readCache(cacheFile) });

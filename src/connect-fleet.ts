@@ -21,21 +21,36 @@ type MountName = Pick<FleetMount, 'vault' | 'mount'>;
 
 export interface FleetConnections {
   vaultOf(mount: MountName): VaultAdapter;
-  /** A cluster's ports for a mount of one of its Vaults. Without a name, the cluster is the bot's own. */
+  /**
+   * Returns the adapter for a cluster, set up for one KV mount of a Vault that the cluster uses. If `name` is
+   * undefined, the cluster is the bot's own.
+   */
   clusterOf(name: ClusterName | undefined, mount: MountName): KubernetesAdapter;
   /** The bot's own cluster, for the main mount. Use its Leases and its clock, never those of another cluster. */
   readonly home: KubernetesAdapter;
   readonly main: VaultAdapter;
-  /** The product of the named Vault, or else of the main one. Undefined until the server has been reached. */
+  /**
+   * Returns whether the named Vault (by default the main one) is OpenBao or HashiCorp Vault. Undefined until the
+   * server has been reached.
+   */
   readonly productOf: (vault?: string) => VaultProduct | undefined;
-  /** Throws config-invalid if this Vault is the same as an earlier one. */
+  /**
+   * Throws config-invalid if the named Vault turns out to be the same Vault as one listed earlier in the
+   * configuration.
+   */
   assertUniqueVault(name: string, signal: AbortSignal): Promise<void>;
-  /** Logs in to every Vault in the background. The cluster caches are already being filled. */
+  /**
+   * Starts logging in to every Vault in the background. The clusters need no start: their caches began to fill when
+   * they were connected.
+   */
   start(): void;
   close(): Promise<void>;
 }
 
-/** Waits for no server, so one that is down doesn't delay the start. Throws config-invalid. */
+/**
+ * Creates the connections without waiting for any server to respond, so that a server that is down doesn't delay the
+ * bot's start. Throws config-invalid.
+ */
 export async function connectFleet(options: StartOptions): Promise<FleetConnections> {
   const layout = fullLayoutOf(options.loaded.configuration);
   const { logins, vaults, duplicates } = connectVaults(options);
@@ -91,7 +106,8 @@ function connectClusters(
   const { configuration } = options.loaded;
   const duplicates = new DuplicateClusters(configuration.kubernetes.namespace);
   const adapters = new Map<string, KubernetesAdapter>();
-  // The bot's own cluster comes first: it is the only one that can fail here, and it is kept if another is the same.
+  // Connect the bot's own cluster (`undefined`) first, for two reasons. Only its connection can throw here. And if
+  // two entries turn out to be the same cluster, `duplicates` keeps the entry that was added first.
   for (const remote of [undefined, ...configuration.clusters.filter(({ local }) => !local)]) {
     const name = remote?.name ?? layout.home;
     const used = mountsOfVaults(configuration, layout, name);

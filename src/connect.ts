@@ -36,7 +36,10 @@ export interface StartOptions {
   readonly version: string;
 }
 
-/** Undefined if no Git host is configured. Makes no call yet. Throws config-invalid. */
+/**
+ * Creates the Git adapter, without contacting the Git host yet. Returns undefined if no Git host is configured.
+ * Throws config-invalid.
+ */
 export function openGit({ loaded, clock, version }: StartOptions): GitAdapter | undefined {
   const { git } = loaded.configuration;
   if (git === undefined) return undefined;
@@ -140,7 +143,10 @@ function clusterAccess(kubernetes: Configuration['kubernetes'] | ClusterEntry): 
 /** The timeout for fetching the schema of one Kubernetes kind. */
 const schemaTimeoutMs = 15_000;
 
-/** Undefined if no Git host is configured: then nothing can be proposed. */
+/**
+ * Creates the services that commands need to propose changes as pull requests. Returns undefined if no Git host is
+ * configured.
+ */
 export function createProposalServices(
   { loaded, clock, version }: StartOptions,
   { git, clusterOf, records }: ProposalParts,

@@ -36,7 +36,7 @@ export interface Adapters {
   /** Every cluster and Vault. `vault` and `kubernetes` are then the main Vault and the bot's own cluster. */
   readonly fleet?: FleetConnections | undefined;
   readonly git?: GitAdapter | undefined;
-  /** Absent if the keys can't be read. */
+  /** The store of the bot's signed records. Absent if the signing keys can't be read. */
   readonly records?: RecordStore | undefined;
   /** Open connections to Slack, in a running bot. */
   readonly connectionCount?: () => number;
@@ -114,7 +114,7 @@ function readTokens(
   };
 }
 
-/** Slack users in the configuration, by id, with the key that names them. */
+/** Maps each Slack user ID in `groups` and `grants` to a configuration key that lists it, such as `grants[0]`. */
 function configuredPeople({
   configuration: { grants, groups },
 }: LoadedConfiguration): ReadonlyMap<string, string> {

@@ -32,11 +32,17 @@ interface Context {
   readonly awaitingValues: AwaitingValues;
 }
 
-/** These add up to less than the timeout of the enclosing check, whose own finding wouldn't name the cluster. */
+/**
+ * The timeouts for pinging one cluster and for running its checks. Their sum must stay below the doctor's overall
+ * timeout for a check, because the finding for that timeout wouldn't say which cluster was slow.
+ */
 const pingTimeoutMs = 5_000;
 const checksTimeoutMs = 22_000;
 
-/** The areas whose findings depend on the mount. */
+/**
+ * The checks in these areas run once for each KV mount that a cluster uses, because their findings depend on the
+ * mount. All other checks run once per cluster.
+ */
 const mountAreas: readonly Area[] = ['External Secrets', 'Databases'];
 
 /** Returns one check for each Vault and one for each cluster. */
@@ -53,12 +59,18 @@ export function fleetChecks(
   ];
 }
 
-/** The names of these clusters. A single cluster has no name. */
+/**
+ * Returns the cluster names to iterate over. If there is only one cluster, it has no name, and the result is
+ * `[undefined]`.
+ */
 function namesOf({ clusters }: Pick<FleetLayout, 'clusters'>): readonly (ClusterName | undefined)[] {
   return clusters.length === 0 ? [undefined] : clusters;
 }
 
-/** What a cluster's checks need to know from Vault. */
+/**
+ * Returns the functions with which a cluster's doctor checks look up Vault's nodes and database roles, and the name
+ * of the bot's own Vault role.
+ */
 export function vaultLookups(
   { auth }: VaultSection,
   adapter: VaultAdapter | undefined,
@@ -92,7 +104,7 @@ function vaultCheck(context: Context, section: VaultSection): DoctorCheck {
   };
 }
 
-/** Combines what all the clusters read from a mount. */
+/** Collects the Vault paths and database roles that are read by any of the clusters that use this mount. */
 async function readsOf(context: Context, mount: FleetMount, call: Call): Promise<VaultReads> {
   const all = await Promise.all(
     namesOf(mount).map(async (name) =>
@@ -102,7 +114,10 @@ async function readsOf(context: Context, mount: FleetMount, call: Call): Promise
   return mergeVaultReads(all);
 }
 
-/** Names without a cluster are in the bot's own cluster. */
+/**
+ * Returns one cluster's ExternalSecrets that are waiting for their first value, as `namespace/name`. A stored name
+ * without a cluster prefix belongs to the bot's own cluster.
+ */
 async function awaitingIn(
   { awaitingValues, layout }: Context,
   cluster: ClusterName | undefined,
@@ -141,7 +156,8 @@ async function findAccessProblem(
   try {
     await within(call, pingTimeoutMs, 'connecting to the API server', async (limited) => {
       await adapter.ping(limited);
-      // A duplicate or oversized cluster is recognised while the caches fill. If they are slow, the checks run anyway.
+      // Wait for the caches, because only while filling them does the bot notice that a cluster is configured twice
+      // or has too many objects. If the caches are slow, run the checks anyway.
       const caches = [adapter, context.fleet.home].map(({ inventory }) => inventory.waitForCaches(limited));
       await Promise.allSettled(caches);
     });
@@ -185,10 +201,13 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
   });
 }
 
-/** The checks of several mounts repeat the findings that don't depend on the mount. */
+/**
+ * Removes duplicate findings. They arise because the checks run once for each mount, and some of their findings are
+ * the same for every mount.
+ */
 function withoutRepeats(findings: readonly Finding[]): readonly Finding[] {
   const keyOf = ({ area, state, what, evidence }: Finding): string =>
-    // The evidence of a passed check may differ between two runs, such as a clock's offset.
+    // Ignore the evidence of a passed check, because it may differ between two runs, as a measured clock offset does.
     JSON.stringify([area, state, what, state === 'ok' ? '' : evidence]);
   return [...new Map(findings.map((finding) => [keyOf(finding), finding])).values()];
 }

@@ -27,10 +27,11 @@ import { exitCodes, print } from './terminal/cli.ts';
 import { reportAnswer, reportUsage } from './terminal/result.ts';
 
 /**
- * Checks the installation from a terminal, however broken it is: this waits for no cache, and accepts an invalid
- * configuration. It needs no grant, because there is none before the first start, and anyone who can read the
- * configuration and its credentials could run the same checks by hand. Returns the exit code: 1 for errors, 3 for
- * warnings only.
+ * Checks the installation from a terminal. To work on a broken installation, it waits for no cache and accepts an
+ * invalid configuration. Returns the exit code: 1 for errors, 3 for warnings only.
+ *
+ * The user needs no grant (a permission in the configuration): no grants exist before the first start, and anyone who
+ * can read the configuration and its credentials could run the same checks by hand.
  */
 export async function runDoctor(
   options: Omit<StartOptions, 'loaded'> & { readonly config: string },

@@ -113,7 +113,10 @@ export function commandLine(
   return `npm ${npmPackage === folder ? '' : `--prefix ${inShell(npmPackage)} `}start -- ${init}`;
 }
 
-/** npx adds a `node_modules/.bin` directory to PATH, but only until its command ends. */
+/**
+ * Whether the user's shell will find the script on PATH later. A `node_modules/.bin` directory is ignored, because
+ * npx adds it to PATH only until its command ends.
+ */
 function isOnUserPath(script: string, env: InstallOptions['env']): boolean {
   const directory = dirname(script);
   const entries = (env['PATH'] ?? '').split(delimiter).filter((entry) => entry !== '');
@@ -174,7 +177,7 @@ const ClusterArguments = z
     positionals: z.tuple([z.literal('cluster'), ClusterName]),
     server: url.refine((text) => text.startsWith('https://')).optional(),
     directory: z.string().optional(),
-    // `init cluster` contacts no cluster, so accepting these flags would mislead.
+    // Reject these two flags: `init cluster` contacts no cluster, so they would have no effect.
     kubeconfig: z.never().optional(),
     context: z.never().optional(),
   })

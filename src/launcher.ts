@@ -40,7 +40,10 @@ function loadBundle(isPlayground: boolean): void {
   } else compileBundle(fileURLToPath(new URL('main.js', import.meta.url))).run();
 }
 
-/** Runs this file again in a child process, and ends in the same way as the child. */
+/**
+ * Runs this file again in a child process, with the Node.js from the `node` package. This process then exits with the
+ * child's exit code or signal.
+ */
 function runWithPackagedNode(): void {
   const node = findPackagedNode();
   const advice = `Install Node.js ${minBundleNode}, or reinstall Chatelaine with --include=optional --allow-scripts=node.`;
@@ -57,14 +60,17 @@ function runWithPackagedNode(): void {
   });
 }
 
-/** The `node` package downloads its binary in an install script, which npm may have skipped. */
+/**
+ * Returns the path of the Node.js binary from the `node` npm package, or undefined if it is missing or too old. It
+ * can be missing because the package downloads it in an install script, which npm may have skipped.
+ */
 function findPackagedNode(): string | undefined {
   const require = createRequire(import.meta.url);
   try {
     const manifest = require.resolve('node/package.json');
     const { version: packaged, bin } = require(manifest) as { version: string; bin: { node: string } };
     const binary = join(dirname(manifest), bin.node);
-    // An older version would start this file again and again.
+    // Reject a binary that is too old for the bundle: it would also relaunch this file, in an endless loop.
     return Number.parseInt(packaged, 10) >= minBundleNode && existsSync(binary) ? binary : undefined;
   } catch {
     return undefined;
@@ -72,7 +78,7 @@ function findPackagedNode(): string | undefined {
 }
 
 function print(text: string): void {
-  // A reader such as `head` may close the pipe early.
+  // Ignore EPIPE, because a program such as `head` may close the pipe early.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') process.exitCode = 1;
   });

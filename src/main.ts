@@ -74,7 +74,11 @@ async function main(): Promise<number> {
   return handlers.get(first)?.({ ...options, words: rest }) ?? dispatch(options);
 }
 
-/** With JSON output, the help of the bot's commands is a JSON document like any other answer. */
+/**
+ * Returns the plain-text help page that the arguments ask for, if any. With `--output json`, only terminal-only
+ * commands get such a page. The help for the bot's commands is then printed later, as a JSON document like any other
+ * answer.
+ */
 function helpPage({ output, words }: CliOptions): string | undefined {
   const isTerminalOnly = terminalCommands.some(({ name }) => name === words[0] && name !== 'doctor');
   return output === 'text' || isTerminalOnly ? findHelp(commands, words) : undefined;
@@ -93,7 +97,7 @@ async function dispatch(options: CliOptions): Promise<number> {
   try {
     return await runCommand(loadConfiguration(config, { terminal: true }), options);
   } catch (error) {
-    // A script gets a JSON document, and the error still goes to standard error.
+    // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
     if (output === 'json' && isKnownError(error))
       print({ ...terminal, output }, reportError(errorCard(error), error.code));
     throw error;
@@ -113,7 +117,10 @@ function printCompletion({ words }: CliOptions): number {
   return exitCodes.done;
 }
 
-/** The launcher starts the playground itself, if the installation includes it. */
+/**
+ * Reports why `chatelaine playground` can't run. launcher.ts normally starts the playground, so this is reached only
+ * if the build has no playground, or if `playground` wasn't the first argument.
+ */
 function refusePlayground(): number {
   if (process.argv[2] !== 'playground')
     return printUsageError('playground must be the first argument', 'playground');
@@ -146,7 +153,10 @@ async function migrateRecords({ config, output, words }: CliOptions): Promise<nu
   return runMigrate({ loaded, clock: systemClock, log: terminalLog(), version }, session);
 }
 
-/** Runs until the agent closes standard input. Only MCP messages may go to standard output. */
+/**
+ * Runs the MCP server for a coding agent, until the agent closes standard input. Only MCP messages may go to standard
+ * output.
+ */
 async function serveAgent({ config, words }: CliOptions): Promise<number> {
   if (words.length > 0) return printUsageError('mcp takes no arguments', 'mcp');
   const loaded = loadConfiguration(config, { terminal: true });
@@ -168,7 +178,10 @@ async function serveAgent({ config, words }: CliOptions): Promise<number> {
   return exitCodes.done;
 }
 
-/** Someone who types just `chatelaine` is often looking for the help, and has no configuration yet. */
+/**
+ * Loads the configuration for running the bot. If there are no arguments and no configuration file, it first points
+ * to `--help`, because someone who types just `chatelaine` is often looking for the help.
+ */
 function loadBotConfiguration(config: string): LoadedConfiguration {
   if (process.argv.length === 2 && !existsSync(config))
     terminal.writeError(
@@ -196,7 +209,10 @@ async function serve(loaded: LoadedConfiguration): Promise<number> {
   return exitCodes.done;
 }
 
-/** The caches fill one after another at startup, so problems that end within this time aren't logged. */
+/**
+ * How long after startup to wait before logging that the bot isn't ready. The caches are still filling at first,
+ * which isn't worth a warning.
+ */
 const startTimeoutMs = 10_000;
 
 /** Logs each change in the bot's readiness with its reason, which /readyz doesn't report. */
@@ -212,7 +228,10 @@ async function logReadiness(bot: Bot, log: Log): Promise<void> {
   }
 }
 
-/** The doctor loads the configuration itself, so that it can report the errors in it. */
+/**
+ * Runs `chatelaine doctor`. It passes on the configuration's path instead of loading the file, so that the doctor can
+ * report the file's errors as findings.
+ */
 function doctor({ config, output, words }: CliOptions): Promise<number> {
   const options = { config, clock: systemClock, log: terminalLog(), version };
   return runDoctor(options, { ...terminal, output, signal: abortOnStop(interrupted) }, words);
@@ -236,7 +255,8 @@ async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Pro
   // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
   signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
   try {
-    // Each command reports an unreachable cluster itself, and `vault status` works without the cluster.
+    // Continue even if the caches didn't fill: each command reports an unreachable cluster itself, and `vault status`
+    // works without the cluster.
     await runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)])).catch(() => undefined);
     return await runCli(
       { ...terminal, dispatcher: runner.dispatcher, output, signal, failIfUnhealthy },
@@ -265,14 +285,17 @@ function interrupted(): ChatelaineError {
 }
 
 /**
- * Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 responds to such a burst by growing its
- * young generation, and keeps that memory. The bot mostly waits for I/O, so it trades a little speed for half the
- * memory. Setting these flags before the libraries are loaded would slow startup by a third.
+ * Sets V8 flags that halve the bot's memory use and cost a little speed, which is acceptable because the bot mostly
+ * waits for I/O. Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 responds to such a burst
+ * by growing its young generation, and keeps that memory.
+ *
+ * Call this after the libraries are loaded. Setting the flags earlier would slow startup by a third.
  */
 function saveMemory(): void {
   setFlagsFromString('--optimize-for-size');
   setFlagsFromString('--max-semi-space-size=2');
-  // Optimising undici's HTTP parser, which is WebAssembly, would take 15 MB and a tenth of the startup time.
+  // Turn off the optimising compiler for WebAssembly. Optimising undici's HTTP parser, which is WebAssembly, would
+  // take 15 MB and a tenth of the startup time.
   setFlagsFromString('--no-wasm-dynamic-tiering');
   setFlagsFromString('--no-wasm-tier-up');
 }

@@ -92,7 +92,10 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
 ];
 
-/** The possible label values. Each series starts at 0, so that the first failure also counts as an increase. */
+/**
+ * The possible label values. The series for each value is created at 0, because Prometheus only sees the first
+ * failure as an increase if the series existed before.
+ */
 export interface LabelValues {
   readonly commands: readonly Pick<Command, 'name'>[];
   readonly kinds: readonly Pick<Operation, 'kind'>[];
@@ -153,7 +156,10 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   }
   for (const code of errorCodes) errors.inc({ code }, 0);
 
-  /** A journal can contain an error code from another release, which counts as `internal`. */
+  /**
+   * Increments the error counter. An unknown code, which another release may have stored in an operation's journal,
+   * is counted as `internal`.
+   */
   function countError(code: string | undefined): void {
     if (code !== undefined) errors.inc({ code: errorCodes.find((each) => each === code) ?? 'internal' });
   }

@@ -19,8 +19,9 @@ export interface MigrateTerminal {
 }
 
 /**
- * Returns the exit code. Needs no grant, because anyone with the bot's key can already sign any record. Throws if it can't
- * start; nothing has changed then.
+ * Runs `chatelaine migrate` and returns the exit code. It checks no permissions, because it requires the bot's
+ * signing key, and anyone with that key can already sign any record. Throws if the migration can't start; nothing has
+ * changed then.
  */
 export async function runMigrate(options: StartOptions, terminal: MigrateTerminal): Promise<number> {
   const { loaded, log } = options;

@@ -1,4 +1,7 @@
-/** Builds the views in which features work: one KV mount with the clusters that read it (ports/fleet.ts). */
+/**
+ * Builds the "views" that features work with. A view is the set of ports for one KV mount and the clusters that read
+ * that mount (ports/fleet.ts).
+ */
 
 import { layoutOf } from './config/fleet-layout.ts';
 import type { LoadedConfiguration } from './config/load.ts';
@@ -21,7 +24,10 @@ interface FleetParts {
   readonly gitHost: GitHost | undefined;
 }
 
-/** Returns the default view. It has a `fleet` unless only one cluster and one mount are configured. */
+/**
+ * Returns the view of the main mount. Unless only one cluster and one mount are configured, it has a `fleet`
+ * property, which opens the other views.
+ */
 export function openDefaultView(parts: FleetParts): View & { readonly fleet?: Fleet } {
   const { loaded, connections, gitHost } = parts;
   const layout = layoutOf(loaded.configuration);
@@ -51,7 +57,8 @@ function openFleet(parts: FleetParts, layout: FleetLayout): Fleet {
     const mount = mountOf(layout, name);
     const removed = [name.focus, only].find((each) => each !== undefined && !mount?.clusters.includes(each));
     if (mount === undefined || removed !== undefined) throw viewNotConfigured(name, removed);
-    // `only` doesn't change the ports, so these views share their caches.
+    // `only` limits a command to one cluster, but needs no ports of its own. So reuse the ports, and with them the
+    // caches, of the same view without `only`.
     return only === undefined
       ? createView(parts, layout, mount, name)
       : { ...fleet.viewOf(whole), view: name };
@@ -82,7 +89,7 @@ function createView(
       home: layout.home,
       focus: view.focus,
     }),
-    // The snapshot CronJob backs up the main Vault.
+    // Only mounts of the main Vault get snapshots, because the snapshot CronJob backs up only that Vault.
     snapshots: mount.vault === layout.main.vault ? connections.home.snapshots : undefined,
     gitHost,
     permissions: permissionsFrom(loaded.grants, ports, { layout, view }),

@@ -13,8 +13,9 @@ import type { Leases } from './ports/leases.ts';
 const minKeyLength = 32;
 
 /**
- * Reads the keys that sign records in Leases. A process doesn't read the keys of a more trusted signer. Throws
- * config-invalid if a key is missing or too short.
+ * Reads the keys that sign records in Leases. `reader` is the kind of this process: bot, terminal or agent, from most
+ * to least trusted. A process reads its own keys and those of less trusted kinds, never those of a more trusted kind.
+ * Throws config-invalid if a key is missing or too short.
  */
 export function readSigningKeys({ configuration, secret }: LoadedConfiguration, reader: Signer): SigningKeys {
   const { signing } = configuration;
@@ -62,8 +63,8 @@ export function findMissingTerminalKey(
 }
 
 /**
- * The record store of a process without keys. Every access throws `refusal`: a store that rejected each signature instead
- * would return empty lists, which look like "there are none".
+ * Creates the record store for a process without signing keys. Every access throws `refusal`. An ordinary store
+ * without keys would fail to verify each record and return empty lists, which would look as if no records existed.
  */
 export function keylessRecordStore(
   refusal: ChatelaineError,

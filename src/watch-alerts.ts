@@ -57,7 +57,10 @@ export interface AlertOptions
 
 interface WatchedMount extends AlertOptions {
   readonly vaultName: string;
-  /** Tells this mount's records from those of the others. Undefined for the main mount. */
+  /**
+   * An ID that keeps the records of this mount's watchers apart from those of other mounts. Undefined for the main
+   * mount.
+   */
   readonly instance?: string | undefined;
   readonly home?: ClusterName | undefined;
   readonly skipsRoles?: boolean;
@@ -116,7 +119,8 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
   const { fleet } = options;
   if (fleet === undefined) return [{ ...options, vaultName: '' }];
   return fleet.mounts.map((mount) => {
-    // A mount's path may contain characters that the name of a Lease can't.
+    // Hash the mount's path, because `instance` becomes part of a Lease's name, and the path may contain characters
+    // that aren't allowed there.
     const hash = createHash('sha256').update(mount.mount).digest('hex').slice(0, 8);
     const isMain = mount.vault === fleet.main.vault && mount.mount === fleet.main.mount;
     return {
@@ -170,7 +174,10 @@ function fleetReadings(
   };
 }
 
-/** One sealed Vault or unreachable cluster must not remove a metric, and so silence the alerts about the others. */
+/**
+ * Adds up the known values, and returns undefined only if none is known. Otherwise one sealed Vault or unreachable
+ * cluster would remove the whole metric, and so silence the Prometheus alerts about the others.
+ */
 function sumOfKnown(values: readonly (number | undefined)[]): number | undefined {
   const known = values.filter((value) => value !== undefined);
   return known.length === 0 ? undefined : known.reduce((sum, value) => sum + value, 0);

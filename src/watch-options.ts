@@ -52,9 +52,9 @@ interface WatchParts {
 interface Surfaces {
   /** Returns the actor if the user is currently a full member of the workspace. */
   readonly checkMember: (user: string) => Promise<Actor>;
-  /** The surface for alerts. */
+  /** Posts alerts to Slack. */
   readonly threads: ThreadedSurface;
-  /** The surface for the cards of operations. */
+  /** Posts and updates the messages (cards) that show the progress of operations. */
   readonly cards: ThreadedSurface;
   /** Refreshes the Home tabs that users have open. */
   readonly refreshHomes: (call: Call) => Promise<void>;
@@ -152,8 +152,9 @@ function alertOptions(
 type MountPorts = Pick<View, 'vault' | 'cluster' | 'secretSync' | 'view'>;
 
 /**
- * Chooses the one mount that reports a failure. Several can see it: an ExternalSecret may read several mounts, and one
- * whose store is missing belongs to none.
+ * Chooses which mount's watcher reports a failing ExternalSecret, so that it is reported exactly once. The watchers
+ * of several mounts can see the same failure: an ExternalSecret may read several mounts, and one whose store is
+ * missing can't be assigned to any mount.
  */
 function reportingMount(fleet: Fleet, failure: SyncFailure): FleetMount | undefined {
   const cluster = clusterOf(failure.namespace);
@@ -203,7 +204,10 @@ async function rotateDue(
 
 const snapshotPollMs = 60_000;
 
-/** Allows time for the manifests to be applied, and a few minutes for the CronJob to run. */
+/**
+ * How long a snapshot problem, such as a missing CronJob, must last before the bot alerts. This allows time for the
+ * manifests to be applied, and a few minutes for the CronJob to run.
+ */
 const snapshotGraceMs = 5 * 60_000;
 
 function snapshotOptions(
@@ -221,7 +225,10 @@ function snapshotOptions(
   };
 }
 
-/** How long a reported conflict must last before it counts. Gitea needs a few seconds to recheck after a push. */
+/**
+ * How long the Git host must keep reporting a merge conflict before the bot believes it. Gitea needs a few seconds to
+ * recheck a pull request after a push.
+ */
 const conflictMs = 10_000;
 
 /** How often the leader looks for proposals that a webhook has asked it to check. This doesn't contact the Git host. */

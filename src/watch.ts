@@ -82,7 +82,8 @@ export function startWatch(options: WatchOptions): Watch {
     async close() {
       await loops.close();
       await Promise.all(watching.map((each) => each.flush(AbortSignal.timeout(closeTimeoutMs))));
-      // Step down only after flushing, because the bot pod that posted a message has to save it.
+      // Give up the leadership only after flushing. Only this pod knows which messages it has posted, so it must save
+      // them before the next leader takes over.
       await electionLoops.close();
       await leadership.stepDown(AbortSignal.timeout(closeTimeoutMs));
     },
@@ -109,7 +110,10 @@ function signatureRenewal(options: WatchOptions): Loop {
   });
 }
 
-/** Hourly checks are enough, because grace periods last for days. */
+/**
+ * How often to look for deleted Vault paths whose grace period has ended. Hourly is enough, because grace periods
+ * last for days.
+ */
 const reminderPollMs = 60 * 60_000;
 
 function deletedPathReminders(
@@ -132,8 +136,8 @@ function deletedPathReminders(
 }
 
 /**
- * Often enough for a user who is looking at the page, and within Slack's rate limits for the number of pages that are
- * refreshed.
+ * How often to refresh the Slack Home tabs that users have open. This is often enough for a user who is looking at
+ * the tab, and keeps the refreshes of all tabs within Slack's rate limits.
  */
 const homePollMs = 10_000;
 

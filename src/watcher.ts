@@ -9,15 +9,25 @@ import type { SnapshotWatch } from './incidents/snapshot-watch.ts';
 import type { ProposalWatch } from './proposals/watch.ts';
 import type { OverdueCount } from './rotation/overdue-count.ts';
 
-/** The readings that only the leader has. `replicas` are those of the main Vault. */
+/**
+ * The values that the watchers have measured, for the metrics. Only the leader pod has them. `replicas` are the nodes
+ * of the main Vault.
+ */
 export type Readings = ReturnType<SealWatch['readings']> &
   ReturnType<FailureWatch['readings']> &
   ReturnType<SnapshotWatch['readings']> &
   ReturnType<OverdueCount['readings']> &
   ReturnType<ProposalWatch['readings']> & {
-    /** The number of active freezes. Counts as 1 while the record is unreadable, which freezes everything. */
+    /**
+     * The number of active freezes. It is 1 while the record of freezes is unreadable, because the bot then treats
+     * everything as frozen.
+     */
     readonly freezes?: number;
-    /** These two are absent if only one cluster and one mount are configured. A value is undefined while it is unknown. */
+    /**
+     * The nodes of each additional Vault and, in the next field, the number of failing ExternalSecrets in each
+     * cluster. Both maps are absent if only one cluster and one mount are configured. A value is undefined while it
+     * is unknown.
+     */
     readonly otherVaults?: ReadonlyMap<string, readonly ObservedReplica[] | undefined>;
     readonly failingByCluster?: ReadonlyMap<string, number | undefined>;
   };
@@ -31,7 +41,10 @@ export interface Watcher {
   flush(signal: AbortSignal): Promise<void>;
 }
 
-/** Reports every bot pod as a follower during quiet hours, so that reminders wait until those hours end. */
+/**
+ * Wraps `role` so that it returns 'follower' during quiet hours, even on the leader. Only the leader sends reminders,
+ * so a reminder loop that uses the result waits until the quiet hours end.
+ */
 export function unlessQuiet(role: () => Role, isQuiet: () => boolean): () => Role {
   return () => (isQuiet() ? 'follower' : role());
 }

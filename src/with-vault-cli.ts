@@ -1,4 +1,7 @@
-/** Adapts every outgoing card to its Vault: the CLI of that server (`bao` or `vault`), and its name if there are several. */
+/**
+ * Adapts every outgoing message (card) to the Vault that it is about. Suggested commands get that server's CLI (`bao`
+ * or `vault`), and if several Vaults are configured, the message names the Vault.
+ */
 
 import type { Answer, Card } from './core/card.ts';
 import type { VaultProduct } from './core/vault-cli.ts';
@@ -7,7 +10,7 @@ import type { Dispatcher } from './dispatcher/dispatcher-interface.ts';
 import { aboutVault } from './incidents/named-vault.ts';
 import type { OperationSurface } from './ports/surface.ts';
 
-/** Without a name, the Vault is the main one. */
+/** Returns whether the named Vault (by default the main one) is OpenBao or HashiCorp Vault, if that is known yet. */
 type KnownProduct = (vault?: string) => VaultProduct | undefined;
 
 function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {

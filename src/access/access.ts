@@ -37,7 +37,10 @@ export const access = defineOperation({
 
 const pollMs = 3_000;
 
-/** Polls until there is a result. The operation is waiting for a person anyway, so it also waits out a sealed Vault. */
+/**
+ * Polls Vault until `check` has a result. If Vault is sealed or unreachable, it keeps retrying instead of failing,
+ * because the operation is waiting for a person anyway.
+ */
 function pollVault<T>(
   context: AccessContext,
   intervalMs: number,
@@ -67,14 +70,18 @@ async function awaitApproval(context: AccessContext): Promise<void> {
 }
 
 /**
- * Returns whether the request was approved, or undefined while it can still be. A secret ID that is registered and
- * used between two checks leaves no trace but a new login, so every new login may be the requester's.
+ * Returns whether the request was approved, or undefined while it is still open. A teammate approves by registering
+ * the request's AppRole secret ID in Vault.
+ *
+ * The requester's login consumes that secret ID. If both happen between two checks, the only trace is a new login, so
+ * every new login is saved as possibly the requester's.
  */
 async function checkApproval(context: AccessContext): Promise<boolean | undefined> {
   const { vault, clock, call, state } = context;
   const { role, person, ticket, askedUntil, otherLogins = [], possibleLogins = [] } = state;
   const isExpired = isPast(clock, askedUntil);
-  // Listed first: if the secret ID is unused afterwards, none of these logins came from it.
+  // List the logins before looking up the secret ID. If the secret ID then turns out to be unused, none of these
+  // logins can have come from it.
   const logins = await vault.accessLogins(role, call);
   const fetchUntil = await vault.accessTicket(role, person, ticket, call);
   if (fetchUntil !== undefined) {
@@ -159,7 +166,7 @@ async function awaitEnd(context: AccessContext): Promise<void> {
   const { role, login, endsAt = '' } = state;
   if (login === undefined) return;
   const logins = state.possibleLogins ?? [login];
-  // A pod that died may have saved the login without showing it.
+  // Refresh the Slack message, because a bot pod that died may have saved the login without showing it.
   context.show({});
   await waitUntil(context, { intervalMs: endPollMs }, async () => {
     let ended = 0;

@@ -13,7 +13,8 @@ function approveCommand({ role, person, length, ticket }: AccessState): string {
 }
 
 /**
- * The command for the requester. The token stays in the shell, so that `bao token revoke -self` can revoke it early.
+ * Returns the command with which the requester logs in and fetches the credentials. It exports the token in the
+ * requester's shell, so that they can end the access early with `bao token revoke -self`.
  */
 function fetchCommand({ role, person, ticket }: AccessState): string {
   const path = `auth/lease/${formatRole(role)}`;
@@ -177,7 +178,8 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
         title: ` did not use the access to ${name}`,
         line: `The request was approved, but no one logged in before the approval expired. ${again}`,
       };
-    // The wording is cautious, because an approval, a login and its end can all fall between two checks.
+    // Say only that no approval was seen, because an approval, a login and the end of that login can all happen
+    // between two of the bot's checks.
     case 'not approved':
       return {
         title: `’s request for ${name} has expired`,

@@ -32,8 +32,9 @@ export const AccessState = z.strictObject({
   otherLogins: z.array(z.string().max(200)).max(maxOtherLogins).optional(),
   login: z.string().max(200).optional(),
   /**
-   * The logins that may be the requester's, because Vault doesn't say whose a login is. Stored only if the bot can't
-   * tell. `login` is then just the first of them, and all of them have to end.
+   * The logins that may be the requester's. Vault doesn't say whose a login is, so this is set whenever the bot can't
+   * single one out. `login` is then just the first of them, and the access is reported as ended only when all of them
+   * have ended.
    */
   possibleLogins: z.array(z.string().max(200)).max(maxOtherLogins).optional(),
   /** True if some of the possible logins have ended. */

@@ -9,12 +9,15 @@ import type { Certificate, Issuer } from '../ports/certificates.ts';
 import { describeIssuer, findIssuer } from './issuers.ts';
 import { RenewState } from './renew-state.ts';
 
-/** ACME orders can be slow. cert-manager keeps trying after this timeout, and the card says so. */
+/**
+ * How long the bot waits for the new certificate, since ACME orders can be slow. After this timeout, the bot reports
+ * that cert-manager is still trying.
+ */
 const waitMs = 5 * 60_000;
 
 /**
- * Throws already-at-work if the certificate is being issued, limit-reached if it was requested very recently (issuers
- * have rate limits), and not-rotatable if the issuer isn't ready.
+ * Returns the initial state of a renewal. Throws already-at-work if the certificate is being issued, limit-reached if
+ * it was requested very recently (issuers have rate limits), and not-rotatable if the issuer isn't ready.
  */
 export async function planRenewal(
   { certificates, clock, settings, call }: RequestContext,
@@ -51,7 +54,7 @@ function assertNotBeingIssued(certificate: Certificate): void {
 }
 
 function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
-  // A negative age means that the clocks disagree, so the real age is unknown.
+  // Allow the renewal if the age is negative: the clocks disagree then, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
   const wrong = `it was last requested ${describeDuration(age)} ago, and the minimum interval is ${describeDuration(pauseMs)}`;
   const next = 'Wait before you try again. Issuers rate-limit frequent requests.';

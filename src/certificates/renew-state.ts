@@ -20,7 +20,10 @@ export const RenewState = z.strictObject({
   issuer: z.string(),
   dnsNames: z.array(z.string()),
   uid: z.string(),
-  /** The revision before the renewal. A newer revision verifies the renewal. */
+  /**
+   * The Certificate's revision before the renewal. The renewal has succeeded once the Certificate has a higher
+   * revision.
+   */
   revision: z.number(),
   lastFailure: z.string().optional(),
   waitMs: z.number(),

@@ -60,7 +60,11 @@ export const renew = defineOperation({
   ],
 });
 
-/** The original revision is in the journal from the start, so a certificate issued since then isn't requested again. */
+/**
+ * Asks cert-manager to reissue the certificate. It first saves the state, which includes the original revision. If
+ * this step is repeated, a newer revision then shows that the certificate was already reissued, and no second request
+ * is made.
+ */
 async function requestRenewal(context: StepContext<RenewState>): Promise<void> {
   await context.save({});
   const call = context.within(context.state.waitMs);

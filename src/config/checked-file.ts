@@ -14,11 +14,14 @@ export type CheckedFile<Value> =
       readonly value: Value;
       /** Describes an error that is found later, such as `line 4: alerts.channel is …`. */
       readonly describe: (problem: Problem) => string;
-      /** Undefined if the file doesn't have the key or any of its parents. */
+      /** Returns the line of a key, or else of its nearest parent in the file. Undefined if the file has neither. */
       readonly lineOf: (key: Problem['key']) => number | undefined;
     };
 
-/** Ignores empty documents, and reads an empty file as an empty map. No error quotes a value. */
+/**
+ * Parses YAML text and validates it against the schema. Ignores empty documents, and reads an empty file as an empty
+ * map. No error quotes a value.
+ */
 export function checkFile<Value>(text: string, schema: z.ZodType<Value>): CheckedFile<Value> {
   const { documents, lineAt } = parseYaml(text);
   const [document, second] = documents.filter(({ tree }) => !isEmptyDocument(tree));
@@ -73,7 +76,8 @@ function locate(document: Document.Parsed | undefined, key: Problem['key']): Pla
 function childOf(node: unknown, step: PropertyKey): { label: unknown; value: unknown } | undefined {
   if (isSeq(node)) return { label: node.items[Number(step)], value: node.items[Number(step)] };
   if (!isMap(node)) return undefined;
-  // A wide map can have an error for every key, so searching it each time would take quadratic time.
+  // Index each map's keys once. A large map can have an error for every key, so searching it for each error would
+  // take quadratic time.
   const pairs =
     indexes.get(node) ?? new Map(node.items.map(({ key, value }) => [keyText(key), { label: key, value }]));
   indexes.set(node, pairs);

@@ -18,7 +18,10 @@ export interface ConfigurationCheckOptions {
   readonly configuration: Configuration;
   /** The cluster's namespaces; undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
-  /** Returns undefined if the cluster's ExternalSecrets aren't known. */
+  /**
+   * Returns the ports that tell which ExternalSecrets read which Vault paths. Undefined if the cluster's
+   * ExternalSecrets aren't known.
+   */
   readonly readers: () => SecretReaders | undefined;
 }
 
@@ -130,7 +133,10 @@ function checkGroups(grants: Configuration['grants'], groups: Configuration['gro
   ];
 }
 
-/** A grant without `clusters` doesn't cover a cluster, Vault or mount that is added later. */
+/**
+ * Warns about clusters and mounts that no grant covers. This is easy to miss after adding one, because a grant
+ * without `clusters` covers only the bot's own cluster and the main mount.
+ */
 function checkGrantedClusters(configuration: Configuration): readonly Finding[] {
   const layout = layoutOf(configuration);
   if (layout === undefined) return [];
@@ -204,7 +210,7 @@ function checkCoverage(
   readers: SecretReaders | undefined,
 ): readonly Finding[] {
   const home = clusters.find(({ local }) => local)?.name ?? '';
-  // `readers` describes only the bot's own cluster.
+  // Skip grants for other clusters, because `readers` knows only the ExternalSecrets of the bot's own cluster.
   const coversHome = (grant: Configuration['grants'][number]): boolean =>
     grant.clusters?.some((pattern) => matchesPattern(pattern, home)) ?? true;
   return grants.flatMap((grant, index) => {
@@ -357,7 +363,10 @@ function checkReplicas([section, vault]: KeyedVault): readonly Finding[] {
   ];
 }
 
-/** With the second-person rule, a single admin would wait forever for an approval. */
+/**
+ * Reports an error if pull requests need a second person's approval but `git.people` lists fewer than two people. A
+ * single admin would wait forever for an approval.
+ */
 function checkApprovers({ git }: Configuration): readonly Finding[] {
   if (git === undefined || git.approval === 'anybody') return [];
   const known = Object.keys(git.people).length;

@@ -9,7 +9,10 @@ import type { VaultSection } from './schema-vault.ts';
 
 type FleetSections = Pick<Configuration, 'vault' | 'vaults' | 'clusters'>;
 
-/** Undefined for one cluster with one mount, where nothing has to be told apart. */
+/**
+ * Returns the configured clusters and KV mounts, and which clusters use each mount. Returns undefined if there is
+ * only one cluster with one mount.
+ */
 export function layoutOf(configuration: FleetSections): FleetLayout | undefined {
   const layout = fullLayoutOf(configuration);
   return layout.clusters.length === 0 && layout.mounts.length === 1 ? undefined : layout;
@@ -17,7 +20,8 @@ export function layoutOf(configuration: FleetSections): FleetLayout | undefined 
 
 /** Like `layoutOf`, but also describes one cluster with one mount. */
 export function fullLayoutOf(configuration: FleetSections): FleetLayout {
-  // A cluster that is listed alone needs no name.
+  // Treat a `clusters` list with a single entry like an empty one: names are only needed to tell several clusters
+  // apart.
   const entries = configuration.clusters.length > 1 ? configuration.clusters : [];
   const clusters = entries.map(({ name }) => name);
   const describe = (vault: VaultSection, mount: VaultMount): FleetMount => ({

@@ -32,7 +32,7 @@ export function fleetProblems(configuration: Configuration): readonly Problem[] 
   ];
 }
 
-/** Returns the position of each item that equals an earlier one, with the position of that one. */
+/** Finds duplicates. For each item that equals an earlier one, returns its index and the index of the earlier item. */
 function repeats<Item>(
   items: readonly Item[],
   isSame: (one: Item, other: Item) => boolean,
@@ -43,7 +43,7 @@ function repeats<Item>(
   });
 }
 
-/** The key of an item of `allVaults`. */
+/** Converts an index into `allVaults` to that Vault's key in the configuration: `vault` or `vaults[n]`. */
 function vaultKey(at: number): Problem['key'] {
   return at === 0 ? ['vault'] : ['vaults', at - 1];
 }
@@ -87,7 +87,10 @@ function vaultProblems(configuration: Configuration): readonly Problem[] {
   ];
 }
 
-/** A store's URL must identify one Vault among those that its cluster uses. */
+/**
+ * Reports two Vaults of one cluster that share a URL. The bot uses a secret store's URL to tell which Vault the store
+ * reads, so each URL must belong to only one of them.
+ */
 function ambiguousUrlProblems(
   configuration: Configuration,
   vaults: readonly VaultSection[],

@@ -129,7 +129,8 @@ function toGrants({ grants, groups, clusters: configured }: Configuration): read
     may: new Set(may),
     namespaces,
     paths,
-    // A cluster that is listed alone has no name at run time, and validation ensures that the patterns match it.
+    // If only one cluster is configured, it has no name at run time for a pattern to match, so use `*`. This grants
+    // nothing extra, because validation ensures that the patterns match that cluster's configured name.
     ...(clusters !== undefined && { clusters: configured.length > 1 ? clusters : ['*'] }),
   }));
 }

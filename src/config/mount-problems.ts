@@ -9,7 +9,8 @@ export function mountListProblems(configuration: Configuration): readonly Proble
   const problems = configuration.clusters.flatMap((entry, at) =>
     entryProblems(configuration, entry).map((wrong) => ({ key: ['clusters', at, 'mounts'], wrong })),
   );
-  // A misspelled mount also leaves the real one unused, which would be a second message for one mistake.
+  // Report unused mounts only if there are no other problems. A misspelled mount also leaves the real one unused,
+  // which would give two messages for one mistake.
   return problems.length > 0 ? problems : unusedMountProblems(configuration);
 }
 

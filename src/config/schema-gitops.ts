@@ -73,7 +73,10 @@ export type Gitops = z.infer<typeof Gitops>;
 
 const { paths, secretPath, store, key, read, refreshInterval, issuer } = Gitops.unwrap().shape;
 
-/** Removes a key's default, which would otherwise replace the value from the top-level `gitops`. */
+/**
+ * Makes a `gitops` field optional and removes its default, for use in a cluster's overrides. Otherwise the default
+ * would override the value from the top-level `gitops` whenever a cluster omits the field.
+ */
 function override<Value extends z.ZodType>(field: z.ZodDefault<Value>): z.ZodOptional<Value> {
   return field.unwrap().optional().meta({ description: field.description });
 }

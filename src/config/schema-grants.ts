@@ -5,7 +5,10 @@ import type { Permission } from '../permissions/permissions.ts';
 import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';
 import { pattern } from './schema-fields.ts';
 
-/** A pattern with any other character could never match, so its grant would silently do nothing. */
+/**
+ * A namespace name with `*` wildcards. Characters that no namespace can contain are rejected, because such a pattern
+ * would never match, and its grant would silently do nothing.
+ */
 const namespacePattern = pattern.regex(
   /^[a-z0-9*-]*$/,
   'is not a valid namespace pattern. Use lowercase letters, digits, - and *, with one namespace per item: [media, home]',
@@ -18,7 +21,10 @@ const clusterPattern = pattern.regex(
 
 const oldPermissions = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
 
-/** Accepts old names too, but doesn't suggest them. */
+/**
+ * The name of a permission. Former names are accepted and converted to the current ones, but the error message lists
+ * only current names.
+ */
 const GrantedPermission = z
   .enum([...permissionNames, ...oldPermissions], {
     error: `must be one of ${permissionNames.join(', ')}`,

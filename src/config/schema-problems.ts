@@ -22,7 +22,8 @@ export function validate<Value>(
   schema: z.ZodType<Value>,
   input: unknown,
 ): { readonly value: Value } | { readonly problems: readonly Problem[] } {
-  // A finished issue no longer refers to its schema, so remember which keys were valid for each list of unknown keys.
+  // The issues that Zod returns don't refer to their schema. So while Zod is still parsing, remember the valid keys
+  // for each list of unknown keys, to suggest them later.
   const validKeys = new Map<readonly string[], readonly string[]>();
   const result = schema.safeParse(input, {
     reportInput: true,
@@ -43,7 +44,10 @@ export function validate<Value>(
   return { problems: result.error.issues.flatMap((issue) => problemsOf(issue, [])) };
 }
 
-/** Returns the errors of the only alternative whose own keys match, which must be the one that the author meant. */
+/**
+ * Takes the errors for each alternative of a failed union. If exactly one alternative has errors only inside its
+ * fields, the user must have meant that one, and its errors are returned. Otherwise returns undefined.
+ */
 function intendedAlternative(alternatives: readonly (readonly Issue[])[]): readonly Issue[] | undefined {
   const matching = alternatives.filter((issues) => issues.every(({ path }) => path.length > 0));
   return matching.length === 1 ? matching[0] : undefined;

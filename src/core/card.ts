@@ -41,7 +41,10 @@ interface CardVault {
   readonly hasFailed: boolean;
 }
 
-/** Ties a card to a Vault. `code` is that of the error which the card reports. Without a name, nothing changes. */
+/**
+ * Records on a card which Vault it is about. If the card reports an error, pass the error's code as `code`. Returns
+ * the card unchanged if `name` is undefined.
+ */
 export function withVault(card: Card, name: string | undefined, code = ''): Card {
   return name === undefined ? card : { ...card, vault: { name, hasFailed: code.startsWith('vault-') } };
 }
@@ -122,7 +125,10 @@ export interface Action {
 export interface Link {
   readonly label: string;
   readonly url: string;
-  /** Set for a one-time link, so that its message can be replaced after use. The ID doesn't open the link. */
+  /**
+   * Set for a one-time link, so that the bot can find and replace the message after the link is used. The ID isn't
+   * the link's secret token, so knowing it gives no access to the page.
+   */
   readonly linkId?: string;
 }
 
@@ -226,7 +232,7 @@ const marks: Record<CardState, string> = {
   info: '·',
 };
 
-/** Returns the symbol for a state, for surfaces without emoji. */
+/** Returns the symbol for a state, for output without emoji, such as a terminal. */
 export function stateMark(state: CardState): string {
   return marks[state];
 }

@@ -2,7 +2,10 @@
 
 import { createHash } from 'node:crypto';
 
-/** Vault metadata stores the result, so it must not change between releases. The order of the names doesn't matter. */
+/**
+ * Returns a short hash of the cluster names, whatever their order. The hash is stored in Vault metadata, so the
+ * algorithm must not change between releases.
+ */
 export function clusterDigest(clusters: readonly string[]): string {
   return createHash('sha256').update(clusters.toSorted().join(',')).digest('hex').slice(0, 12);
 }

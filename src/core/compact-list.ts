@@ -1,4 +1,4 @@
-/** Shrinks a list that is cached for each of thousands of objects. */
+/** Saves memory in lists that are cached for each of thousands of objects. */
 
 const emptyList: readonly never[] = Object.freeze([]);
 

@@ -12,7 +12,9 @@ const connectErrors: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: 'doesn’t use TLS at this address',
 };
 
-/** These codes can also end an open connection, if the route is lost. */
+/**
+ * These codes don't prove that nothing was sent: they can also end an open connection, if the network route is lost.
+ */
 const routeCodes: readonly string[] = ['EHOSTUNREACH', 'ENETUNREACH', 'EACCES'];
 
 /**

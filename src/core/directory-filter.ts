@@ -1,11 +1,14 @@
 /** Matches file paths against the glob patterns with which Argo CD selects files and directories. */
 
-/** Bounds the work for a pattern from the cluster. A pattern with more alternatives matches nothing. */
+/**
+ * The most patterns that the `{a,b}` alternatives of one glob may expand to. A glob with more matches nothing. This
+ * bounds the work, because globs come from objects in the cluster.
+ */
 const maxAlternatives = 256;
 
 /**
- * Whether Argo CD reads a file of a plain directory. `path` is relative to the directory. In `include` and `exclude`,
- * `*` also matches slashes.
+ * Whether Argo CD reads a file when an Application's source is a plain directory of manifests. `path` is relative to
+ * that directory. In `include` and `exclude`, `*` also matches slashes.
  */
 export function isSelectedFile(
   path: string,
@@ -25,7 +28,7 @@ export function matchesSegments(pattern: string, path: string): boolean {
   );
 }
 
-/** Here `*` also matches slashes, and `{a,b}` lists alternatives. */
+/** Whether a path matches a glob in which `*` also matches slashes, and `{a,b}` lists alternatives. */
 export function matchesGlob(pattern: string, path: string): boolean {
   return expandBraces(pattern).some((each) => matchesWildcards(each, path));
 }
@@ -45,7 +48,10 @@ function expandBraces(pattern: string): readonly string[] {
 
 const innermostBraces = /^(.*)\{([^{}]*)\}(.*)$/s;
 
-/** Supports `*`, `?` and `[a-z]`. It tracks the reachable positions, so no pattern can make it backtrack. */
+/**
+ * Whether the text matches a pattern with `*`, `?` and `[a-z]`. After each token of the pattern, it keeps all
+ * positions in the text that a match could have reached, so it never has to backtrack.
+ */
 function matchesWildcards(pattern: string, text: string): boolean {
   let positions = [0];
   for (const [token] of pattern.matchAll(/\[[^\]]+\]|\\.|./gs)) {

@@ -2,7 +2,7 @@
 
 import { RE2JS } from 're2js';
 
-/** The limit is far longer than any hand-written pattern. */
+/** Longer patterns are treated as invalid. The limit is far above the length of any hand-written pattern. */
 const maxPatternLength = 1_000;
 
 /**

@@ -36,7 +36,7 @@ export function parseTemplate(source: string): readonly TemplateNode[] | undefin
   }
 }
 
-/** Threat: a deeply nested template overflows the stack. */
+/** The deepest nesting that the parser accepts. Threat: a deeply nested template overflows the stack. */
 const maxDepth = 20;
 
 const tokenPattern =

@@ -25,7 +25,10 @@ export class Message {
 
 type MessageParts = Pick<Message, 'suggestions' | 'mentions'>;
 
-/** A plain string suggests nothing and mentions nobody, whatever it contains. */
+/**
+ * A message or a plain string. A plain string is never searched for suggested commands or mentions, so it has none,
+ * whatever it contains.
+ */
 export type Wording = string | Message;
 
 export function toMessage(wording: Wording): Message {
@@ -52,7 +55,10 @@ export function joinMessages(parts: readonly Wording[], separator: string): Mess
 /** A command under its default name, which may differ from its name in Slack. */
 export type CommandLine = `/${string}`;
 
-/** A default name, then a subcommand or a flag. A path such as `/vault/data` doesn't match. */
+/**
+ * Matches the start of one of the bot's commands: `/secret` or `/vault`, then a subcommand or a flag. A path such as
+ * `/vault/data` doesn't match.
+ */
 const commandStart = /^\/(?:secret|vault) (?:[a-z]|--)/;
 
 export function isCommandLine(text: string): boolean {
@@ -64,7 +70,10 @@ export function suggest(line: CommandLine): Message {
   return new Message(commandExample(line), { suggestions: [line.slice(1)] });
 }
 
-/** A command that never becomes a button: it has a placeholder, or must be typed deliberately. */
+/**
+ * Formats a command for display without offering it as a button. Use this for a command that has a placeholder, or
+ * that the user must type deliberately.
+ */
 export function commandExample(line: CommandLine): string {
   return `\`${line}\``;
 }

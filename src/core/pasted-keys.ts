@@ -149,8 +149,9 @@ export function shareRefusal(): Card {
 }
 
 /**
- * Whether a secret value consists of unseal keys. Values are random by nature, so only the exact format of a key
- * share counts. An unsplit key can't be distinguished from a base64 password.
+ * Whether a secret value consists of unseal keys. This is stricter than `containsUnsealShare`: ordinary secret values
+ * look random too, so it matches only the exact format of a key share. It misses an unsplit key, which can't be
+ * distinguished from a base64 password.
  */
 export function isUnsealShare(value: string): boolean {
   const lines = value.split('\n').map((line) => line.trim());

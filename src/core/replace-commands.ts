@@ -1,4 +1,7 @@
-/** Finds the bot's commands in a text or a card, and shows each one as a user interface spells it. */
+/**
+ * Rewrites the bot's commands in a text or a card into the form that the user has to type, such as a renamed slash
+ * command or a CLI command.
+ */
 
 import type { Card, Inline, Text } from './card.ts';
 import { findCommands } from './card.ts';
@@ -7,8 +10,9 @@ import { findCommands } from './card.ts';
 export type CommandFormatter = (command: string) => string;
 
 /**
- * Replaces `{ command }` parts, and the commands that `suggest` and `commandExample` wrote into strings. Nothing else
- * is changed, even if it looks like a command. The replacements are code, so a second pass doesn't change them again.
+ * Applies `format` to `{ command }` parts, and to the commands that `suggest` and `commandExample` wrote into
+ * strings. Nothing else is changed, even if it looks like a command. Each result becomes a `{ code }` part, so a
+ * second pass doesn't change it again.
  */
 export function replaceCommands(text: Text, format: CommandFormatter): Text {
   const parts = [text].flat().flatMap((part) => (typeof part === 'string' ? findCommands(part) : [part]));

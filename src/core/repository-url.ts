@@ -10,7 +10,10 @@ export function isSameRepository(one: string, other: string): boolean {
   return a !== undefined && a === b;
 }
 
-/** Whether a URL names `owner/name` on any host. The deployer may reach the Git host under another name. */
+/**
+ * Whether a URL names the repository `owner/name`. The host is ignored, because Flux or Argo CD may reach the Git
+ * host under another hostname than the bot does.
+ */
 export function hasRepositoryName(address: string, name: RepositoryName): boolean {
   return repositoryKey(address)?.endsWith(`/${name.toLowerCase()}`) === true;
 }
@@ -45,7 +48,7 @@ export function isGithubCloud(hostname: string): boolean {
   return /(?:^|\.)github\.com$|\.ghe\.com$/i.test(hostname);
 }
 
-/** Threat: a URL that contains a token is shown in a message or a log. */
+/** Removes the username and password from a URL. Threat: a URL that contains a token is shown in a message or a log. */
 export function withoutCredentials(url: string): string {
   return oneLine(url.replace(/^([a-z]+:\/\/)[^/\s]*@/i, '$1'), 500);
 }

@@ -49,7 +49,10 @@ function mayRepeat(error: unknown, { onlyOnce = false, also = [] }: RetryOptions
   return isTransient(error) && !(onlyOnce && error.code === 'vault-no-answer');
 }
 
-/** A sealed Vault leader hands over within two seconds. A lost leader is noticed after five to ten. */
+/**
+ * How long to wait for Vault to elect a new leader. If the leader is sealed, another node takes over within two
+ * seconds. If the leader disappears, the other nodes notice after five to ten seconds.
+ */
 const electionTimeoutMs = 15_000;
 
 /**

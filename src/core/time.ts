@@ -52,7 +52,10 @@ export function shortDuration(text: string): string {
   return text.replace(/(?<=[hm])0s$/, '').replace(/(?<=h)0m$/, '');
 }
 
-/** Formats an age. Older ages are less precise, because a message has to be edited whenever its text changes. */
+/**
+ * Formats an age, with less precision the older it is. This saves edits, because the bot has to edit a posted message
+ * whenever the age in it changes.
+ */
 export function describeAge(milliseconds: number): string {
   const minutes = Math.max(0, Math.floor(milliseconds / 60_000));
   if (minutes < 1) return 'less than a minute';

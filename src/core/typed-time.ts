@@ -108,7 +108,7 @@ function parseDate(text: string): Parsed<TypedTime> {
     return { problem: 'is ambiguous: it has no time zone. Add Z for UTC, or an offset such as +01:00' };
   const date = `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`;
   const at = Date.parse(`${date}T${isoTime(time, zone)}`);
-  // `Date.parse` turns February 30 into a day in March.
+  // Also compare the day, because `Date.parse` accepts February 30 and turns it into a day in March.
   return Number.isNaN(at) || new Date(date).getUTCDate() !== Number(day)
     ? { problem: 'is not a valid calendar date' }
     : { resolve: () => at };

@@ -6,7 +6,10 @@
 import type { Document, Pair, ParsedNode } from 'yaml';
 import { isAlias, isMap, isNode, isPair, isScalar } from 'yaml';
 
-/** The document is well-formed, but has no valid meaning. The message never quotes it. */
+/**
+ * Thrown for YAML that parses but can't be converted to values, such as an alias without an anchor. The message never
+ * quotes the document.
+ */
 export class YamlValueError extends Error {
   readonly offset: number;
 
@@ -29,7 +32,10 @@ const valuesPerCharacter = 20;
 
 const freeValues = 10_000;
 
-/** A merge copies keys, which costs much more than sharing a value. */
+/**
+ * Each key that `<<` merges is charged as this many values against the size limit, because copying a key costs much
+ * more than sharing an alias's value.
+ */
 const costOfMergedKey = 10;
 
 type Plain = Record<string, unknown>;
@@ -37,7 +43,10 @@ type Plain = Record<string, unknown>;
 class Converter {
   readonly #text: string;
   readonly #maxSize: number;
-  /** An anchor has no size until its node is complete. */
+  /**
+   * The value and expanded size of each anchor. `size` is unset while the anchor's node is still being converted,
+   * which reveals an alias inside its own anchor.
+   */
   readonly #anchors = new Map<string, { value?: unknown; size?: number }>();
   /** The number of values so far, with aliases expanded. */
   #size = 0;

@@ -36,7 +36,7 @@ export interface YamlOptions {
   readonly schema?: 'failsafe';
 }
 
-/** Never throws. */
+/** Parses every document in a text. Never throws: each document reports its own error in `problem`. */
 export function parseYaml(text: string, options: YamlOptions = {}): ParsedYaml {
   const lines = new LineCounter();
   const trees = parseAllDocuments(text, {
@@ -44,7 +44,8 @@ export function parseYaml(text: string, options: YamlOptions = {}): ParsedYaml {
     lineCounter: lines,
     prettyErrors: false,
     logLevel: 'silent',
-    // The library compares each key with every earlier key. `toPlainValue` finds duplicates in linear time.
+    // Turn off the library's check for duplicate keys, which compares each key with every earlier key. `toPlainValue`
+    // finds duplicates in linear time.
     uniqueKeys: false,
     customTags: withUncheckedOrderedMaps,
   });

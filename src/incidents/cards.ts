@@ -3,10 +3,13 @@
 import type { Action, Card, Text } from '../core/card.ts';
 import { Entry, PublishableIncident } from './incident.ts';
 
-/** A message that is delayed by more than this mentions the delay. */
+/** If an alert or a thread reply is posted more than this long after it was due, its text points out the delay. */
 const lateAfterMs = 30_000;
 
-/** Returns a line for a message that was posted late. `graceMs` is the intended delay. */
+/**
+ * Returns a line that says that the alert was posted late, or no line if it was on time. `graceMs` is how long the
+ * bot waits on purpose before it alerts, which isn't counted as lateness.
+ */
 export function lateLine(
   { since, publishedAt }: Pick<PublishableIncident, 'since' | 'publishedAt'>,
   graceMs = 0,
@@ -31,7 +34,10 @@ export function timelineCard(entry: Entry, now: number, lines: readonly Text[] =
   };
 }
 
-/** Replaces a duplicate message that a second pod posted while the API server was unreachable. */
+/**
+ * Builds the card that replaces a duplicate alert. Two bot pods can each post an alert for the same incident while
+ * the API server is unreachable, because they can't elect a leader then.
+ */
 export function duplicateCard({ number, since }: PublishableIncident, action: Action): Card {
   return {
     state: 'info',

@@ -7,7 +7,10 @@ import type { ClusterIncident } from './cluster-incidents.ts';
 
 const doctorAction: Action = { label: 'Run checks', command: 'vault doctor' };
 
-/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+/**
+ * Builds the alert for an unavailable cluster. The result must depend only on the arguments, not on the current time,
+ * because the Slack message is edited whenever the result changes.
+ */
 export function clusterCard(incident: ClusterIncident, graceMs: number): Card {
   const details = [`Cluster incident ${incident.number}.`, ...lateLine(incident, graceMs)];
   return { ...currentCard(incident), details };

@@ -16,9 +16,9 @@ const maxIncidents = 100;
 export const ClusterIncident = z.strictObject({
   ...incidentFields,
   cluster: z.string().max(63),
-  /** The reason at the start of the incident. */
+  /** Why the cluster was unavailable when the incident began. */
   why: shortText,
-  /** Since when the cluster has been reachable again. The incident ends if that lasts. */
+  /** When the cluster became reachable again. The incident ends once the cluster has stayed reachable for `calmMs`. */
   calmSince: timestamp.optional(),
   /** True if the incident ended because the cluster was removed from the configuration. */
   removed: z.boolean().optional(),

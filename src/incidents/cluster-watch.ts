@@ -18,7 +18,7 @@ import { IncidentStore, reconcileStored } from './incident-store.ts';
 
 export interface WatchClustersOptions extends ClusterRules {
   readonly clusters: readonly string[];
-  /** The cluster ports of all mounts. */
+  /** The cluster port of each KV mount. Each port reports the health of all the clusters that use that mount. */
   readonly views: readonly Pick<Cluster, 'health'>[];
   readonly records: RecordStore;
   readonly surface: ThreadedSurface;
@@ -88,7 +88,10 @@ export class ClusterWatch {
     ];
   }
 
-  /** Describes why alerts aren't being published. An unavailable cluster is not a problem of this bot pod. */
+  /**
+   * Describes why alerts aren't being published. Unavailable clusters aren't listed, because any entry here makes
+   * this bot pod unready.
+   */
   problems(): readonly string[] {
     return this.#incidents.problems();
   }

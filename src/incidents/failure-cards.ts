@@ -11,11 +11,14 @@ import { FailureIncident, hasOtherCause } from './failure-incidents.ts';
 export interface FailureCardOptions {
   /** How long an ExternalSecret must fail before it is reported. */
   readonly graceMs: number;
-  /** How long no ExternalSecret may fail before the incident ends. */
+  /** The incident ends once none of its ExternalSecrets has failed for this long. */
   readonly calmMs: number;
 }
 
-/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+/**
+ * Builds the alert for failing ExternalSecrets. The result must depend only on the arguments, not on the current
+ * time, because the Slack message is edited whenever the result changes.
+ */
 export function failureCard(incident: FailureIncident, { graceMs, calmMs }: FailureCardOptions): Card {
   const card = currentCard(incident, calmMs);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
@@ -73,7 +76,10 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   );
 }
 
-/** A missing value can be written right away. Any other cause has to be fixed first. */
+/**
+ * Returns the buttons that fix the failure. If Vault lacks a key, they generate or enter its value. Any other cause
+ * must be fixed outside the bot, so a single failing ExternalSecret gets only a button to sync it afterwards.
+ */
 function repairActions({ members: [first, second], missing }: FailureIncident): readonly Action[] {
   if (first === undefined) return [];
   if (missing !== undefined) {
@@ -96,7 +102,10 @@ function memberLine({ members, beyond }: FailureIncident): Text {
   return [...line, rest > 0 ? ` and ${rest} more.` : '.'];
 }
 
-/** Gives no advice, because the new cause has its own message. */
+/**
+ * Builds the card for an incident whose ExternalSecrets still fail, but now with a different error. It gives no
+ * advice, because the new error has its own alert.
+ */
 function otherCauseCard(incident: FailureIncident): Card {
   const { number, says, members, beyond } = incident;
   const total = members.length + beyond;

@@ -6,7 +6,10 @@ import type { SyncFailure } from '../ports/secret-sync.ts';
 import type { FailureObservation, FailureState } from './failure-incidents.ts';
 import { hasOtherCause } from './failure-incidents.ts';
 
-/** Names that were stored before a second cluster was configured belong to the bot's own cluster. */
+/**
+ * Prefixes each stored ExternalSecret name that has no cluster with the bot's own cluster (`home`). Such names were
+ * stored before a second cluster was configured.
+ */
 export function withQualifiedMembers(state: FailureState, home: ClusterName | undefined): FailureState {
   const incidents = state.incidents.map((incident) => ({
     ...incident,
@@ -16,8 +19,8 @@ export function withQualifiedMembers(state: FailureState, home: ClusterName | un
 }
 
 /**
- * Adds the stored failures of the unseen clusters to an observation. Without them, an ExternalSecret would be reported
- * as recovered as soon as its cluster became unreachable.
+ * For the clusters that the bot can't watch right now (`unseen`), adds their last stored failures to the result of a
+ * check. Otherwise a failing ExternalSecret would be reported as recovered as soon as its cluster became unreachable.
  */
 export function withUnseenFailures(
   seen: FailureObservation,

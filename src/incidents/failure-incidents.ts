@@ -38,9 +38,12 @@ export const FailureIncident = z.strictObject({
    */
   members: z.array(Member).max(failureStorageLimits.members),
   beyond: z.int().min(0),
-  /** The maximum number that failed at the same time. */
+  /** The largest number of ExternalSecrets that were failing at the same time. */
   peak: z.int().min(0),
-  /** Since when none has been failing for this reason, and the names of the last ones that recovered. */
+  /**
+   * When the last ExternalSecret stopped failing with this incident's error. `lastNames` lists the ExternalSecrets
+   * that recovered last.
+   */
   calmSince: timestamp.optional(),
   lastNames: shortText.optional(),
 });
@@ -77,7 +80,7 @@ export interface FailureObservation {
 export interface FailureRules {
   /** How long an ExternalSecret must fail before it is reported. */
   readonly graceMs: number;
-  /** How long no ExternalSecret may fail before the incident ends. */
+  /** The incident ends once none of its ExternalSecrets has failed for this long. */
   readonly calmMs: number;
 }
 
@@ -104,7 +107,10 @@ export function updateFailures(
   return { last: before.last + opened.length, incidents: [...incidents, ...opened] };
 }
 
-/** Whether the incident's own cause is no longer seen, but its last members haven't recovered. */
+/**
+ * Whether the incident's original error is gone, but some of its ExternalSecrets are still failing with another
+ * error.
+ */
 export function hasOtherCause({ calmSince, members }: FailureIncident): boolean {
   return calmSince !== undefined && members.length > 0;
 }
@@ -118,7 +124,8 @@ function isReportable(
   const { since, bySeal, group } = failure;
   if (hasSealIncident && bySeal) return false;
   if (since === undefined || at - Date.parse(since) >= graceMs) return true;
-  // A member that recovered and failed again between two checks gets no new grace period.
+  // Skip the grace period for an ExternalSecret that an incident already lists with this error. Its failure only
+  // looks new because it recovered and failed again between two checks.
   const name = formatObjectName(failure);
   return incidents.some(
     (each) => each.group === group.slice(0, 300) && each.members.some((member) => member.name === name),
@@ -163,7 +170,11 @@ function updateOpen(
   return isCalm ? { ...next, endedAt: at } : next;
 }
 
-/** The fields of an incident whose own cause is no longer seen. The calm period starts when its last member recovers. */
+/**
+ * Returns the fields to update when no ExternalSecret has the incident's original error any more. If some kept
+ * failing with another error, `calmSince` is reset when the last of them recovers, because the countdown to closing
+ * the incident starts there.
+ */
 function calmFields(
   open: FailureIncident,
   unrecovered: readonly Member[],
@@ -174,7 +185,10 @@ function calmFields(
   return { calmSince: hasOtherCause(open) ? at : calmSince, lastNames: open.lastNames ?? namesOf(open) };
 }
 
-/** Returns the members that still fail, for any reason. If not all names are stored, any failure may be a member's. */
+/**
+ * Returns the incident's ExternalSecrets that still fail, for any reason. If the incident had too many to store all
+ * their names, any failing ExternalSecret might be one of them, so all are returned.
+ */
 function unrecoveredMembers(
   { members, beyond }: FailureIncident,
   { at, failures, expected = [] }: FailureObservation,
@@ -231,7 +245,7 @@ function describeFailureChange(
   members: readonly Member[],
   unrecovered: readonly Member[],
 ): Pick<Entry, 'words' | 'state'> | undefined {
-  // Not all names are stored, so they can't be compared.
+  // With too many failures to store all their names, the bot can't tell which ones changed, so it posts nothing.
   if (before.beyond > 0 || members.length > failureStorageLimits.members) return undefined;
   const toSet = (list: readonly Member[]): ReadonlySet<string> => new Set(list.map(({ name }) => name));
   const previous = toSet(hasOtherCause(before) ? [] : before.members);
@@ -265,7 +279,8 @@ function missingOf(
   missing: FailureObservation['missing'],
 ): Pick<FailureIncident, 'missing'> {
   const names = missing?.get(first?.name ?? '');
-  // A truncated list could name the wrong key.
+  // Drop a list that is too long to store. Truncating it could cut a key's name short, and the alert would then offer
+  // to set the wrong key.
   return names === undefined || names.length > 300 ? {} : { missing: names };
 }
 

@@ -29,7 +29,10 @@ export interface WatchFailuresOptions {
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
   readonly role: () => Role;
-  /** Whether a seal incident explains the failures that Vault causes. */
+  /**
+   * Whether an incident about a sealed or unreachable Vault is open. If so, the sync failures that Vault causes get
+   * no alert of their own.
+   */
   readonly hasSealIncident: () => boolean;
   /**
    * The ExternalSecrets that were merged and are waiting for their first value, which is not a failure. Default:
@@ -44,7 +47,7 @@ export interface WatchFailuresOptions {
   /** How long an ExternalSecret must fail before it is reported. */
   readonly graceMs: number;
   readonly calmMs: number;
-  /** Tells this mount's record from those of the others. Undefined for the main mount. */
+  /** An ID that keeps this mount's stored incidents apart from those of other mounts. Undefined for the main mount. */
   readonly instance?: string | undefined;
   /** The bot's own cluster, if several are configured. */
   readonly home?: ClusterName | undefined;
@@ -104,7 +107,7 @@ export class FailureWatch {
     return this.#incidents.isLeader() ? { failing: this.#failing?.length } : {};
   }
 
-  /** The same number for one cluster. Undefined while it is unknown. */
+  /** The number of failing ExternalSecrets in one cluster. Undefined while it is unknown. */
   failingIn(cluster: ClusterName): number | undefined {
     if (!this.#incidents.isLeader()) return undefined;
     return this.#failing?.filter(({ namespace }) => clusterOf(namespace) === cluster).length;
@@ -112,7 +115,8 @@ export class FailureWatch {
 
   /** Describes why alerts aren't being published. */
   problems(): readonly string[] {
-    // If another pod leads, it reports its own problem.
+    // Report the problem only while this pod is the leader. Otherwise it is stale, because another pod now runs the
+    // checks.
     const problem = this.#incidents.isLeader() ? this.#problem : undefined;
     return [...(problem === undefined ? [] : [problem]), ...this.#incidents.problems()];
   }
@@ -128,14 +132,15 @@ export class FailureWatch {
     if (!before.ready) return;
     const { failures, expected } = await this.#findFailures(call).catch((error: unknown) => {
       this.#failing = undefined;
-      // With several clusters, the error may come from a remote one, which must not make this pod unready.
+      // Setting `#problem` makes this pod unready, so do it only if there is a single cluster (`home` is undefined).
+      // With several, the error may come from a remote cluster, which must not make this pod unready.
       if (isKnownError(error) && home === undefined)
         this.#problem = `can’t tell which ExternalSecrets are failing: ${error.wrong}`;
       throw error;
     });
     this.#problem = undefined;
     this.#failing = failures;
-    // Checked again, because this pod may have lost the election in the meantime.
+    // Check the leadership again, because this pod may have lost it while it was waiting for the failures.
     if (!this.#incidents.isLeader()) return;
     const missing = await this.#findMissing(failures, call);
     const observation = { at: clock.now(), failures, expected, missing, hasSealIncident: hasSealIncident() };

@@ -5,9 +5,12 @@ import type { Call } from '../core/call.ts';
 import type { RecordKind, RecordStore } from '../engine/records.ts';
 import { timestamp } from './incident.ts';
 
-/** Holds no names or causes, so anyone with the `read` permission may see it. */
+/**
+ * The start and end of one incident. It holds no secret names or causes, so anyone with the `read` permission may see
+ * it.
+ */
 const PastIncident = z.strictObject({
-  /** The role of the record that held the incident, such as `incident-seals`. */
+  /** The kind of incident, as the `role` (record type) under which it was stored, such as `incident-seals`. */
   kind: z.string().max(63),
   /** The Vault or mount, unless it is the main one. */
   instance: z.string().max(100).optional(),
@@ -27,7 +30,10 @@ export const incidentHistory: RecordKind<PastIncident[]> = {
   replacesUnsigned: true,
 };
 
-/** Safe to repeat. Returns false if another process changed the history at the same time. */
+/**
+ * Adds ended incidents to the stored history. Safe to repeat. Returns false, without saving, if another process
+ * changed the history at the same time.
+ */
 export async function addToHistory(
   store: RecordStore,
   ended: readonly PastIncident[],

@@ -49,8 +49,9 @@ const loadTimeoutMs = 10_000;
 const leaseTimeoutMs = 5_000;
 
 /**
- * Holds the incidents of one kind, and publishes and saves them in two independent loops: alerts still go out
- * while the API server hangs, and entries wait in order while Slack is down.
+ * Holds the incidents of one kind, posts them to Slack and saves them in a Lease. Posting and saving run in
+ * independent loops, so alerts still go out while the API server hangs. While Slack is down, thread replies are
+ * queued in order.
  */
 export class IncidentStore<S extends Incidents> {
   readonly #options: IncidentStoreOptions<S>;
@@ -59,9 +60,12 @@ export class IncidentStore<S extends Incidents> {
   #stored: StoredRecord<S | undefined> | undefined;
   readonly #publisher: IncidentPublisher<S>;
   #state: S;
-  /** The role in which the state was last reconciled with the stored one. */
+  /** The role that this pod had in the leader election when it last reconciled its incidents with the stored ones. */
   #reconciledAs: Role = 'follower';
-  /** True if this pod is no longer the leader but nobody else has written since, so its state is still current. */
+  /**
+   * True if this pod is no longer the leader, but no other pod has written the record since. The incidents in memory
+   * are then still the latest, and are kept.
+   */
   #paused = false;
   #leadingSince: number | undefined;
   #savedText: string;
@@ -135,7 +139,10 @@ export class IncidentStore<S extends Incidents> {
     return this.#publishProblem === undefined ? [] : [this.#publishProblem];
   }
 
-  /** Whether this pod monitors and publishes. A new leader first tries to read the stored state. */
+  /**
+   * Whether this pod should monitor and publish: it is the leader, or no leader can be elected (`alone`). A new
+   * leader becomes active only after it has tried to read the stored state.
+   */
   isActive(): boolean {
     const role = this.#options.role();
     if (role !== 'leader') return role === 'alone';
@@ -228,7 +235,10 @@ export class IncidentStore<S extends Incidents> {
     await this.#saveHistory(signal);
   }
 
-  /** Adopts the stored state, keeps our own, or merges the two. */
+  /**
+   * Reads the stored incidents, and reconciles them with those in memory. A pod that was a follower adopts the stored
+   * ones. A pod that was publishing keeps its own, and merges the two if another pod has written since.
+   */
   async #reconcile(role: 'leader' | 'follower', signal: AbortSignal): Promise<void> {
     const { record, reconcile } = this.#options;
     const { stored, isForeign } = await this.#load(signal);
@@ -250,7 +260,8 @@ export class IncidentStore<S extends Incidents> {
     this.#stored = found;
     const isChanged = found !== undefined && found.lease.resourceVersion !== before;
     return {
-      // An unreadable state counts as empty, because a duplicate alert is better than a missed one.
+      // Treat an unreadable record as having no incidents. An open incident is then announced again, but a duplicate
+      // alert is better than a missed one.
       stored: found?.record ?? this.#options.record.empty,
       isForeign: isChanged && found.rejected?.problem !== 'unreadable',
     };
@@ -265,8 +276,9 @@ export class IncidentStore<S extends Incidents> {
   }
 
   /**
-   * Returns false if another process has written in the meantime, so its state has to be read first. While the stored
-   * record is signed but unreadable, it isn't overwritten, and alerts continue from memory.
+   * Saves the state. Returns false if another process has written in the meantime, in which case the caller must read
+   * and merge that state first. A stored record that is signed but unreadable is never overwritten: this then returns
+   * true without saving, and alerts continue from memory.
    */
   async #store(state: S, signal: AbortSignal): Promise<boolean> {
     if (this.#stored?.rejected?.problem === 'unreadable') {

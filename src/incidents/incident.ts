@@ -31,13 +31,16 @@ export const incidentFields = {
   /** The number of changes, and how many of them got no reply in the Slack thread under the incident's alert. */
   changes: z.int(),
   suppressed: z.int(),
-  /** Times of the latest entries, for their rate limit. */
+  /** When the latest thread replies were added. Used to rate-limit the replies. */
   recent: z.array(timestamp).max(20),
   /** Entries that haven't been posted yet, oldest first. */
   entries: z.array(Entry).max(40),
   mentionedAt: timestamp.optional(),
   endedAt: timestamp.optional(),
-  /** The message and the time it was posted. Both are absent until then. */
+  /**
+   * The reference to the incident's Slack message and, in the next field, when it was posted. Both are absent until
+   * the message is posted.
+   */
   messageRef: z.record(z.string().max(40), z.string().max(200)).optional(),
   publishedAt: timestamp.optional(),
 } as const;
@@ -53,7 +56,10 @@ export interface Incidents {
   readonly incidents: readonly PublishableIncident[];
 }
 
-/** Further changes within the same window are only counted. */
+/**
+ * The most thread replies per incident within `entryWindowMs`. Further changes get no reply, and only increase the
+ * number of changes shown in the alert.
+ */
 const maxEntriesPerWindow = 8;
 
 const entryWindowMs = 15 * 60_000;
@@ -127,7 +133,7 @@ export function removeIncident<S extends Incidents>(state: S, number: number): S
   return { ...state, incidents: state.incidents.filter((incident) => incident.number !== number) };
 }
 
-/** Changes nothing if there is no such incident. */
+/** Applies `change` to the incident with this number. Changes nothing if there is no such incident. */
 export function updateIncident<S extends Incidents>(
   state: S,
   number: number,

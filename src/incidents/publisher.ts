@@ -55,12 +55,15 @@ export class IncidentPublisher<S extends Incidents> {
     this.#state = state;
   }
 
-  /** Throws slack-unreachable or slack-refused. */
+  /** Posts or updates the message and thread of every incident. Throws slack-unreachable or slack-refused. */
   async publish(signal: AbortSignal): Promise<void> {
     for (const { number } of this.#state.get().incidents) await this.#publishOne(number, signal);
   }
 
-  /** Call this while another pod publishes, because that pod may change the messages. */
+  /**
+   * Forgets what each message last showed. Call this while another pod publishes, because that pod may edit the
+   * messages.
+   */
   forget(): void {
     this.#lastCards.clear();
   }
@@ -118,7 +121,10 @@ export class IncidentPublisher<S extends Incidents> {
     );
   }
 
-  /** If `final` is true, this waits until Slack has accepted the edit. */
+  /**
+   * Edits the incident's message if its card has changed. If `final` is true, it always edits, and waits until Slack
+   * has accepted the edit.
+   */
   async #edit(number: number, final: boolean, signal: AbortSignal): Promise<void> {
     const incident = this.#find(number);
     if (incident?.messageRef === undefined) return;
@@ -136,7 +142,10 @@ export class IncidentPublisher<S extends Incidents> {
     this.#lastCards.set(number, text);
   }
 
-  /** Threat: an edit that is still queued when another pod takes over would show a stale state. */
+  /**
+   * Whether a queued edit should still be sent, which is only while this pod publishes. Threat: an edit that is still
+   * queued when another pod takes over would show a stale state.
+   */
   #isStillActive(number: number): boolean {
     const isActive = this.#state.isActive();
     if (!isActive) this.#lastCards.delete(number);
@@ -156,7 +165,10 @@ export class IncidentPublisher<S extends Incidents> {
     return cards.incident(this.#state.get(), incident, clock.now());
   }
 
-  /** Every pod computes the same name, so the next leader can find a message whose reference wasn't saved. */
+  /**
+   * Returns the name that the incident's Slack message is tagged with. Every pod computes the same name, so the next
+   * leader can find the message even if its reference wasn't saved.
+   */
   #nameOf({ number, since }: S['incidents'][number]): string {
     const { role, instance } = this.#options.record;
     return `${instance === undefined ? role : `${role}-${instance}`} ${number} ${since}`;

@@ -5,7 +5,10 @@ import { formatObjectName } from '../core/names.ts';
 import type { StoreName } from '../ports/secret-sync.ts';
 import type { ResyncPort } from './resync.ts';
 
-/** `ports` has one entry for each mount, and must not be empty. */
+/**
+ * Combines the External Secrets ports of a Vault's mounts into one port. `ports` has one entry for each mount, and
+ * must not be empty.
+ */
 export function resyncPortOf(ports: readonly ResyncPort[]): ResyncPort {
   const [first, second] = ports;
   if (first === undefined) throw new Error('a Vault needs a mount');
@@ -13,7 +16,7 @@ export function resyncPortOf(ports: readonly ResyncPort[]): ResyncPort {
   const portOf = (name: ObjectName): ResyncPort =>
     ports.find((port) => port.externalSecret(name) !== undefined) ?? first;
   return {
-    // An ExternalSecret or a store can belong to several mounts.
+    // Remove duplicates, because an ExternalSecret or a store can belong to several mounts.
     externalSecrets: () =>
       unique(
         ports.flatMap((port) => port.externalSecrets()),

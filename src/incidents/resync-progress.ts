@@ -5,8 +5,8 @@ import { describeResyncResult } from './resync-wording.ts';
 import { FailedResync, Resync, resyncStorageLimits, SealState } from './seal-state.ts';
 
 /**
- * Records the progress of a resync, and adds its result to the incident's Slack thread. An abandoned resync is
- * ignored.
+ * Records the progress of a resync in its incident, and queues a Slack thread reply with the result once the resync
+ * ends. Ignores a resync that the incident has abandoned, for example because Vault was sealed again.
  */
 export function applyResync(state: SealState, number: number, healing: Resync): SealState {
   return updateIncident(state, number, (incident) => {

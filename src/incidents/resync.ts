@@ -41,9 +41,12 @@ export interface ResyncTimings {
 }
 
 /**
- * Revalidates the stores, then syncs the failed ExternalSecrets a few at a time and verifies each. The annotation
- * values for its requests are derived from the incident, so a pod that takes over repeats none of them. It stops when
- * Vault is sealed again or another pod leads. It writes no secret, and needs neither Slack nor Vault.
+ * After an unseal, makes External Secrets revalidate the stores, then syncs the failed ExternalSecrets a few at a
+ * time and verifies each. It triggers both by setting annotations, whose values are derived from the incident. A pod
+ * that takes over therefore sets the same values, and triggers nothing twice.
+ *
+ * A resync stops when Vault is sealed again or another pod becomes the leader. It writes no secret, and needs neither
+ * Slack nor Vault.
  */
 export class ResyncLoop {
   readonly #options: ResyncOptions;
@@ -95,7 +98,7 @@ export class ResyncLoop {
   }
 }
 
-/** `healing` is the progress at the time this pod started or took over. */
+/** The resync to run for one incident. `healing` is its progress at the time this pod started it or took it over. */
 export interface ResyncTask {
   readonly number: number;
   readonly failedSince: number;
@@ -106,15 +109,18 @@ const defaultTimings: ResyncTimings = { settleMs: 5_000, storeTimeoutMs: 5_000, 
 
 const minTimeoutMs = 120_000;
 
-/** External Secrets takes about 85 ms for each ExternalSecret. */
+/** The time that a resync may take for each failed ExternalSecret. External Secrets needs about 85 ms for each. */
 const timeoutPerSecretMs = 250;
 
 const maxRounds = 3;
 
-/** Allows for clock skew between the cluster and the bot, and for late detection. */
+/**
+ * A failure that began up to this long before the incident is still attributed to it. This allows for clock skew
+ * between the cluster and the bot, and for the bot noticing the outage late.
+ */
 const clockToleranceMs = 15_000;
 
-/** External Secrets itself only reconciles a few at a time. */
+/** A higher limit wouldn't help, because External Secrets itself reconciles only a few ExternalSecrets at a time. */
 const maxConcurrentSyncs = 16;
 
 /** The interval between card updates. */
@@ -149,7 +155,8 @@ export class ResyncRun {
       const stores = await this.#revalidateStores(round, signal);
       const failing = this.#failedSecrets();
       if (failing.length > 0) {
-        // Saved before any request is made, so that the next leader knows what to resync.
+        // Save the list of failing ExternalSecrets before requesting any sync, so that the next leader knows what to
+        // resync.
         this.#show(failing);
         await this.#incidents.waitUntilSaved(signal);
       }

@@ -40,7 +40,10 @@ export interface SealCardOptions {
   readonly unseen?: readonly string[] | undefined;
 }
 
-/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+/**
+ * Builds the alert for sealed or unreachable Vault nodes. The result must depend only on the arguments, not on the
+ * current time, because the Slack message is edited whenever the result changes.
+ */
 export function sealCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
   const isOver = incident.endedAt !== undefined || incident.calmSince !== undefined;
   const card = isOver
@@ -144,7 +147,10 @@ export function instructions(
   return [[...names, ...troubleshootingLine(replicas, addresses)]];
 }
 
-/** A restart is needed because Vault only requests its auto-unseal key at startup. */
+/**
+ * Returns the advice after a failed auto-unseal: find the cause, then restart Vault. The restart is needed because
+ * Vault requests its auto-unseal key only at startup.
+ */
 function restartLines(
   replicas: readonly BrokenReplica[],
   addresses: SealCardOptions['addresses'],
@@ -161,7 +167,10 @@ function restartLines(
   ];
 }
 
-/** Threat: someone sees an empty Vault at night and initializes it, abandoning data that could still be recovered. */
+/**
+ * Returns the advice for a Vault whose storage is empty: initialise it only if it is new. Threat: someone sees an
+ * empty Vault at night and initialises it, abandoning data that could still be recovered.
+ */
 function emptyStorageLines(
   names: readonly Inline[],
   addresses: SealCardOptions['addresses'],
@@ -238,7 +247,10 @@ function dueLines(due: SecretsDue | undefined): readonly string[] {
   ];
 }
 
-/** Vault is healthy, but ExternalSecrets that failed in the meantime may still be failing. */
+/**
+ * Builds the card for a Vault that is healthy again, including any ExternalSecrets that failed during the outage and
+ * haven't recovered.
+ */
 function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const { healing } = incident;
   const details = recoveryDetails(incident, options);

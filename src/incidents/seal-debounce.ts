@@ -17,7 +17,7 @@ export interface DebouncedReplicas {
   readonly unconfirmed: readonly string[];
 }
 
-/** A single missed poll can be caused by a reset connection. */
+/** Two, because a single missed poll can be caused by a reset connection. */
 const missedPollsUntilUnreachable = 2;
 
 /**

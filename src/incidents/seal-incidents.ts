@@ -81,7 +81,8 @@ function observeReplica(
     state,
     since: before?.state === state ? before.since : at,
     unseal,
-    // A node that can't reach its auto-unseal key doesn't start, so it no longer reports that key.
+    // Keep the last known auto-unseal key. A node that can't reach that key doesn't start, and so can't report which
+    // key it uses.
     unsealKey: unsealKey ?? before?.unsealKey,
     ...(why === undefined ? {} : { why: why.slice(0, 300) }),
   };
@@ -89,7 +90,10 @@ function observeReplica(
 
 type Severity = SealIncident['severity'];
 
-/** Raft takes a few seconds to elect a leader, which isn't worth waking anyone for. */
+/**
+ * How long Vault may have no leader before that is an emergency. Raft takes a few seconds to elect a leader, which
+ * isn't worth waking anyone for.
+ */
 const electionMs = 10_000;
 
 function severityOf(
@@ -103,7 +107,8 @@ function severityOf(
   // No quorum.
   if (unsealed <= replicas.length / 2) return 'emergency';
   if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
-  // A single poll can fall between two leaders.
+  // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
+  // change.
   return allUnsealed && before.leaderlessSince === undefined ? undefined : 'warning';
 }
 
@@ -132,7 +137,10 @@ function reminderDelayMs(reminders: number): number {
   return reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0;
 }
 
-/** How long an incident stays open for its resync, which needs the API server. */
+/**
+ * How much longer an incident stays open while its resync hasn't finished. The resync needs the API server, which may
+ * be unavailable too.
+ */
 const resyncGraceMs = 15 * 60_000;
 
 function updateRecovering({ open, before, state, at }: Transition, { calmMs }: SealRules): SealIncident {
@@ -191,7 +199,10 @@ function isReminderDue({ remindAt, reminders }: SealIncident, at: number): boole
   return left <= 0 || left > reminderDelayMs(reminders);
 }
 
-/** A reminder mentions nobody. Slack already notifies the people who were mentioned earlier in the same thread. */
+/**
+ * Queues a thread reply that says that the incident is still unresolved. It mentions nobody, because Slack already
+ * notifies the people who were mentioned earlier in the same thread.
+ */
 function addReminder(incident: SealIncident, state: SealState, at: number): SealIncident {
   const reminders = incident.reminders + 1;
   const age = describeAge(at - Date.parse(incident.since));
@@ -217,8 +228,8 @@ function withDue(open: SealIncident, { due }: Observation): SealIncident {
 }
 
 /**
- * The resync starts when Vault has a leader again, or when all nodes are healthy for the first time. It is abandoned
- * if the leader is lost.
+ * Starts or abandons the incident's resync of failed ExternalSecrets. The resync starts when Vault has an active node
+ * again, or when all nodes are healthy and no resync has started yet. It is abandoned if Vault loses its active node.
  */
 function withResync(next: SealIncident, { before, state, at }: Transition): SealIncident {
   const { healing, ...rest } = next;

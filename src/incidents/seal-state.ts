@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { incidentFields, shortText, timestamp } from './incident.ts';
 
 export const ObservedReplica = z.strictObject({
-  /** From the configuration, or the host if there is a single address. */
+  /** The node's name from the configuration, or Vault's host if the configuration lists no nodes. */
   name: z.string().max(253),
   state: z.enum(['active', 'standby', 'sealed', 'uninitialised', 'unreachable']),
   /** When the node was first seen in this state. */
@@ -61,7 +61,7 @@ export const SealIncident = z.strictObject({
   found: z.boolean().optional(),
   reminders: z.int(),
   remindAt: timestamp,
-  /** Since when all nodes have been healthy. The incident ends if that lasts. */
+  /** When all nodes became healthy again. The incident ends once they have stayed healthy for `calmMs`. */
   calmSince: timestamp.optional(),
   due: SecretsDue.optional(),
   /** The resync after an unseal. Absent while Vault has no active node. */

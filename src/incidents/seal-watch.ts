@@ -39,7 +39,7 @@ export interface WatchSealsOptions {
   /** How long all nodes must be healthy before an incident ends. */
   readonly calmMs: number;
   readonly healing?: Partial<ResyncTimings>;
-  /** Tells this Vault's record from those of the others. Undefined for the main Vault. */
+  /** An ID that keeps this Vault's stored incidents apart from those of other Vaults. Undefined for the main Vault. */
   readonly instance?: string | undefined;
   /** The Vault's name in alerts. Undefined if there is only one. */
   readonly shownName?: string | undefined;
@@ -90,7 +90,10 @@ export class SealWatch {
     ];
   }
 
-  /** Whether an open incident explains the sync failures that Vault causes. Also true while that is unknown. */
+  /**
+   * Whether an incident about this Vault is open, in which case the ExternalSecret failures that Vault causes need no
+   * alert of their own. Also true while this pod doesn't know Vault's state yet.
+   */
   explainsFailures(): boolean {
     const known = this.#incidents.isLeader() && this.#lastPoll !== undefined;
     return !known || findOpenIncident(this.#incidents.state) !== undefined;
@@ -136,7 +139,7 @@ export class SealWatch {
     const answers = await vault.replicas({ signal, requestId: 'seals' });
     this.#lastPoll = clock.monotonic();
     for (const { name, address } of answers) this.#addresses.set(name, address);
-    // Checked again, because this pod may have lost the election in the meantime.
+    // Check again that this pod is active, because it may have lost the leadership while it was waiting for Vault.
     if (!this.#incidents.isActive()) return;
     const { history, replicas, unconfirmed } = debounceReplicas(this.#history, answers);
     this.#history = history;
@@ -157,7 +160,10 @@ export class SealWatch {
     else this.#options.log.warn({ count: after }, 'seal incident opened');
   }
 
-  /** Computed only during an incident, and not at every poll, because there may be ten thousand ExternalSecrets. */
+  /**
+   * Finds the ExternalSecrets whose next refresh is due soonest. It does so only during an incident, and at most once
+   * per `dueIntervalMs`, because there may be ten thousand ExternalSecrets.
+   */
   #due(): { readonly due?: ReturnType<typeof nextRefreshes> } {
     const { cluster, secretSync, clock } = this.#options;
     const now = clock.monotonic();

@@ -7,7 +7,10 @@ import { duplicateCard, lateLine } from './cards.ts';
 import type { SnapshotRules } from './snapshot-incidents.ts';
 import { SnapshotIncident, SnapshotProblem } from './snapshot-incidents.ts';
 
-/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+/**
+ * Builds the alert for missing snapshots. The result must depend only on the arguments, not on the current time,
+ * because the Slack message is edited whenever the result changes.
+ */
 export function snapshotCard(
   incident: SnapshotIncident,
   cronJob: string,

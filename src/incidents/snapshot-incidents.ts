@@ -16,7 +16,10 @@ import {
 export interface SnapshotRules {
   /** The maximum age of the last good snapshot. */
   readonly maxAgeMs: number;
-  /** How long a problem must last before it is reported, because manifests are applied one at a time. */
+  /**
+   * How long a problem must last before it is reported. Manifests are applied one at a time, so the CronJob may be
+   * missing briefly during an installation.
+   */
   readonly graceMs: number;
 }
 
@@ -54,8 +57,8 @@ export const snapshotRecord = {
 export type SnapshotIncident = z.infer<typeof SnapshotIncident>;
 
 /**
- * Returns the state after a check. An incident opens when something is wrong, and only ends with the next successful
- * snapshot, because a restored or resumed CronJob hasn't taken one yet.
+ * Returns the state after a check. An incident opens when something is wrong, and ends only with the next successful
+ * snapshot. Recreating or resuming the CronJob isn't enough, because that alone produces no backup.
  */
 export function updateSnapshots(
   state: SnapshotState,
@@ -82,14 +85,17 @@ export function updateSnapshots(
 
 export type SnapshotProblem = z.infer<typeof SnapshotProblem>;
 
-/** Returns undefined if there is no problem. The first snapshot is allowed as much time as any later one. */
+/**
+ * Returns what is wrong with the snapshots, or undefined if nothing is. If no snapshot has succeeded yet, `maxAgeMs`
+ * is measured from the CronJob's creation.
+ */
 function snapshotProblem(
   { cronJob, lastGood }: SnapshotStatus,
   now: number,
   maxAgeMs: number,
 ): SnapshotProblem | undefined {
   if (cronJob === undefined) return 'missing';
-  // Checked first, because a suspended CronJob eventually counts as late too.
+  // Check for suspension before age, because a suspended CronJob's last snapshot eventually becomes too old as well.
   if (cronJob.suspended) return 'suspended';
   return now - Date.parse(lastGood ?? cronJob.createdAt) > maxAgeMs ? 'late' : undefined;
 }

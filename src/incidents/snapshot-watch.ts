@@ -94,7 +94,7 @@ export class SnapshotWatch {
     const { snapshots, clock, rules } = this.#options;
     const status = await snapshots.status(call);
     this.#lastGood = status.lastGood;
-    // Checked again, because this pod may have lost the election in the meantime.
+    // Check the leadership again, because this pod may have lost it while it was waiting for the status.
     if (!this.#incidents.isLeader()) return;
     this.#incidents.update((state) => updateSnapshots(state, status, { now: clock.now(), rules }));
   }

@@ -29,7 +29,8 @@ export const confirmationRecords: RecordKind<Confirmation> = {
   schema: Confirmation,
   id: ({ item, by, vault }) =>
     `${item}-${by.surface}-${by.id.toLowerCase()}${vault === undefined ? '' : `-${vault}`}`,
-  // Format 2 adds `vault`. An older release would count the confirmation for the main Vault.
+  // A record with `vault` is stored as format 2, so that older releases don't read it. They would take it as a
+  // confirmation for the main Vault.
   formats: { newest: 2, of: ({ vault }) => (vault === undefined ? 1 : 2) },
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };
@@ -44,7 +45,10 @@ export class Confirmations {
     this.#clock = clock;
   }
 
-  /** Returns those of one Vault (default: the main one), newest first. Throws kubernetes-unreachable or kubernetes-denied. */
+  /**
+   * Returns the confirmations for one Vault (default: the main one), newest first. Throws kubernetes-unreachable or
+   * kubernetes-denied.
+   */
   async list(call: Call, vault?: string): Promise<readonly Confirmation[]> {
     const all = await this.#records.list(call);
     return all
@@ -53,7 +57,10 @@ export class Confirmations {
       .toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
   }
 
-  /** Replaces the person's older confirmation, so it is safe to repeat. Throws the API server's errors. */
+  /**
+   * Stores a confirmation. It replaces the person's older confirmation of the same item, so it is safe to repeat.
+   * Throws the API server's errors.
+   */
   async record(
     item: Confirmable,
     { by, note, vault }: { readonly by: Actor } & Pick<Confirmation, 'note' | 'vault'>,
@@ -71,7 +78,7 @@ export class Confirmations {
     for (;;) {
       call.signal.throwIfAborted();
       const before = await this.#records.get(call, id);
-      // The result is undefined if the same person confirmed the item concurrently.
+      // `save` returns undefined if the same person confirmed the item concurrently. In that case, try again.
       if ((await this.#records.save(before, confirmation, call)) !== undefined) return confirmation;
     }
   }

@@ -12,7 +12,7 @@ import { Confirmation, Confirmations, confirmable } from './confirmations.ts';
 export interface ReadinessFacts {
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** A string is the reason why the status couldn't be read. */
+  /** The status of the snapshots, or a string that says why it couldn't be read. */
   readonly snapshots: SnapshotStatus | string;
   readonly maxAgeMs: number;
   readonly replicas: readonly Replica[];
@@ -91,7 +91,10 @@ export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> 
   },
 };
 
-/** With auto-unseal, the keys are recovery keys: they can't unseal Vault, but can still generate a root token. */
+/**
+ * Returns the title of a checklist item. With auto-unseal, the unseal keys are titled "Recovery keys": they can't
+ * unseal Vault then, but can still generate a root token.
+ */
 function titleOf(item: Confirmable, { replicas }: ReadinessFacts): string {
   const { unsealKey } = replicas.find((each) => each.unsealKey !== undefined) ?? {};
   return item === 'shares' && unsealKey !== undefined
@@ -130,7 +133,10 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
   };
 }
 
-/** Each holder can only confirm their own unseal key. */
+/**
+ * Builds the checklist item for the unseal keys. It needs a confirmation from every configured key holder, because
+ * each can vouch only for their own key.
+ */
 function shareHoldersStep(confirmations: readonly Confirmation[], facts: ReadinessFacts): Step {
   const { shareHolders, now } = facts;
   const confirmed = shareHolders.filter((holder) =>

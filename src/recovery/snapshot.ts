@@ -21,7 +21,10 @@ export const takeSnapshot = defineOperation({
   ],
 });
 
-/** The Job is named after the operation's id, so another attempt finds the same Job. */
+/**
+ * Creates the snapshot Job. It is named after the operation's ID, so a repeated attempt finds the same Job instead of
+ * creating a second one.
+ */
 async function createJob(context: StepContext<TakeSnapshotState>): Promise<void> {
   const snapshots = requireSnapshots(context);
   const call = context.within(context.state.waitMs);

@@ -9,7 +9,7 @@ import { isApplication, isFluxUnit, isWorkload } from './applied.ts';
 /**
  * The purpose of a unit's directory:
  * - 'app': it belongs to one app or one namespace. This is also the safe default for an unclear case, because `init`
- * never writes in such a directory.
+ *   never writes in such a directory.
  * - 'collection': it holds the manifests of several apps.
  * - 'parent': the unit is `flux-system`, or it applies other Flux Kustomizations or Argo CD Applications.
  */

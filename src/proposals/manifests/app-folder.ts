@@ -1,4 +1,7 @@
-/** Finds the directory of a deployed app, from the unit that applies it. */
+/**
+ * Finds the directory of a deployed app, starting from the deploy unit (Flux Kustomization or Argo CD Application)
+ * that applies the app.
+ */
 
 import { basename, dirname, join } from 'node:path/posix';
 import type { ObjectName } from '../../core/names.ts';
@@ -31,7 +34,10 @@ const appKinds = [
   { kind: 'ExternalSecret', group: 'external-secrets.io' },
 ];
 
-/** The units that may define an object. An Application with several sources doesn't record which one does. */
+/**
+ * Returns the deploy units whose files may define an object. An Argo CD Application with several sources gives one
+ * unit for each, because Argo CD doesn't record which source an object came from.
+ */
 export function unitsOfApplier(applier: Applier | undefined): readonly DeployUnit[] {
   return applier?.covering === undefined ? [] : [applier.covering, ...(applier.alsoCovering ?? [])];
 }
@@ -47,7 +53,8 @@ export async function* foldersOfApp(
     const units = unitsOfApplier(await snapshot.appliedBy({ kind, group, ...app }));
     const surveys = await Promise.all(units.map(surveyOf));
     for (const survey of surveys) yield* await nextToObject(survey, kind, app);
-    // The object may come from a chart or a generator.
+    // No file has to define the object, because it may come from a chart or a generator. So also try the directories
+    // that are named after the app.
     yield* surveys.flatMap((survey) => namedFolders(survey, app, { isApplier: true }));
   }
   for (const unit of await snapshot.units()) {
@@ -97,8 +104,9 @@ async function nextToObject(survey: Survey, kind: string, app: ObjectName): Prom
 }
 
 /**
- * Finds the overlay through which a unit builds an app, if other overlays use the same base. A secret in the base would
- * be created in every environment, and each would read the same Vault path.
+ * Finds the Kustomize overlay through which this cluster builds an app, if other overlays use the same base. A new
+ * secret belongs in that overlay: in the base, it would be created in every environment, and all of them would read
+ * the same Vault path.
  */
 async function overlayOf(survey: Survey, path: string, app: ObjectName): Promise<string | undefined> {
   const isHere = ({ namespace }: BuiltPath): boolean =>

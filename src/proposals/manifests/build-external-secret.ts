@@ -37,7 +37,8 @@ export function buildShortExternalSecret(
 }
 
 /**
- * Builds the ExternalSecret with its fields in reading order. Defaults known only to the CRD schema are added later.
+ * Builds the ExternalSecret with its defaults written out, and its fields in the order that is easiest to read.
+ * `checkAgainstCluster` later adds any other defaults from the cluster's CRD schema.
  */
 export function buildExternalSecret(
   parts: ExternalSecretParts,
@@ -75,7 +76,10 @@ function goDuration(duration: string): string {
   return `${inHours}${inMinutes}${seconds % 60}s`;
 }
 
-/** `extract` reads every key at the path, so a template limits the Secret to the requested keys. */
+/**
+ * Returns the `template` field, which only `extract` needs. `extract` reads every key at the Vault path, and the
+ * template limits the Secret to the requested keys.
+ */
 function templateField({ how, properties }: ExternalSecretParts): object {
   if (how === 'data') return {};
   const data = templateData(properties);
@@ -150,7 +154,10 @@ function propertiesProblem(properties: NewExternalSecret['properties']): string 
   return wrong === undefined ? undefined : 'a key isn’t valid in a Secret';
 }
 
-/** Threat: path traversal. A key that starts with `..` would escape the directory where the Secret is mounted. */
+/**
+ * Whether a string is a valid key for a Kubernetes Secret. Threat: path traversal. Keys become file names when the
+ * Secret is mounted, so one that starts with `..` could escape the mount directory.
+ */
 export function isSecretKey(key: string): boolean {
   return /^[-._a-zA-Z0-9]{1,253}$/.test(key) && key !== '.' && !key.startsWith('..');
 }

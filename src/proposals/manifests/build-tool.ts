@@ -1,4 +1,4 @@
-/** Works out how a deploy unit builds its directory. */
+/** Works out which tool a deploy unit (a Flux Kustomization or an Argo CD Application) uses to build its directory. */
 
 import { formatObjectName } from '../../core/names.ts';
 import type { BuildTool, DeployUnit } from '../../ports/deployer.ts';
@@ -6,7 +6,10 @@ import { deployerOf, unitKindOf } from '../../ports/deployer.ts';
 import { kustomizationNames } from './kustomization.ts';
 import type { RepositoryView } from './manifests.ts';
 
-/** 'flux' is Kustomize, except that a directory without a kustomization file contributes everything under it. */
+/**
+ * A build tool, once 'auto' has been resolved. 'flux' means Kustomize as Flux runs it: if a directory has no
+ * kustomization file, every manifest under it is included.
+ */
 export type ResolvedTool = Exclude<BuildTool, 'auto'> | 'flux';
 
 export async function toolOf(repository: RepositoryView, { tool, path }: DeployUnit): Promise<ResolvedTool> {
@@ -25,7 +28,7 @@ export function describeUnit({ id }: DeployUnit): string {
   return `${unitKindOf(id)} ${formatObjectName(id)}`;
 }
 
-/** Names a unit's deployer in messages, even if the unit is unknown. */
+/** Returns "Flux" or "Argo CD" for use in messages, or "your deployer" if the unit is unknown. */
 export function deployerName(unit: DeployUnit | undefined): string {
   return unit === undefined ? 'your deployer' : deployerOf(unit.id);
 }

@@ -1,4 +1,4 @@
-/** Works out which files a deploy unit builds. */
+/** Works out which files a deploy unit (a Flux Kustomization or an Argo CD Application) builds. */
 
 import { dirname, join, normalize, relative } from 'node:path/posix';
 import { isSelectedFile } from '../../core/directory-filter.ts';
@@ -22,7 +22,7 @@ export function isInside(folder: string, path: string): boolean {
   return folder === '' || `${path}/`.startsWith(`${folder}/`);
 }
 
-/** Searches a directory and its parents, up to `root`. */
+/** Finds the nearest kustomization file in a directory or its parents, up to `root`. */
 export async function nearestKustomization(
   repository: RepositoryView,
   folder: string,
@@ -87,7 +87,8 @@ export async function pathsBuilt(repository: RepositoryView, unit: DeployUnit): 
     flux: kustomizeContents,
     kustomize: kustomizeContents,
     helm: folderContents,
-    // The files of a plugin are a guess, which is good enough to find an object by name.
+    // The bot can't know which files an Argo CD plugin reads, so it assumes Kustomize. That guess is good enough for
+    // finding an object by name.
     plugin: kustomizeContents,
     directory: (view: RepositoryView, folder: BuiltPath) => selectedContents(view, folder, unit),
   }[tool];
@@ -114,7 +115,10 @@ export async function pathsBuilt(repository: RepositoryView, unit: DeployUnit): 
   };
 }
 
-/** A shared file is built once for each namespace. */
+/**
+ * Returns the key for removing duplicates. It includes the namespace, because a shared file is built once for each
+ * namespace that uses it.
+ */
 function keyOf({ path, namespace = '' as Namespace }: BuiltPath): string {
   return `${namespace}:${path}`;
 }
@@ -155,7 +159,10 @@ async function folderContents(repository: RepositoryView, parent: BuiltPath): Pr
   };
 }
 
-/** Returns what Argo CD reads in a plain directory. */
+/**
+ * Returns the files and subdirectories that Argo CD reads in a plain directory, according to the Application's
+ * `recurse`, `include` and `exclude` settings.
+ */
 async function selectedContents(
   repository: RepositoryView,
   parent: BuiltPath,

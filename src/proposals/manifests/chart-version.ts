@@ -1,4 +1,4 @@
-/** Raises a chart's version when a plan changes one of its templates, if the deployer would ignore the change otherwise. */
+/** Bumps a chart's version when a plan changes one of its templates, if Flux would otherwise ignore the change. */
 
 import { join } from 'node:path/posix';
 import { formatObjectName } from '../../core/names.ts';
@@ -13,8 +13,9 @@ import { isRecord, parsesTo, plainDocuments } from './yaml.ts';
 const versionLine = /^(version:[ \t]*["']?)(v?\d{1,9}\.\d{1,9}\.)(\d{1,9})(["']?(?:[ \t]*#.*)?)[ \t]*$/m;
 
 /**
- * The comment differs between pull requests, so that two of them conflict, and the second is planned again with a higher
- * version. Otherwise both would merge with the same version, and Flux would never deploy the second.
+ * Matches the YAML comment that the bot appends to the version line, which names the changed object. Two open pull
+ * requests thus change that line differently and conflict, so the bot plans the second one again with a higher
+ * version. Without the comment, both would merge with the same version, and Flux would never deploy the second.
  */
 const ownComment = /[ \t]*# raised for \S+$/;
 

@@ -1,4 +1,4 @@
-/** Checks that the deployer will pick up a new file, and will apply it for the intended app only. */
+/** Checks that Flux or Argo CD will pick up a new file, and will apply it for the intended app only. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { isSelectedFile, matchesSegments } from '../../core/directory-filter.ts';
@@ -12,7 +12,10 @@ import { sharedWith } from './find-object.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 import type { Survey } from './survey.ts';
 
-/** Throws manifest-refused. */
+/**
+ * Throws manifest-refused if a new file at `path` wouldn't be deployed, would be renamed, or would also be deployed
+ * for other apps.
+ */
 export async function checkApplied(
   snapshot: RepositorySnapshot,
   survey: Survey,
@@ -37,7 +40,10 @@ export async function checkApplied(
   });
 }
 
-/** If nothing is known to deploy the repository, any location is accepted, with a warning. */
+/**
+ * Returns the reason to refuse a path that no Flux Kustomization or Argo CD Application is known to build. If none is
+ * known for the whole repository, any path is accepted, and `listFile` adds a warning.
+ */
 async function uncoveredProblem(
   snapshot: RepositorySnapshot,
   survey: Survey,
@@ -47,7 +53,8 @@ async function uncoveredProblem(
   if (units.length === 0) return undefined;
   const builders = await sharedWith(snapshot, survey, { path });
   if (builders !== undefined) return `the directory is shared: ${builders}`;
-  // With Flux, the directory may come from an unmapped artifact, or may be a new app whose Kustomization follows later.
+  // With Flux, accept a directory that looks like it is meant to be deployed. Flux may get it from an artifact that
+  // `git.artifacts` doesn't list, or it may be a new app whose Kustomization will be added later.
   const isPlausible =
     survey.kustomization !== undefined || units.some((unit) => isAlike(unit.path, survey.folder));
   if (units.every(isFluxUnit) && isPlausible) return undefined;
@@ -88,14 +95,20 @@ function directoryProblem(unit: DeployUnit, file: string): string | undefined {
     : `${describeUnit(unit)} would skip the file, because of its directory.include or directory.exclude`;
 }
 
-/** A directory that an ApplicationSet will pick up gets a new kustomization file. */
+/**
+ * Whether Kustomize will include the new file's directory. A directory without a kustomization file is accepted only
+ * if an ApplicationSet will pick it up, because the plan then creates that file.
+ */
 function isListed({ kustomization, builtFolders, folder, isInChart }: Survey, unit: DeployUnit): boolean {
   if (isInChart) return false;
   if (kustomization === undefined) return unit.id.kind === 'ApplicationSet' && folder === unit.path;
   return builtFolders.some(({ path }) => path === cleanPath(dirname(kustomization.path)));
 }
 
-/** Threat: two apps in different namespaces have the same name, and the file lands in the other one's Application. */
+/**
+ * Returns a problem if the Application that would apply the file seems unrelated to the target namespace. Threat: two
+ * apps in different namespaces have the same name, and the file ends up in the wrong app's Application.
+ */
 function ownerProblem(
   { files, isComplete }: Survey,
   unit: DeployUnit,
@@ -105,14 +118,18 @@ function ownerProblem(
   if (defaultNamespace === undefined || defaultNamespace === target.namespace) return undefined;
   const isUsed = files.some(({ objects }) => objects.some(({ namespace }) => namespace === target.namespace));
   const isNamed = path.split('/').includes(target.namespace);
-  // An Application that only holds secrets or other Applications has no namespace of its own.
+  // These destination namespaces don't identify an app. They are typical of an Application that only holds secrets or
+  // other Applications.
   const isGeneral = ['default', id.namespace, 'external-secrets'].includes(defaultNamespace);
   return isUsed || isNamed || isGeneral || !isComplete || id.kind === 'ApplicationSet'
     ? undefined
     : `${describeUnit(unit)} deploys to namespace ${defaultNamespace}, and has nothing in ${target.namespace}`;
 }
 
-/** `checkPlace` has checked the nearest kustomization file. This checks the overlays above it. */
+/**
+ * Returns a problem if the deploy unit or an overlay adds a prefix or suffix to names. `checkPlace` has already
+ * checked the nearest kustomization file, so only those that include it are read here.
+ */
 async function renamingProblem(
   { repository, builtFolders, kustomization }: Survey,
   unit: DeployUnit,
@@ -125,7 +142,10 @@ async function renamingProblem(
   return renaming && `${renaming.path} adds a prefix or suffix to every name`;
 }
 
-/** A pattern without a slash matches a name at any depth. Any other is relative to the chart. */
+/**
+ * Returns a problem if `.helmignore` makes Helm skip the file. A pattern without a slash matches the file name at any
+ * depth. Other patterns are relative to the chart's directory.
+ */
 async function helmIgnoreProblem(
   { repository, tool }: Survey,
   unit: DeployUnit,

@@ -30,10 +30,12 @@ export function withStoreFor(
     kind === settings.store.kind && name === settings.store.name;
   if (inReach.some((each) => isConfigured(each) && !usable.includes(each)))
     return { ...settings, store: replaceExcluded(settings.store, usable, survey, target) };
-  // The configured store may be in Git, and not applied yet.
+  // Also accept the configured store if it is defined in Git, because it may not have been applied to the cluster
+  // yet.
   const inGit = survey.files.flatMap(({ objects }) => objects);
   if (all.length === 0 || usable.some(isConfigured) || inGit.some(isConfigured)) return settings;
-  // The bot may not recognize the URL of a configured ClusterSecretStore, so another one doesn't replace it.
+  // Keep a configured ClusterSecretStore instead of switching to another one. It may be missing from the list only
+  // because the bot doesn't recognize the URL at which it reaches Vault.
   const areClusterWide = usable.length > 0 && usable.every(({ kind }) => kind === 'ClusterSecretStore');
   if (areClusterWide && settings.store.kind === 'ClusterSecretStore') return settings;
   return { ...settings, store: pickStore(usable, survey, target) };
@@ -43,7 +45,7 @@ function storesOf({ stores }: ManifestSettings): ReturnType<NonNullable<Manifest
   return stores?.() ?? [];
 }
 
-/** Warns if the store selects namespaces by label, because the bot can't check those. */
+/** Warns if the store selects namespaces by label, because the bot can't check a namespace's labels. */
 export function storeNotes(
   { store, stores }: ManifestSettings,
   { namespace }: ObjectName,
@@ -79,7 +81,10 @@ function pickStore(usable: readonly StoreName[], survey: Survey, target: ObjectN
   return { kind: store.kind, name: store.name };
 }
 
-/** The one store that the ExternalSecrets in the same directory use. */
+/**
+ * Returns the store among `choices` that the ExternalSecrets in the same directory use. Undefined if they use none of
+ * them, or several.
+ */
 function storeOfNeighbours(
   { files, folder }: Survey,
   choices: readonly StoreName[],

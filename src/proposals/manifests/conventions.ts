@@ -22,7 +22,10 @@ export interface Conventions {
   readonly secretSuffix?: string;
 }
 
-/** Each convention is taken from the nearest neighbour that shows it. */
+/**
+ * Infers the conventions from existing ExternalSecrets, given nearest first. Each convention is taken from the first
+ * one that shows it.
+ */
 export function inferConventions(
   neighbours: readonly TextFile[],
   { mount, store }: ManifestSettings,

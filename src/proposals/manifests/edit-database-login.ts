@@ -73,8 +73,8 @@ function addKeys(opened: OpenExternalSecret, { name, user }: Keys): string {
 }
 
 /**
- * CloudNativePG rejects a Secret whose `username` is a different user. A templated username can't be evaluated here,
- * so it is accepted.
+ * Throws manifest-exists if the Secret's `username` is a different user, because CloudNativePG would reject that
+ * Secret. A username that contains a template expression is accepted, because the bot can't evaluate it.
  */
 function assertSameUser({ file }: ObjectInFile, username: unknown, user: string): void {
   if (username === undefined || username === user || textOf(username).includes('{{')) return;
@@ -87,8 +87,8 @@ function assertSameUser({ file }: ObjectInFile, username: unknown, user: string)
 }
 
 /**
- * Handles a Secret that receives every fetched value under its own key. Only the missing login keys need a template,
- * which is merged in.
+ * Adds the missing `username` and `password` keys to an ExternalSecret that copies every fetched value into its
+ * Secret. They go in a template with `mergePolicy: Merge`, so that the Secret keeps its other keys.
  */
 function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string {
   const { text, target, spec } = opened;

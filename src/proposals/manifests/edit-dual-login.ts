@@ -1,4 +1,6 @@
-/** Converts an ExternalSecret from one database user to a dual login. */
+/**
+ * Converts an ExternalSecret from one database user to a dual login: two users, of which the app uses one at a time.
+ */
 
 import { activeLogin } from '../../ports/secret-sync.ts';
 import { propertyTemplate } from './build-external-secret.ts';

@@ -54,7 +54,8 @@ export function addProperty(text: string, target: EditTarget, requested: Request
   const key = requested.secretKey ?? requested.property;
   const [name] = extractedNames(spec, target, requested.property);
   const isRead = mapsIn(spec['data']).some((each) => readsProperty(each, target, requested.property));
-  // The key is already synced, under some name. Only its value in Vault is missing.
+  // The ExternalSecret already reads this key, and no particular Secret key was requested, so the file doesn't need
+  // to change.
   if (isRead && requested.secretKey === undefined) return { text, notes: [] };
   if (name === undefined) {
     const result = addDataEntry(opened, requested);

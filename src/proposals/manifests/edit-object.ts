@@ -43,7 +43,10 @@ export function openObject<Target extends ObjectInFile>(text: string, target: Ta
   return { text, target, doc, metadata: isRecord(metadata) ? metadata : {}, spec };
 }
 
-/** An anchored node may be reused elsewhere in the file, so editing it could change more than intended. */
+/**
+ * Whether a node has a YAML anchor or tag. The bot doesn't edit such nodes: an anchored one may be reused elsewhere
+ * in the file, so an edit could change more than intended.
+ */
 export function hasAnchorOrTag(node: { readonly anchor?: string; readonly tag?: string }): boolean {
   return node.anchor !== undefined || node.tag?.startsWith('!') === true;
 }

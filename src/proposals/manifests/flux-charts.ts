@@ -1,4 +1,7 @@
-/** Finds the charts in the repository that a Flux HelmRelease installs. The Flux inventory doesn't list their objects. */
+/**
+ * Finds the charts in the repository that a Flux HelmRelease installs. They need a separate search, because a Flux
+ * Kustomization's inventory lists only the HelmRelease, not the objects in its chart.
+ */
 
 import { basename, dirname, join } from 'node:path/posix';
 import { Namespace } from '../../core/names.ts';
@@ -10,7 +13,10 @@ import { maxFilesSearched, readText, yamlFiles } from './references.ts';
 import type { PlainMap } from './yaml.ts';
 import { isRecord, plainDocuments, textOf } from './yaml.ts';
 
-/** A chart, described as a unit. It has the ID of the Kustomization that applies the HelmRelease. */
+/**
+ * A chart in the form of a `DeployUnit`, so that its files can be searched like any others. Its `id` is that of the
+ * Flux Kustomization that applies the HelmRelease.
+ */
 export interface FluxChart extends DeployUnit {
   /** The HelmRelease's `namespace/name`. */
   readonly release: string;
@@ -22,7 +28,10 @@ export function isFluxChart(unit: DeployUnit | undefined): unit is FluxChart {
   return unit !== undefined && 'release' in unit;
 }
 
-/** Lists one entry for each deployed HelmRelease. `namespace` is assumed for those whose file names none. */
+/**
+ * Returns one entry for each deployed HelmRelease whose chart is in this repository. `namespace` is assumed for a
+ * HelmRelease whose manifest doesn't name one.
+ */
 export async function findFluxCharts(
   snapshot: RepositorySnapshot,
   namespace: Namespace,
@@ -43,7 +52,7 @@ export async function findFluxCharts(
     .filter((each) => each['kind'] === 'HelmRelease' && charts.includes(chartPathOf(each) ?? '/'));
   const found = await Promise.all(releases.map((each) => deployedChart(snapshot, each, namespace)));
   const deployed = found.filter((each) => each !== undefined);
-  // Each cluster may have its own file for the same HelmRelease.
+  // Remove duplicates, because each cluster may have its own file for the same HelmRelease.
   return [...new Map(deployed.map((each) => [`${each.release} ${each.path}`, each])).values()];
 }
 

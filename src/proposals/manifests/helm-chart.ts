@@ -78,7 +78,7 @@ function readEscape(
   if (match === null) return undefined;
   const [whole, printer, raw, quoted = ''] = match;
   const text = raw ?? quoted.slice(1, -1).replace(/\\(.)/g, '$1');
-  // printf would interpret a percent sign.
+  // A string with a percent sign isn't a plain escape, because printf would treat the sign as a format specifier.
   return printer !== undefined && text.includes('%') ? undefined : { text, end: start + whole.length };
 }
 
@@ -87,7 +87,10 @@ export function unescapeHelm(template: string): Unescaped {
   return resolveEscapes(template, (action) => action);
 }
 
-/** Resolves the escapes, and the release's name and namespace if they are known. Use it to find objects, not to edit them. */
+/**
+ * Approximates Helm's output: resolves the escapes, and fills in the release's name and namespace if they are known.
+ * Use the result to find objects, not to edit them.
+ */
 export function renderForReading(template: string, unit: DeployUnit | undefined): string {
   const known = new Map([
     ['.Release.Name', unit?.releaseName],

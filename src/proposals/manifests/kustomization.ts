@@ -138,8 +138,8 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
 }
 
 /**
- * Whether a key has nothing after its colon. An explicit `null` or `~` doesn't count, because a list can't be added
- * under it.
+ * Whether a key has nothing after its colon. False for an explicit `null` or `~`, because list items can't be added
+ * below one.
  */
 function isEmptyValue(value: unknown): boolean {
   return (
@@ -168,7 +168,7 @@ function addResourceList(opened: OpenKustomization, entry: string): string {
   return applyChecked(opened, edit, { ...plain, resources: [entry] });
 }
 
-/** Lists are indented under their key, unless the file already has one that isn't. */
+/** Whether to indent a new list under its key. True unless the file already has a list that isn't indented. */
 function isListIndented(text: string): boolean {
   return !/^[\w.-]+:[ \t]*\r?\n- /m.test(text);
 }

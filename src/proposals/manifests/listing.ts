@@ -37,7 +37,7 @@ export function listFile(survey: Survey, path: string): Listing {
 function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: string): Listing {
   if (unit.id.kind !== 'ApplicationSet') return { files: [], notes: [] };
   const text = `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n  - ${basename(path)}\n`;
-  // A misspelled namespace would be created like any other, so the reviewer is told about it.
+  // Tell the reviewer if Argo CD will create the namespace, because it would create a misspelled one too.
   const namespace =
     unit.createsNamespace === true && unit.defaultNamespace !== undefined
       ? ` It creates the namespace ${unit.defaultNamespace} if that doesn’t exist.`
@@ -75,12 +75,13 @@ const otherSources = [
 ];
 
 /**
- * Removes a file from its kustomization file. Refuses if nothing would be left to build, because the deployer would
- * then delete nothing.
+ * Removes a file from its kustomization file. Throws manifest-not-editable if nothing would be left to build, because
+ * Flux and Argo CD don't apply an empty build, and so would never delete the object.
  */
 export function unlistFile(survey: Survey, path: string, hasDependencies: boolean): Listing {
   const { kustomization, built, files, tool } = survey;
-  // A chart's other objects may all come from its dependencies.
+  // A chart has no list of files to update. It only must not become empty, so it needs another template or a
+  // dependency.
   if (tool === 'helm' && (built.length > 1 || hasDependencies)) return { files: [], notes: [] };
   if (kustomization === undefined) {
     const others = files.filter((each) => each.path !== path && each.objects.length > 0);

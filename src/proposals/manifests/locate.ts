@@ -47,8 +47,9 @@ const categoriesByKind: Readonly<Record<ObjectInGit['kind'], readonly Category[]
 };
 
 /**
- * Finds the file of an existing object. It searches the unit that applied the object before the
- * configured paths, because few objects are named after their directory. Throws manifest-missing, with the reason.
+ * Finds the file that defines an existing object. It searches the files of the Flux Kustomization or Argo CD
+ * Application that applied the object before it tries the configured paths. Those paths are derived from the object's
+ * name, which rarely matches its directory. Throws manifest-missing, with the reason.
  */
 export async function locate(
   settings: ManifestSettings,
@@ -63,7 +64,8 @@ export async function locate(
   async function* searches(): AsyncGenerator<() => Promise<Survey>> {
     if (known !== undefined) yield () => surveyAround(snapshot, known, target);
     yield* unitsOfApplier(applied).map(surveyOf);
-    // If Argo CD applies the object, a file anywhere else is a leftover or belongs to another cluster.
+    // If Argo CD applies the object, search only its Application's files. A match anywhere else would be a leftover,
+    // or belong to another cluster.
     if (applied?.kind === 'Application') return;
     yield* [...configured].map((path) => () => surveyAround(snapshot, path, target));
     if (applied === undefined && kind !== 'Secret')

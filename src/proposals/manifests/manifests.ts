@@ -60,9 +60,15 @@ export interface IssuerReference {
  */
 export interface Manifests {
   newExternalSecret(snapshot: RepositorySnapshot, request: NewExternalSecret): Promise<Plan>;
-  /** Returns no files if nothing in Git needs to change; the notes say why. */
+  /**
+   * Plans adding keys to an existing ExternalSecret. If nothing in Git needs to change, the plan has no files, and
+   * its notes say why.
+   */
   addProperties(snapshot: RepositorySnapshot, change: PropertyChange): Promise<Plan>;
-  /** Refuses to remove the last property: remove the whole object instead. */
+  /**
+   * Plans removing keys from an existing ExternalSecret. Refuses to remove the last key: use `remove` for the whole
+   * object instead.
+   */
   removeProperties(snapshot: RepositorySnapshot, change: PropertyChange): Promise<Plan>;
   /**
    * Adds the keys and label that a database operator needs to set a user's password from the Secret, and declares
@@ -78,9 +84,9 @@ export interface Manifests {
   /** Removes a whole object. If it is alone in its file, also removes the file and its kustomization entry. */
   remove(snapshot: RepositorySnapshot, object: ManifestName): Promise<Plan>;
   /**
-   * Searches for an object in the files of the unit that applied it, and near its configured path. For
-   * a Secret, also searches the manually applied bootstrap files, and `namespace/name.sops.yaml` for an encrypted
-   * file that isn't a Kubernetes object.
+   * Searches for an object in the files of the Flux Kustomization or Argo CD Application that applied it, and near
+   * its configured path. For a Secret, it also searches the manually applied bootstrap files. Finally it tries
+   * `namespace/name.sops.yaml`, for an encrypted file that isn't a Kubernetes object.
    */
   find(
     snapshot: RepositorySnapshot,
@@ -105,7 +111,10 @@ export interface Manifests {
 
 export interface RepositorySnapshot {
   readonly repository: RepositoryView;
-  /** The deploy unit, such as a Flux Kustomization, that builds a path; undefined if none does, or none is known. */
+  /**
+   * Returns the deploy unit (a Flux Kustomization or an Argo CD Application) that builds a path. Undefined if none
+   * does, or none is known.
+   */
   covering(path: string): DeployUnit | undefined | Promise<DeployUnit | undefined>;
   /** Explains why no unit builds a path, as a sentence without its full stop. Undefined if one does. */
   whyUncovered(path: string): Promise<string | undefined>;
@@ -118,8 +127,8 @@ export interface RepositorySnapshot {
   /** The deploy units of this repository that build a directory, as their path or as one of their components. */
   buildersOf(folder: string): Promise<readonly string[]>;
   /**
-   * Lists the deployer's objects that can't work without a Secret. With 'working', lists them only if the Secret is known
-   * to exist.
+   * Lists the Flux or Argo CD objects that can't work without this Secret, such as a GitRepository that uses it as
+   * its deploy key. With 'working', lists them only if the Secret is known to exist.
    */
   neededBy(secret: ObjectName, which?: 'all' | 'working'): Promise<readonly string[]>;
 }
@@ -127,7 +136,7 @@ export interface RepositorySnapshot {
 /** A repository at one commit. It limits its own concurrency, so callers can request any number of files at once. */
 export interface RepositoryView {
   readFile(path: string): Promise<string | undefined>;
-  /** `''` is the root. */
+  /** Lists a directory's entries, or returns undefined if it doesn't exist. Pass '' for the repository root. */
   listFolder(path: string): Promise<readonly FolderEntry[] | undefined>;
 }
 
@@ -168,7 +177,7 @@ export interface PlannedObject extends ManifestName {
   readonly path: string;
   /** The Kubernetes Secret that it produces. */
   readonly secret: ResourceName;
-  /** The unit that builds its file; absent if none is known to. */
+  /** The Flux Kustomization or Argo CD Application that builds the object's file. Absent if none is known. */
   readonly builtBy?: UnitName | undefined;
 }
 
@@ -212,7 +221,10 @@ const groups: Readonly<Record<ObjectInGit['kind'], string>> = {
   File: '',
 };
 
-/** Identifies an object as the deployers list it. */
+/**
+ * Returns an object's API group, kind, namespace and name, by which Flux and Argo CD list the objects that they have
+ * applied.
+ */
 export function appliedObject({ kind, target }: ObjectInGit): AppliedObject {
   return { kind, group: groups[kind], ...target };
 }

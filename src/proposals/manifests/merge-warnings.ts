@@ -1,6 +1,6 @@
 /**
- * Marks the notes that only matter until a pull request is merged. The marker is part of the text, because older
- * releases reject a stored proposal that has an unknown field.
+ * Marks the notes that only matter until a pull request is merged. The marker is a prefix in the text and not a
+ * separate field, because older releases of the bot reject a stored proposal that has an unknown field.
  */
 
 const marker = 'Before you merge: ';

@@ -5,7 +5,11 @@ import { isInside } from './built-paths.ts';
 import type { TextFile } from './kustomization.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 
-/** Returns the files that make `folder` the `templates` directory of a chart. Empty unless that is needed and enough. */
+/**
+ * Returns the Chart.yaml and value files that turn the parent of `folder`, a `templates` directory, into a new chart.
+ * Empty if the parent already exists, if no ApplicationSet would deploy it as a chart, or if a required value file
+ * outside the chart is missing.
+ */
 export async function newChartFiles(
   snapshot: RepositorySnapshot,
   folder: string,
@@ -17,7 +21,8 @@ export async function newChartFiles(
   if (unit?.id.kind !== 'ApplicationSet' || unit.path !== root) return [];
   const { tool, valueFiles = [] } = unit;
   if (tool !== 'auto' && tool !== 'helm') return [];
-  // Helm fails if a value file is missing. Only those in the chart's own directory are created.
+  // Helm fails if a value file is missing. The bot creates those in the chart's own directory, but all others must
+  // already exist.
   const own = valueFiles.filter((path) => isInside(root, path) && !path.includes('{{'));
   const shared = valueFiles.filter((path) => !own.includes(path));
   const texts = await Promise.all(shared.map((path) => snapshot.repository.readFile(path)));

@@ -12,8 +12,8 @@ import { isRecord, plainDocuments, textOf } from './yaml.ts';
 const maxFilesElsewhere = 200;
 
 /**
- * Warns if files outside this cluster's paths also build the path. Threat: someone who approves a change for one
- * cluster unknowingly changes another.
+ * Warns if another cluster deploys the file too, for example because a Kustomization outside this cluster's
+ * directories includes it. Threat: someone who approves a change for one cluster unknowingly changes another.
  */
 export async function otherClusterNotes(
   snapshot: RepositorySnapshot,
@@ -23,7 +23,8 @@ export async function otherClusterNotes(
   const { repository } = snapshot;
   const isElsewhere = async (folder: string): Promise<boolean> =>
     (await snapshot.covering(folder)) === undefined;
-  // A base that this cluster builds is outside its units' paths too.
+  // A shared base also lies outside this cluster's directories. If this cluster builds it, don't mistake its
+  // kustomization file for that of another cluster.
   const own = new Set(builtFolders.map((each) => each.path));
   const { files: outside } = await yamlFiles(repository, isElsewhere);
   const files = outside.filter(

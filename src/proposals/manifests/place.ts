@@ -30,7 +30,8 @@ export interface Placement {
 
 /**
  * Chooses the location for a new object. Throws manifest-refused if the object wouldn't be deployed from any of the
- * possible directories, or would get a different name or namespace there. The reason is that of the likeliest one.
+ * possible directories, or would get a different name or namespace there. The error explains why the most likely
+ * directory was rejected.
  */
 export async function choosePlacement(
   settings: ManifestSettings,
@@ -73,7 +74,10 @@ async function externalAppError(
   });
 }
 
-/** Helm ignores a manifest next to Chart.yaml, so the file goes in the chart's `templates/` instead. */
+/**
+ * If the candidate is a chart's directory, returns its `templates/` subdirectory instead, because Helm ignores a
+ * manifest next to Chart.yaml.
+ */
 async function inTemplates(snapshot: RepositorySnapshot, candidate: Candidate): Promise<Candidate> {
   const entries = await snapshot.repository.listFolder(cleanPath(candidate.folder));
   if (entries?.some(({ name }) => name === 'Chart.yaml') !== true) return candidate;

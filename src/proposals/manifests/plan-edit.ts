@@ -182,7 +182,10 @@ export function planRemovedProperties(
   );
 }
 
-/** Warns about the Kustomizations that will be blocked from the merge until someone enters the value. */
+/**
+ * Warns if some values will still be missing after the merge, and other Flux Kustomizations depend on this one. They
+ * are blocked until someone enters the values, because the ExternalSecret isn't Ready without them.
+ */
 export function blockedKustomizationNotes(
   { covering }: Survey,
   properties: readonly RequestedProperty[],

@@ -204,7 +204,10 @@ export async function planEncryptedSecret(
   };
 }
 
-/** Threat: one encrypted file that Flux can't decrypt stops the whole Kustomization from being applied. */
+/**
+ * Throws manifest-refused if nothing would decrypt a SOPS file at this path. Threat: one encrypted file that Flux
+ * can't decrypt stops the whole Kustomization from being applied.
+ */
 function checkDecryption({ covering, isInChart }: Survey, path: string): void {
   if (covering?.decrypts !== false) return;
   if (isInChart || !isFluxUnit(covering)) {

@@ -66,7 +66,10 @@ async function hasDependencies({ repository, covering, tool }: Survey): Promise<
 
 const partialSearchNote = `The repository has more than ${maxFilesSearched} YAML files, so not all of them were searched. Check that no other kustomization file refers to the removed file.`;
 
-/** Threat: without its deploy key or age key, Flux can't apply anything, including a revert of this change. */
+/**
+ * Throws manifest-refused if Flux needs the Secret. Threat: without its deploy key or age key, Flux can't apply
+ * anything, not even a revert of this change.
+ */
 async function assertNotNeededByFlux(
   snapshot: RepositorySnapshot,
   { target, secret }: Plan['object'],

@@ -20,8 +20,8 @@ export async function isSearchable(repository: RepositoryView): Promise<boolean>
 
 /**
  * Finds the files that refer to a Vault path: with a remote key, with a `find` on a parent path, or with the full
- * path anywhere in the text, as in Vault Agent annotations. Flux variables can't be resolved here, but their results
- * are visible in the cluster.
+ * path anywhere in the text, as in Vault Agent annotations. A path that is built from Flux variables isn't found, and
+ * only shows up in the cluster's ExternalSecrets.
  */
 export async function findReferences(
   { mount }: Pick<ManifestSettings, 'mount'>,
@@ -60,8 +60,8 @@ interface PathMatcher {
 }
 
 /**
- * A file that doesn't parse (a template, or invalid YAML) counts as unreadable only if it contains the last segment
- * of the path.
+ * Checks whether a file refers to the Vault path. A file that doesn't parse (a template, or invalid YAML) is reported
+ * as unreadable if it contains the last segment of the path, and is otherwise assumed not to refer to it.
  */
 function checkText(text: string | undefined, matcher: PathMatcher): 'refers' | 'unreadable' | 'nothing' {
   if (text === undefined) return 'unreadable';
@@ -71,7 +71,10 @@ function checkText(text: string | undefined, matcher: PathMatcher): 'refers' | '
   return documents.some((each) => refersToPath(each, matcher)) ? 'refers' : 'nothing';
 }
 
-/** Searches the whole document: a patch or a chart's values can contain an ExternalSecret, too. */
+/**
+ * Whether a parsed document refers to the Vault path. It is searched at every depth, because a patch or a chart's
+ * values can contain an ExternalSecret too.
+ */
 function refersToPath(value: unknown, matcher: PathMatcher): boolean {
   if (Array.isArray(value)) return value.some((each) => refersToPath(each, matcher));
   if (!isRecord(value)) return false;

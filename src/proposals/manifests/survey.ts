@@ -1,4 +1,7 @@
-/** Reads the manifests that a deploy unit builds together with a given path. */
+/**
+ * Reads the manifests around a path: those that the same deploy unit (a Flux Kustomization or an Argo CD Application)
+ * builds.
+ */
 
 import { dirname, join } from 'node:path/posix';
 import type { Namespace, ObjectName } from '../../core/names.ts';
@@ -33,7 +36,7 @@ export interface Survey {
   /** Whether Helm renders the files in the folder. No kustomization applies to them then. */
   readonly isInChart: boolean;
   readonly covering: DeployUnit | undefined;
-  /** How `covering` is built. */
+  /** The tool with which the deploy unit (`covering`) builds its directory. */
   readonly tool: ResolvedTool | undefined;
   /**
    * The nearest kustomization file. Undefined if there is none, or if the unit doesn't use Kustomize.
@@ -71,7 +74,10 @@ export interface FoundObject {
 /** The maximum number of files to read for one namespace of a unit. */
 const maxFilesRead = 150;
 
-/** Pass `builtBy` if the unit that builds the path is already known. */
+/**
+ * Reads the manifests in the path's directory, and the others that are deployed with them to the target's namespace.
+ * Pass `builtBy` if the deploy unit that builds the path is already known.
+ */
 export async function surveyAround(
   snapshot: RepositorySnapshot,
   path: string,
@@ -89,7 +95,8 @@ export async function surveyAround(
     covering === undefined ? nothingBuilt : pathsBuilt(repository, covering),
   ]);
   const namespace = covering?.targetNamespace ?? namespaceIn(built, kustomization);
-  // Argo CD's list of files is exact, so any other file in the directory isn't deployed.
+  // With Argo CD's own build tools, the list of built files is exact, so skip any other file in the directory: it
+  // isn't deployed.
   const nearby = inFolder.filter((each) => !isExact(tool) || built.files.some((file) => file.path === each));
   const paths = folderFirst(built.files, nearby, namespace).filter(
     (each) => each.namespace === undefined || each.namespace === target.namespace,

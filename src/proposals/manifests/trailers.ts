@@ -22,7 +22,10 @@ export function withTrailers(
   return `${paragraphs.join('\n\n')}\n`;
 }
 
-/** Unlike `toOneLine`, this keeps the zero-width spaces that `defuse` adds. */
+/**
+ * Replaces each run of whitespace and control characters with one space. Unlike `toOneLine`, this keeps the
+ * zero-width spaces that `defuse` adds.
+ */
 function foldWhitespace(text: string): string {
   // eslint-disable-next-line no-control-regex
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\s]+/g, ' ').trim();

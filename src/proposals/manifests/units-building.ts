@@ -5,10 +5,13 @@ import type { DeployUnit } from '../../ports/deployer.ts';
 import { cleanPath, isInside, nearestKustomization, pathsBuilt } from './built-paths.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 
-/** Bounds the requests to the Git host. */
+/** The maximum number of deploy units to search. It limits the number of requests to the Git host. */
 const maxUnitsSearched = 300;
 
-/** Returns the units that build the kustomization file nearest to a path. */
+/**
+ * Finds the kustomization file nearest to a path, and returns the deploy units that include it from elsewhere in the
+ * repository.
+ */
 export async function unitsBuildingBase(
   snapshot: RepositorySnapshot,
   path: string,

@@ -15,8 +15,7 @@ export function commandsPage(): string {
   return `# Commands
 
 In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](cli.md), run \`chatelaine secret list\`, and add
-\`--output json\` for machine-readable output. If an argument is missing or ambiguous, the bot opens a form in Slack, or tells you what to
-specify in a terminal.
+\`--output json\` for machine-readable output. If an argument is missing or ambiguous, Slack shows a form and the CLI prints what to specify.
 
 Identify a secret by the \`namespace/name\` of its ExternalSecret. You can omit the namespace if the name is unique among the secrets that
 you can view.

@@ -122,7 +122,7 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   };
   const errors = new Counter({
     name: 'chatelaine_errors_total',
-    help: 'Number of errors that ended a command or an operation, by error code.',
+    help: 'Number of failed commands and operations, by error code.',
     labelNames: ['code'],
     registers,
   });

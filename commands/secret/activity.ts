@@ -117,7 +117,7 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
       doing: 'listing recent changes',
       wrong: '--since is in the future',
       state: 'Nothing changed.',
-      next: 'Use an earlier date, or a duration such as 7d. Days start at midnight UTC.',
+      next: 'Use an earlier date, or a duration such as 7d. Dates are interpreted as UTC.',
       argument: 'since',
     });
   }

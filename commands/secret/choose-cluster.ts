@@ -23,7 +23,7 @@ export function mountArgument() {
     .optional()
     .meta({
       title: 'Mount',
-      description: 'KV mount, if the cluster uses several, as MOUNT or VAULT:MOUNT',
+      description: 'KV mount, as MOUNT or VAULT:MOUNT. Only needed if the cluster uses several',
       isAskedLater: true,
     });
 }

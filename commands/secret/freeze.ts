@@ -22,7 +22,7 @@ export const freeze = defineCommand({
   notDone: () => 'Nothing was frozen',
   summary: 'Temporarily block changes to secrets',
   details:
-    'You can freeze a namespace (media), a secret or Vault path (media/jellyfin), or a pattern (media/**). Chatelaine then refuses any change that affects those secrets, and stops running operations before their next write. External Secrets keeps syncing. A freeze applies to all clusters by default. To limit it to one cluster, use --cluster or a prefix such as production:media.',
+    'You can freeze a namespace (media), a secret or Vault path (media/jellyfin), or a pattern (media/**). Chatelaine then rejects changes to those secrets. Operations in progress stop before their next write. External Secrets keeps syncing. A freeze applies to all clusters by default. To limit it to one cluster, use --cluster or a prefix such as production:media.',
   examples: [
     'secret freeze --reason "migrating Vault"',
     'secret freeze media/** --reason "restoring from a backup"',

@@ -16,7 +16,7 @@ export const history = defineCommand({
   notDone: (target) => `Couldn’t show the history of ${target}`,
   summary: 'Show who changed a secret, and when',
   details:
-    'For versions written outside Chatelaine, showing the author requires HashiCorp Vault 2.0 or later. OpenBao doesn’t record authors.',
+    'Authors of changes made directly in Vault are shown only with HashiCorp Vault 2.0 or later. OpenBao doesn’t record authors.',
   examples: ['secret history media/jellyfin'],
   permission: 'read',
   writes: false,

@@ -13,7 +13,7 @@ export const leaked = defineCommand({
   notDone: () => 'No leaked value was replaced',
   summary: 'Replace leaked values and delete their old versions',
   details:
-    'First shows a preview that lists the values Chatelaine can replace and the ones you must replace yourself. ' +
+    'A preview shows which keys Chatelaine can rotate and which you must change yourself. ' +
     'The scope of the leak can be a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a Slack user (@U024BE7LH). ' +
     'If you specify a user, the scope is every secret that they have permissions for.',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
@@ -31,13 +31,14 @@ export const leaked = defineCommand({
     }),
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
-      description: 'Treat keys with no recorded location as vault-only, and replace them too',
+      description:
+        'Also rotate keys that have no --location yet, assuming that only Vault stores their values',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({
       title: 'Written before',
       description:
-        'Only replace values that were written before this date or time. Use it to resume an interrupted run',
+        'Only replace values that were written before this date or time. To resume an interrupted run, pass the time that it started',
       isAskedLater: true,
     }),
     reason: reasonArgument(),

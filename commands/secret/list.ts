@@ -37,7 +37,7 @@ export const list = defineCommand({
     namespace: NamespaceFilter.optional().meta({
       title: 'Namespace',
       description:
-        'Only list secrets in this namespace. To select a cluster instead, add a colon to its name, as in `staging:`',
+        'Only list secrets in this namespace. To list a whole cluster, enter its name followed by a colon, as in `staging:`',
     }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',

@@ -49,7 +49,7 @@ const kindMeanings: Record<ValueSourceKind, string> = {
   'rsa-4096': 'a 4096-bit RSA key pair in PEM format, stored as KEY.key and KEY.pub',
   'ec-p256': 'a P-256 key pair in PEM format, stored as KEY.key and KEY.pub',
   htpasswd: 'a password, plus its basic auth entry in KEY.htpasswd',
-  typed: 'your own value, which you enter on a single-use web page',
+  typed: 'enter your own value on a one-time web page',
 };
 
 /** A certificate has no keys or values for the bot to generate. */
@@ -174,7 +174,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Database',
-        description: 'Create a database user with this password in the given CloudNativePG Cluster',
+        description: 'Name of a CloudNativePG Cluster. Creates a database user there with the new password',
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),

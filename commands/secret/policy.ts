@@ -29,7 +29,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'Where the value is stored or issued',
+      description: 'How the value is used outside Vault, which determines whether it is safe to rotate',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
@@ -68,7 +68,7 @@ const args = z
 export const policy = defineCommand({
   name: 'secret policy',
   notDone: (target) => `The policy for ${target} was not changed`,
-  summary: 'Set when and how a secret can be rotated',
+  summary: 'Configure a secret’s rotation policy',
   details:
     'Use --every to set a rotation schedule. Use --location to record whether a value is also used outside Vault, which determines whether it is safe to rotate. ' +
     'Keys that you mark as encryption keys are never rotated. ' +

@@ -43,7 +43,7 @@ const args = z.object({
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
     description:
-      'Rotate without downtime by switching the apps to a second database user. The previous database user’s password stays valid',
+      'Rotate without downtime by switching the apps to a second database user. The first user can still log in',
     isAskedLater: true,
   }),
   reason: reasonArgument(),
@@ -51,7 +51,7 @@ const args = z.object({
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
     description:
-      'Where the value is stored or issued. You are asked once for each key, and the answer is saved',
+      'How the value is used outside Vault, which determines whether it is safe to rotate. You are asked once for each key, and the answer is saved',
     meanings: locationMeanings,
     isAskedLater: true,
   }),

@@ -32,7 +32,7 @@ export const undo = defineCommand({
   details:
     'Chatelaine can’t read values, so it shows a rollback command for you to run with your own Vault login. ' +
     'That command restores all keys at the secret’s Vault path. Chatelaine then syncs the secret and restarts its workloads. ' +
-    'If the secret alternates between two database users, Chatelaine switches the apps back to the previous user, and you don’t need to run anything.',
+    'If the secret is rotated with --overlap, Chatelaine switches the apps back to the previous database user automatically.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,

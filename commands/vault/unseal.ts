@@ -16,7 +16,7 @@ export const unseal = defineCommand({
   notDone: () => 'Couldn’t show the unseal instructions',
   summary: 'Show unseal instructions and progress',
   details:
-    'Shows the command that unseals each sealed node. Run it in your own terminal, and enter your unseal key at the prompt. Never send an unseal key to the bot.',
+    'The output includes the command to run for each sealed node. Run it in your own terminal, and enter your unseal key at the prompt. Never send an unseal key to the bot.',
   examples: ['vault unseal', 'vault unseal vault-1'],
   permission: 'read',
   writes: false,

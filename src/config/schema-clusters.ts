@@ -50,7 +50,7 @@ const ClusterEntry = z.strictObject({
   }),
   local: z.boolean().default(false).meta({
     description:
-      'Whether this is the bot’s own cluster, which it connects to with the settings in `kubernetes`. Exactly one cluster must be local.',
+      'Whether the bot runs in this cluster. If true, the bot connects using the `kubernetes` settings. Exactly one cluster must be local.',
   }),
   server: url
     .optional()
@@ -69,7 +69,7 @@ const ClusterEntry = z.strictObject({
   context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
   vaults: z.array(VaultName).min(1).optional().meta({
     description:
-      'Names of the Vaults that this cluster reads (default: the one in `vault`). Secret store URLs in this cluster are matched only against these Vaults.',
+      'Names of the Vault servers that this cluster reads from (default: the server configured under `vault`). Secret store URLs in this cluster are matched only against these Vaults.',
   }),
   mounts: z.array(VaultMount).min(1).optional().meta({
     description:

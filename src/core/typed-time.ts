@@ -69,7 +69,7 @@ interface TypedTime {
 
 /**
  * Parses a date (`2026-12-01`), a time with its zone (`2026-12-01T14:00Z`), `today`, `yesterday`, or a duration that
- * counts back from now (`12h`, `2 days ago`). Days start at midnight UTC.
+ * counts back from now (`12h`, `2 days ago`). Dates are interpreted as UTC.
  */
 export function parseTypedTime(typed: string): Parsed<TypedTime> {
   if (typed.length > maxLength) return invalidTime;

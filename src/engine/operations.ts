@@ -322,7 +322,7 @@ function unreadableJournal(wrong: string): ChatelaineError {
     doing: 'resuming an operation',
     wrong,
     state: 'The operation was left unchanged.',
-    next: 'To resume it, run the Chatelaine release that started it.',
+    next: 'To resume the operation, use the version of Chatelaine that started it.',
   });
 }
 

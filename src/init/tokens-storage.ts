@@ -79,7 +79,7 @@ async function offerCreation(
   const isWanted = await prompt.confirm({
     key: 'createSecret',
     ask: `Create the Secret ${formatObjectName(secret)} directly in the cluster?`,
-    hint: 'The Secret is created after you confirm the files, and so is its namespace if needed. The Secret won’t be in Git, so include it in your backups.',
+    hint: 'After you confirm, init creates the Secret and, if needed, its namespace. The Secret won’t be in Git, so include it in your backups.',
     default: false,
   });
   return { kind: isWanted ? 'cluster' : 'none' };

@@ -176,7 +176,7 @@ function listOtherStores(
   const hasOtherSources = ({ namespace, name }: SecretOwner): boolean =>
     !mounts.some((view) => suppliesAllValues(view, { namespace: inCluster(clusterName, namespace), name }));
   const why =
-    'It gets values from another store, a generator or a path that Chatelaine can’t manage. Replace them at their source, then restart its workloads.';
+    'It gets values from another store, a generator or a path that Chatelaine can’t manage. Replace those values at their source, then restart the workloads that use the secret.';
   return [...new Set(searched)]
     .flatMap((namespace) => Namespace.safeParse(namespace).data ?? [])
     .flatMap((namespace) => secretSync.secretOwners(namespace).filter(hasOtherSources))

@@ -183,7 +183,7 @@ export const pageTexts = {
     unsupported: {
       title: 'This bot pod doesn’t support this link',
       lines: [
-        'A different version of Chatelaine created the link. An upgrade may be in progress.',
+        'This link was created by a different version of Chatelaine. An upgrade may be in progress.',
         nothingWritten,
         'Try again in a minute. The link still works.',
       ],

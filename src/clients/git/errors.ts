@@ -104,7 +104,7 @@ export function rateLimitError(request: RequestInfo, status: number, retryAt: nu
   return gitHostError(request, {
     code: 'forge-rate-limited',
     wrong: `the Git host is rate limiting the bot until ${new Date(retryAt).toISOString()}`,
-    next: 'Try again after that time. Open pull requests will resume automatically.',
+    next: 'Try again after that time. The bot will automatically resume work on its open pull requests.',
     status,
     retryAt,
   });

@@ -41,8 +41,8 @@ export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKin
 }
 
 /**
- * Returns why the policy status forbids changes, or undefined. A transient problem is ignored, because the policy is
- * checked again before each change.
+ * Returns why the admission policy's status keeps the bot from syncing or restarting, or undefined if it doesn't. A
+ * transient problem also returns undefined, because the bot checks the policy again before each change.
  */
 export function policyProblem(status: PolicyStatus): string | undefined {
   return status.state === 'enforced' || ('isTransient' in status && status.isTransient)

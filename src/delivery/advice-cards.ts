@@ -8,7 +8,7 @@ import type { ConsumerProgress, DeliveryState } from './state.ts';
 import { hasFailure, isUnfinished, isUpToDate } from './state.ts';
 import { partitionByAction } from './workload-cards.ts';
 
-/** Lists what the user can do next. The card's steps already explain each problem. */
+/** Lists what the user can do next. It doesn't explain the problems, because the card's list of steps already does. */
 export function adviceLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some((each) => each.state === 'failed' || each.state === 'late');
@@ -73,7 +73,7 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
   ];
 }
 
-/** Whether another sync could help. Skipped items don't count, because they would be skipped again. */
+/** Whether running `/secret sync` could finish the delivery. Items that a sync would only skip again are ignored. */
 export function canSync({ readers, databaseUsers, consumers, others = [] }: DeliveryState): boolean {
   return (
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
@@ -83,7 +83,7 @@ export function canSync({ readers, databaseUsers, consumers, others = [] }: Deli
   );
 }
 
-/** The button syncs every cluster, even if the target names one. */
+/** Builds the Sync button. Its command drops the cluster from the target's name, so that it syncs every cluster. */
 export function syncAction(target: string, isFrozen = false): Action {
   const command = `secret sync ${withoutCluster(target)}`;
   return isFrozen ? { label: 'Sync after the thaw', command } : { label: 'Sync', command, style: 'primary' };

@@ -1,4 +1,4 @@
-/** Finds the workloads that a changed Kubernetes Secret reaches. */
+/** Finds the workloads that are affected by a change to a Kubernetes Secret. */
 
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';

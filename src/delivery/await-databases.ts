@@ -16,9 +16,9 @@ const noSecretSeen = 'none';
 const baselineTimeoutMs = 20_000;
 
 /**
- * Records the version of its Secret that each database operator has seen. This must succeed before the write: without
- * it, the bot can't tell when a database has the new password. By default, a version that is already recorded is
- * kept.
+ * Returns the database users, each with the version of the password's Secret that its operator has seen so far. This
+ * must succeed before the write to Vault, because the bot later compares against that version to tell when the
+ * database has the new password. By default, a version that is already recorded is kept.
  */
 export async function recordDatabaseBaselines(
   context: StepContext<DatabasesState>,

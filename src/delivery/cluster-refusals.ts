@@ -1,4 +1,4 @@
-/** Refuses a new value that the state of one cluster would keep from the others. */
+/** Refuses to write a new value if a problem in one cluster makes it unsafe to deliver the value to all clusters. */
 
 import { clusterOf } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
@@ -16,8 +16,9 @@ function clusterOfReader({ view }: RefusalContext, { namespace }: ObjectName): C
 }
 
 /**
- * Throws not-rotatable if the bot can't sync anything in a cluster that a later one waits for. The value would be in
- * Vault, and the later cluster would get it untested at its next refresh.
+ * Clusters get a new value one after the other, so that each tests it for the next. Throws not-rotatable if the bot
+ * can't sync any ExternalSecret in a cluster that comes before others. If the bot wrote the value to Vault anyway,
+ * External Secrets in the later clusters would pick it up untested at the next refresh.
  */
 export function assertNoBlockedStage(context: RefusalContext, doing: string, plan: DeliveryState): void {
   if (context.view?.only !== undefined) return;
@@ -46,8 +47,9 @@ export function assertNoBlockedStage(context: RefusalContext, doing: string, pla
 }
 
 /**
- * Throws not-rotatable if one of these ExternalSecrets is in a cluster that can't be seen. A database there may use the
- * value as a password, so the user's word that only Vault has it can't be checked.
+ * Throws not-rotatable if one of these ExternalSecrets is in a cluster for which the bot has no current data. A
+ * database there may use the value as a password, so the bot can't check the user's claim that the value is stored
+ * only in Vault.
  */
 export function assertDatabasesVisible(
   context: RefusalContext,

@@ -56,8 +56,9 @@ export function assertNotLockedOut(
       say`Change it in PostgreSQL first, then enter the new password: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
-  // A first value is allowed, because a new database is waiting for it. Replacing the root password would lock out
-  // mariadb-operator as well as the apps.
+  // Some passwords are read only when the database is first initialized. Generating their first value is allowed,
+  // because the new database is waiting for it. Replacing an existing one is refused, because the database would keep
+  // the old password. For the root password, that would lock out mariadb-operator as well as the apps.
   const initialOnly = atStart.takenOnce.find((name) => existing.includes(name));
   if (initialOnly !== undefined) {
     throw refuse(

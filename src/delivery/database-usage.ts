@@ -76,8 +76,8 @@ export function isSetInDatabase(
 }
 
 /**
- * Whether a generated value for this key would lock apps out of their database, whatever the user has declared about
- * where the key is used (its location).
+ * Whether a generated value for this key would lock apps out of their database. The answer ignores the key's location
+ * setting, in which a user declares whether the value also exists outside Vault.
  */
 export function locksOut(name: PropertyName, { users, atStart }: DatabaseUsage): boolean {
   return (
@@ -90,9 +90,10 @@ export function locksOut(name: PropertyName, { users, atStart }: DatabaseUsage):
 }
 
 /**
- * Plans the database users to wait for. If an operator wouldn't notice the change or is already failing, its user is
- * listed as skipped, which blocks the restarts. With `--restart` that user is left out, because the requester asserts
- * that the database has the password.
+ * Lists the database users whose new password the delivery must wait for. If an operator wouldn't notice the change
+ * or is already failing, its database user is listed as skipped, which blocks the workload restarts. With
+ * `--restart`, that database user is left out instead, because the requester thereby asserts that the database has
+ * the password.
  */
 export function planDatabaseUsers(
   { trusted }: Pick<DatabaseUsage, 'trusted'>,
@@ -110,7 +111,10 @@ export function planDatabaseUsers(
   });
 }
 
-/** The keys that a database may start to check as soon as one cluster has their new values. */
+/**
+ * Returns the keys that are database passwords. As soon as one cluster has a new value for such a key, the database
+ * may start to require that value.
+ */
 export function passwordKeys({ users, atStart }: DatabaseUsage): readonly PropertyName[] {
   return [
     ...users.flatMap(({ password }) => password),

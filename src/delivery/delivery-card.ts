@@ -20,7 +20,7 @@ import { visibilityFor, visibleState } from './visible-state.ts';
 
 /** The part of a card that says how an operation ended. */
 export interface Conclusion extends Pick<Card, 'title' | 'lines' | 'actions'> {
-  /** Only the verdict can make a card green. */
+  /** Excludes `success`: a card may be green only if `verdictOf` finds that the value has arrived everywhere. */
   readonly state: Exclude<CardState, 'success'>;
 }
 
@@ -38,14 +38,19 @@ export interface DeliveryWording {
   readonly details?: readonly Text[];
   /** Whether the operation ended before it changed anything. If so, its final card lists no steps. */
   readonly isUnchanged?: boolean;
-  /** If present, this is the conclusion, whatever the state of the delivery. */
+  /**
+   * The conclusion for an operation that failed. If present, the card shows it regardless of the delivery's progress.
+   */
   readonly failure: Conclusion | undefined;
   readonly incomplete: IncompleteWording;
-  /** Holders that only this operation knows about, and the conclusion if they are the only open ones. */
+  /**
+   * Further objects that may hold the value and that only this operation knows about. The card shows `conclusion` if
+   * they are all that prevents success.
+   */
   readonly unverified?: { readonly holders: Inventory; readonly conclusion: Conclusion } | undefined;
   /** Set if the plan leaves out the workloads that already have the value, so an empty list doesn't mean none exist. */
   readonly omitsUpToDateWorkloads?: true;
-  /** Words a successful verdict. */
+  /** Returns the title and text for a delivery that succeeded. */
   complete(verdict: Verdict): Omit<Conclusion, 'state'>;
 }
 
@@ -62,7 +67,10 @@ interface IncompleteWording {
   readonly isPasswordSetByVault?: boolean;
 }
 
-/** `wordingOf` gets the state without the objects that the requester may not see. */
+/**
+ * Builds the card for a delivery. `wordingOf` gets a copy of the state without the objects that the requester may not
+ * see.
+ */
 export function deliveryCard<State extends TargetedDelivery>(
   fullState: State,
   status: OperationStatus,
@@ -96,7 +104,7 @@ export function deliveryCard<State extends TargetedDelivery>(
 interface Ending {
   /** The part of the delivery that the requester may see. */
   readonly state: TargetedDelivery;
-  /** Every holder, including the hidden ones. */
+  /** Every object that holds the value, including those that the requester may not see. */
   readonly inventory: Inventory;
   readonly error: StopReason | undefined;
 }

@@ -1,4 +1,4 @@
-/** Builds the inventory of a delivery from its progress. */
+/** Turns the progress of a delivery into an inventory: the list of objects that hold the value, each with its state. */
 
 import { formatObjectName } from '../core/names.ts';
 import { isReconciled } from '../ports/workloads.ts';
@@ -15,7 +15,10 @@ import { formatWorkload } from './state.ts';
 
 type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>;
 
-/** A step that failed, timed out or was skipped doesn't show which value the holder has now. */
+/**
+ * Maps an object's progress to its state in the inventory. After a step that failed, timed out or was skipped, the
+ * bot doesn't know which value the object has, so the object is unverifiable.
+ */
 const holderStates: Readonly<
   Record<(ReaderProgress | ConsumerProgress | DatabaseUserProgress)['state'], HolderState>
 > = {
@@ -69,7 +72,8 @@ function readerHolder(reader: ReaderProgress): Holder {
 
 function consumerState({ kind, by, outdated, state, why }: ConsumerProgress): HolderState {
   if (by === 'nobody') return outdated === true ? 'stale' : 'no-restart-needed';
-  // For a completed rollout, `why` holds the number of replicas. It is absent if there are none.
+  // For a completed rollout, `why` holds the number of replicas. So if `why` is absent, the workload has no pods and
+  // needed no restart.
   if (state === 'ready' && why === undefined && !isReconciled(kind)) return 'no-restart-needed';
   return holderStates[state];
 }
@@ -79,7 +83,10 @@ export function otherHolder({ kind, namespace, name, state, why }: OtherHolder):
   return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, why };
 }
 
-/** Whether the verdict is a success. A value that no ExternalSecret reads never counts, because nothing has used it. */
+/**
+ * Whether the new value has reached everything that holds it. Always false if no ExternalSecret reads the value,
+ * because nothing has then used it.
+ */
 export function isVerifiedEverywhere(progress: Progress): boolean {
   return progress.readers.length > 0 && isSuccess(deliveryInventory(progress));
 }

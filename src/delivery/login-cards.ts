@@ -13,7 +13,7 @@ export function describeLockOut(state: DeliveryState, isSetByVault = false): str
   const { databaseUsers } = state;
   const [first] = databaseUsers;
   if (first === undefined && !isSetByVault) return undefined;
-  // The problem of such a database user already says who can log in.
+  // If a database user failed or timed out, the card's description of that problem already says who can log in.
   if (databaseUsers.some(({ state: progress }) => progress === 'failed' || progress === 'late'))
     return undefined;
   const atRisk = verdictOf(deliveryInventory(state)).open.filter(({ type }) => type === 'workload');

@@ -1,14 +1,17 @@
-/** Finds the holders of a value that the bot can detect, but can neither update nor verify. */
+/** Finds the objects that hold a value and that the bot can neither update nor verify, such as copies of a Secret. */
 
 import type { ValueLocations } from '../ports/other-holders.ts';
 import { clusterKind } from '../ports/other-holders.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { OtherHolder } from './state.ts';
 
-/** Limits the size of a journal. */
+/** Limits the list, because it is saved in the operation's journal. */
 const maxHolders = 30;
 
-/** Changes nothing. A source that can't be read is returned as a holder, so an empty list means that there are none. */
+/**
+ * Searches for such objects, and changes nothing. If the bot can't read a place where they might be, that place gets
+ * an entry too. So an empty list means that there really are none.
+ */
 export async function findOtherHolders(
   { cluster, workloads, call }: Pick<PlanContext, 'cluster' | 'workloads' | 'call'>,
   locations: ValueLocations,
@@ -17,13 +20,14 @@ export async function findOtherHolders(
     problems: [problem],
     unseen,
   } = cluster.health();
-  // In a view of several clusters, the search itself reports each cluster that it can't see.
+  // With a single cluster, a broken watch is reported here. With several (`unseen` is then defined),
+  // `workloads.otherHolders` reports each cluster that the bot can't watch.
   if (problem !== undefined && unseen === undefined) {
     const why = `Chatelaine can’t watch the cluster right now, so it may have missed something that uses this value (${problem}).`;
     return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
   }
   const found = await workloads.otherHolders(locations, call);
-  // Clusters come first, so that the limit never hides one.
+  // Entries that stand for a whole unchecked cluster come first, so that `maxHolders` never cuts one off.
   const sorted = found.toSorted((a, b) => Number(b.kind === clusterKind) - Number(a.kind === clusterKind));
   const holders = uniqueHolders(sorted.map((each) => ({ ...each, state: 'unverifiable' })));
   if (holders.length <= maxHolders) return holders;

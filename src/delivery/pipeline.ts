@@ -22,7 +22,7 @@ export interface DeliveryHooks<State> {
   readonly duringSync?: Work<State>;
   /** Runs once for each cluster, with that cluster's part of the state. */
   readonly beforeRestart?: Work<State>;
-  /** Runs only if the verdict is a success. */
+  /** Runs at the end, and only if the new value was verified everywhere. */
   readonly onVerified?: Work<State>;
 }
 

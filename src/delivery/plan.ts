@@ -23,7 +23,10 @@ export interface DeliveryRules extends RestartRules {
    * be synced.
    */
   readonly maySync?: (namespace: Namespace) => boolean;
-  /** Whether a database or an API checks the value. A cluster that had to wait for its turn would be locked out. */
+  /**
+   * Whether a database or an API checks the value. If so, all clusters get it at once, because the apps in a cluster
+   * that had to wait would be locked out.
+   */
   readonly isPassword?: boolean;
 }
 
@@ -47,8 +50,8 @@ export async function planDelivery(
 }
 
 /**
- * Returns what a delivery would do. The result must not be run, because the user has not confirmed the loss of
- * generated values.
+ * Returns what a delivery would do, for inspection only. Never run this plan: unlike `planDelivery`, this function
+ * doesn't check that the user agreed to lose the values that a sync would regenerate.
  */
 export async function previewDelivery(
   context: PlanContext,
@@ -90,7 +93,10 @@ export async function previewDelivery(
   };
 }
 
-/** Adds nothing with a single cluster, because earlier releases reject a journal that has these fields. */
+/**
+ * Returns the plan's fields for several clusters. If the configuration lists no clusters, it returns none, because
+ * earlier releases reject a journal that has these fields.
+ */
 function planClusters(
   { cluster }: PlanContext,
   isPassword: boolean,
@@ -100,8 +106,9 @@ function planClusters(
 }
 
 /**
- * A workload whose Secret may not change is restarted only on request, or if the value is a database password:
- * being locked out is worse than a needless restart. Otherwise it is reported as unverifiable.
+ * Decides what to do with workloads whose Secret keys may or may not change. They are restarted if the user passed
+ * `--restart`, or if the value is a database password, because being locked out is worse than a needless restart.
+ * Otherwise they are reported as unverifiable.
  */
 function settlePossibleConsumers(
   { consumers, possibleConsumers = [], others = [], databases }: Recipients,
@@ -118,7 +125,10 @@ function settlePossibleConsumers(
   return { consumers, others: [...others, ...uniqueHolders(holders)] };
 }
 
-/** A waiting reader with a `why` is synced, but ends as unverifiable for that reason. */
+/**
+ * Plans the sync of one ExternalSecret. With a `problem`, it is skipped. With a `doubt`, it is synced, but is then
+ * reported as unverifiable, with the doubt as the reason.
+ */
 function planReader(
   { namespace, name }: SyncedSecret,
   problem: string | undefined,

@@ -12,7 +12,10 @@ export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): Rol
   return { kind, namespace, name };
 }
 
-/** How long an unreachable API server may delay the write. After that, rollouts aren't watched. */
+/**
+ * How long an unreachable API server may delay the write to Vault. After that, the delivery goes ahead without
+ * watching the rollouts for which it has no baseline.
+ */
 const baselineTimeoutMs = 20_000;
 
 /**
@@ -35,8 +38,9 @@ function isOnlyWatched({ by }: ConsumerProgress): boolean {
 }
 
 /**
- * Returns the consumers with new rollout baselines. A workload that can't be watched is skipped: Reloader or Flux
- * will restart it, so the bot must not restart it as well.
+ * Returns the workloads, with a new rollout baseline for each that Reloader or Flux updates. If the bot can't read a
+ * baseline, it marks the workload as skipped. It doesn't restart that workload itself, because Reloader or Flux will
+ * still do so.
  */
 export async function recordRolloutBaselines(
   context: StepContext<DeliveryState>,
@@ -60,8 +64,9 @@ export async function recordRolloutBaselines(
 }
 
 /**
- * Takes over every restart that Reloader hasn't started. Reloader does nothing if the Secret already had the new
- * value. If it missed the earlier change for any reason, the pods still have the old value.
+ * Makes the bot responsible for every restart that Reloader should have started and hasn't. Reloader only reacts when
+ * a Secret changes. If the Secret already had the new value and Reloader missed that change, the pods would otherwise
+ * keep the old value.
  */
 export async function takeOverFromReloader(context: StepContext<DeliveryState>): Promise<void> {
   const consumers = await Promise.all(context.state.consumers.map((each) => takeOverIfIdle(context, each)));

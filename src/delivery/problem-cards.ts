@@ -14,7 +14,10 @@ import { nameWorkloads, partitionByAction } from './workload-cards.ts';
 export interface DeliveryProblem {
   readonly title: string;
   readonly why: string;
-  /** Set if the problem is a holder that the delivery doesn't update. */
+  /**
+   * Set if the problem is an object that holds the value but that the delivery doesn't update, such as a copied
+   * Secret.
+   */
   readonly isAboutOthers?: true;
 }
 
@@ -26,13 +29,16 @@ export function findProblem(
   state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>,
   value: string,
 ): DeliveryProblem | undefined {
-  // The clusters that were held back are only a consequence of a failure in an earlier one.
+  // If something failed, report that failure, and leave out the ExternalSecrets that were skipped because their
+  // cluster's turn never came.
   const attempted = { ...state, readers: state.readers.filter(({ isHeldBack }) => isHeldBack !== true) };
   const cause = hasFailure(attempted) ? attempted : state;
   return findStepProblem(cause, value) ?? findOtherProblem(openOthers(state), value);
 }
 
-/** The holders that the delivery doesn't update, and that prevent success. */
+/**
+ * Returns the objects that the delivery doesn't update, and that prevent success because they may have the old value.
+ */
 export function openOthers({ others = [] }: Pick<DeliveryState, 'others'>): Inventory {
   return verdictOf(others.map(otherHolder)).open;
 }

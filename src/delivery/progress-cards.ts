@@ -99,7 +99,10 @@ export function consumerSteps(consumers: readonly ConsumerProgress[]): readonly 
   }));
 }
 
-/** Returns undefined for workloads that run pods. */
+/**
+ * Returns the step text for an object that is reconciled, such as a HelmRelease. Returns undefined for workloads that
+ * run pods.
+ */
 function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | undefined {
   const deployer = reconcilerOf(consumer.kind)?.deployer;
   if (deployer === undefined) return undefined;

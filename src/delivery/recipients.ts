@@ -26,7 +26,10 @@ export interface Recipients {
   /** The workloads whose Secret keys may or may not change. */
   readonly possibleConsumers?: readonly Consumer[];
   readonly others?: readonly OtherHolder[];
-  /** Where to search for further holders, such as copies of a Secret. */
+  /**
+   * The Secrets, paths and roles to search from when looking for other objects with the value, such as copies of a
+   * Secret.
+   */
   readonly locations: ValueLocations;
   /** The result of that search, if the caller has already run it. */
   readonly holders?: readonly OtherHolder[];
@@ -69,8 +72,9 @@ export async function recipientsOfKeys(context: PlanContext, write: VaultWrite):
 }
 
 /**
- * The sync also replaces generated values, whatever the write changes. The workloads of a pinned ExternalSecret are
- * included so that they are reported as outdated.
+ * Returns the change to an ExternalSecret's Secret that is certain to happen, if any. If the ExternalSecret generates
+ * values, any key may change, because a sync regenerates them regardless of what was written. An ExternalSecret that
+ * pins a version is treated the same way, so that its workloads are listed and reported as outdated.
  */
 function certainChange(effect: SecretEffect): readonly SecretChange[] {
   const { reader } = effect;
@@ -106,7 +110,11 @@ function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined
   };
 }
 
-/** Threat: someone learns the key names of a path that they may not read. */
+/**
+ * Describes an ExternalSecret whose Secret won't change, because the same key from another path takes precedence.
+ * That path is named only if the actor may read it. Threat: someone learns the key names of a path that they may not
+ * read.
+ */
 function overriddenHolder(
   { permissions, actor, vault }: PlanContext,
   {

@@ -28,8 +28,9 @@ interface Conflict {
 }
 
 /**
- * Returns the planned readers, each with the generated values that it may replace. Throws would-regenerate if the user
- * hasn't confirmed that, or doesn't have permission to rotate in one of their namespaces.
+ * Returns the planned ExternalSecrets, each with the generated values that its sync may replace. Throws
+ * would-regenerate if there are such values and the user hasn't passed `--regenerate`, or doesn't have permission to
+ * rotate in one of their namespaces.
  */
 export function confirmRegeneration(
   context: RegenerationContext,
@@ -96,7 +97,10 @@ function lossWarning(conflicts: readonly Conflict[]): string {
     : 'Generated values exist only in the Kubernetes Secret, so the current ones would be lost.';
 }
 
-/** Throws would-regenerate: External Secrets syncs as soon as a merged pull request changes the ExternalSecret. */
+/**
+ * Throws would-regenerate if an ExternalSecret that a pull request would edit has generated values. External Secrets
+ * syncs as soon as the edit is applied, and that sync would replace them.
+ */
 export function assertEditKeepsValues(secret: SyncedSecret | undefined, doing: string): void {
   // The previous dynamic credentials stay valid until their lease ends, so nothing is lost.
   const values = secret?.generated?.filter(({ by }) => by !== 'dynamic-role') ?? [];

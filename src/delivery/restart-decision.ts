@@ -53,8 +53,9 @@ export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRul
 }
 
 /**
- * Ranks the plans for a workload that uses several Secrets. One use that needs a restart is enough. A restart by
- * Reloader doesn't cover a Secret that Reloader ignores, because it may start before that Secret has changed.
+ * Ranks the plans for a workload that uses several Secrets. There is one plan per Secret, and the highest rank wins,
+ * so the workload restarts if any Secret requires it. A restart by the bot outranks one by Reloader, because
+ * Reloader's restart may begin before a Secret that Reloader ignores has changed.
  */
 function precedenceOf({ by, outdated }: ConsumerProgress): number {
   if (by === 'nobody') return outdated === true ? 4 : 0;
@@ -86,8 +87,9 @@ function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgres
 }
 
 /**
- * If Reloader doesn't restart a workload, the bot normally does. If the bot must not, `outdated` is set in advance, and
- * says whether the workload would be left with the previous value.
+ * Plans for the case that Reloader fails to restart a workload. The result is empty if the bot may then restart the
+ * workload itself. Otherwise it sets `outdated`, which says whether the workload would be left with the previous
+ * value.
  */
 function outcomeWithoutReloader(
   workload: Workload,
@@ -140,7 +142,10 @@ export function keepsPreviousValue(
   );
 }
 
-/** Checks the permission for the workload's namespace again, because it may have been revoked since planning. */
+/**
+ * Skips a restart if the actor no longer has permission in the workload's namespace. The permission may have been
+ * revoked since planning.
+ */
 export function skipIfForbidden(
   { permissions, actor }: StepContext<DeliveryState>,
   consumer: ConsumerProgress,
@@ -166,7 +171,10 @@ export function mayRestart(permissions: Permissions, actor: Actor, namespace: Na
   );
 }
 
-/** A restart before the Secret has the new value would only load the old one again. */
+/**
+ * Skips a workload if one of its ExternalSecrets hasn't synced the new value (isn't in `updated`). A restart would
+ * only load the old value again.
+ */
 export function skipIfSecretIsStale(
   consumer: ConsumerProgress,
   updated: ReadonlySet<string>,
@@ -181,7 +189,7 @@ export function skipIfSecretIsStale(
   return { ...consumer, state: 'skipped', why };
 }
 
-/** A new pod would load a password that the database doesn't accept yet. */
+/** Skips a restart if a database may not have the new password yet, because the new pods couldn't log in. */
 export function skipIfLockedOut(
   state: Pick<DeliveryState, 'databaseUsers'>,
   consumer: ConsumerProgress,

@@ -18,8 +18,9 @@ export interface DeliveryStage<State> {
 }
 
 /**
- * The clusters of a delivery in the order of their turns, or none if they all get the value at once. That is the case
- * for a password: the database stops accepting the old one, and a cluster that had to wait would be locked out.
+ * Returns the clusters of a delivery in the order in which they get the value, or an empty list if they all get it at
+ * once. Passwords go to all clusters at once, because the database stops accepting the old one, and apps in a cluster
+ * that had to wait would be locked out. `focus` is the cluster of any namespace that has no cluster prefix.
  */
 export function clustersInTurn(
   { readers, databaseUsers, isUnstaged }: DeliveryState,
@@ -99,14 +100,20 @@ export async function deliverInStages<State extends DeliveryState>(
   }
 }
 
-/** Whether the user didn't ask for this stage: they named another cluster, or may change nothing in this one. */
+/**
+ * Whether this cluster is outside the user's request: they limited the command to one cluster, or have no permission
+ * to change anything in this one.
+ */
 function isLeftOut({ state, view, permissions, actor }: StepContext<DeliveryState>): boolean {
   const mayChange = ({ namespace }: ReaderProgress): boolean =>
     permissions.allows(actor, 'sync', { namespace }) || mayRestart(permissions, actor, namespace);
   return view?.only !== undefined || !state.readers.some(mayChange);
 }
 
-/** A stage in which nothing got the value hasn't tested it. That blocks the later ones unless it `isOptional`. */
+/**
+ * Whether a stage's result must stop the delivery to later clusters. It must if something failed. It also must if no
+ * ExternalSecret got the value, because the value is then untested, unless the stage `isOptional`.
+ */
 export function blocksLaterStages(state: DeliveryState, isOptional = false): boolean {
   const isUntested = state.readers.length > 0 && !state.readers.some(isUpToDate);
   return hasFailure(state) || (isUntested && !isOptional);
@@ -128,12 +135,14 @@ function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | und
 }
 
 /**
- * Reports the clusters that were added to the configuration after the delivery was planned, which only a pod that
- * took over can see. Nothing was synced there, so the value must not count as verified. Safe to repeat.
+ * Marks as unverifiable each cluster that was added to the configuration after the delivery was planned, because
+ * nothing was synced there. This can only happen if a bot pod with a newer configuration took over the operation.
+ * Safe to repeat.
  */
 export function reportAddedClusters(context: StepContext<DeliveryState>): void {
   const { clusters } = context.cluster.health();
-  // A journal from before `clusters` was configured belongs to the focus of the default view.
+  // A journal that was written before `clusters` was configured lists no clusters. Its plan covers only the bot's own
+  // cluster, which is the `focus` here.
   const focus = context.view?.focus;
   const { clusters: planned = focus && [focus], others = [] } = context.state;
   if (clusters === undefined || planned === undefined) return;

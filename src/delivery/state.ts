@@ -53,7 +53,10 @@ export const ReaderProgress = z.strictObject({
   tookMs: z.number().optional(),
   /** The generated values that the user agreed to replace. */
   regenerates: z.array(z.string()).optional(),
-  /** Set if it was skipped only because it wasn't its cluster's turn, so that a later sync can deliver the value. */
+  /**
+   * Set if the ExternalSecret was skipped only because the delivery didn't include or didn't reach its cluster. A
+   * later sync can still deliver the value to it.
+   */
   isHeldBack: z.literal(true).optional(),
 });
 
@@ -132,11 +135,14 @@ export const deliveryFields = {
   readers: z.array(ReaderProgress),
   databaseUsers: z.array(DatabaseUserProgress).default([]),
   consumers: z.array(ConsumerProgress),
-  /** Absent if there are none, because earlier releases reject a journal that has this field. */
+  /**
+   * Objects that may have the value and that the delivery doesn't update. Absent instead of empty, because earlier
+   * releases reject a journal that has this field.
+   */
   others: z.array(OtherHolder).optional(),
   /** The clusters that the plan covers, in rollout order. Absent if the configuration lists none. */
   clusters: z.array(ClusterName).optional(),
-  /** Set if another system may stop accepting the old value, so that no cluster can wait for its turn. */
+  /** Set if all clusters must get the value at once, because another system may stop accepting the old value. */
   isUnstaged: z.literal(true).optional(),
   /** How long External Secrets may take to sync. */
   syncMs: z.number(),

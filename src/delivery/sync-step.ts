@@ -14,12 +14,12 @@ import type { DeliveryState } from './state.ts';
 import { isUnfinished, ReaderProgress } from './state.ts';
 
 /**
- * Retries an annotation after a conflict, because another operation may be delivering another secret of the same app.
- * That operation's sync or restart may have started before this value was written, so this operation must still set
- * its own annotation.
+ * Retry options for setting a sync or restart annotation: also retry after a write conflict. The conflict may come
+ * from another operation that is delivering another secret of the same app. That operation's sync or restart may have
+ * started before this value was written, so this operation must still set its own annotation.
  *
- * A conflict can also mean that this bot pod was paused and another pod took over. Retrying is still safe, because
- * this pod has learned of the takeover by the time of the retry.
+ * A conflict can also mean that this bot pod was paused and another pod took over the operation. Retrying is still
+ * safe: by then this pod has learned of the takeover, and makes no more changes.
  */
 export const retryOnConflict = { also: ['kubernetes-conflict'] } as const;
 
@@ -62,7 +62,8 @@ async function syncOne(
 ): Promise<void> {
   const { namespace, name, regenerates, why: doubt } = reader;
   const base = { namespace, name, ...(regenerates && { regenerates }) };
-  // The permission may have been revoked since the user confirmed.
+  // Allow the sync to replace generated values only if the user still has the rotate permission. It may have been
+  // revoked since they confirmed.
   const confirmed =
     regenerates && context.permissions.allows(context.actor, 'rotate', { namespace })
       ? regenerates

@@ -6,7 +6,7 @@ import type { Visibility } from '../verdict/inventory-cards.ts';
 import { isVisible } from '../verdict/inventory-cards.ts';
 import type { TargetedDelivery } from './state.ts';
 
-/** The requester always sees the namespace of the secret that they named. */
+/** Returns a test for whether the requester may see a namespace. They always see that of the secret that they named. */
 export function visibilityFor(
   { target }: Pick<TargetedDelivery, 'target'>,
   { maySee = () => true }: Pick<OperationStatus, 'maySee'>,
@@ -14,7 +14,10 @@ export function visibilityFor(
   return (namespace) => namespace === namespaceOf(target) || maySee(namespace);
 }
 
-/** Use the result only for wording. A verdict must come from the whole state. */
+/**
+ * Returns the state without the objects that the requester may not see. Use the result only for message text. Whether
+ * the delivery succeeded must be decided from the whole state.
+ */
 export function visibleState<State extends TargetedDelivery>(state: State, canSee: Visibility): State {
   const keep = (each: { readonly namespace?: string | undefined }): boolean => isVisible(each, canSee);
   return {

@@ -8,7 +8,10 @@ import type { Verdict } from '../verdict/verdict.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
 import { formatWorkload } from './state.ts';
 
-/** Says where a value is after a successful verdict. It is only "live" if a running workload was verified. */
+/**
+ * Returns the sentences that say where a successful delivery put the value. They say "Live" only if a running
+ * workload was verified, and "Synced" otherwise.
+ */
 export function describeDelivered(
   state: DeliveryState,
   { verifiedWorkloads }: Verdict,

@@ -30,8 +30,8 @@ export interface AnnounceOptions {
 const defaultIntervalMs = 3_000;
 
 /**
- * Each announcement is saved only after it was posted. If the leader dies in between, the freeze is announced twice,
- * which is better than not at all.
+ * Starts the loop in which the leader announces freezes. It records an announcement only after posting it. If the
+ * leader dies in between, the freeze is announced twice, which is better than not at all.
  */
 export function announceFreezes(options: AnnounceOptions): Loop {
   const announcements = new Announcements(options.records);
@@ -55,8 +55,9 @@ async function announce(options: AnnounceOptions, announcements: Announcements, 
   }
   for (const [key, card] of now) {
     if (announced.some((each) => each.key === key)) continue;
-    // Posting under an existing name edits that message. A freeze's key includes its time, but every unreadable
-    // record has the same key. So its message gets no name, or it would replace an earlier announcement.
+    // Posting under a name that was used before edits the earlier message. That is safe for a freeze, whose key
+    // includes its start time. But every unreadable freeze record has the same key, so its announcement gets no name,
+    // to keep it from replacing an earlier one.
     const name = key === unreadableKey ? undefined : `freeze ${key}`;
     const shown = await options.surface.show(options.place, card, call, name);
     await announcements.update((all) => [...all, { key, shown: { ...shown } }], call);
@@ -80,7 +81,10 @@ function endedCard(frozen: FreezeStatus, key: string): Card {
   return thawedCard(thawed);
 }
 
-/** A deleted message can't be edited, and must not block the other announcements. */
+/**
+ * Ignores Slack's refusal to edit a message. Someone may have deleted it, which must not block the other
+ * announcements.
+ */
 function ignoreRefusal(error: unknown): void {
   if (!isKnownError(error, 'slack-refused')) throw error;
 }

@@ -1,4 +1,4 @@
-/** The gate that blocks an operation's changes during a freeze. */
+/** The freeze check (the "gate") that an operation must pass before it changes anything. */
 
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
@@ -19,7 +19,10 @@ export interface GateOptions {
 
 const retryPauseMs = 500;
 
-/** A pod that has just started may still be loading a cluster. That shouldn't end an operation that it took over. */
+/**
+ * How often to check again when a freeze may apply in a cluster for which the bot has no data. A bot pod that has
+ * just taken over an operation may still be loading that cluster, which shouldn't end the operation.
+ */
 const maxWaitsForCluster = 20;
 
 /**
@@ -79,7 +82,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'raft',
     'session',
   ],
-  // `policyStatus` is a dry run.
+  // `policyStatus` sends only a dry-run request, so it changes nothing.
   cluster: ['health', 'namespaces', 'policyStatus'],
   secretSync: [
     'externalSecrets',

@@ -41,7 +41,10 @@ export type Thawed = z.infer<typeof Thawed>;
 export const FreezeState = z.strictObject({
   freezes: z.array(Freeze).max(maxFreezes),
   thawed: z.array(Thawed).max(maxThawed),
-  /** Thaws of scopes with a cluster. In `thawed`, they would make older releases treat everything as frozen. */
+  /**
+   * Thaws whose scope names a cluster. They are kept apart from `thawed`, because older releases can't parse such a
+   * scope there, and would then treat everything as frozen.
+   */
   thawedInClusters: z.array(Thawed).max(maxThawed).optional(),
 });
 
@@ -66,13 +69,16 @@ export function recentThaws({ thawed, thawedInClusters = [] }: FreezeState): rea
   return [...thawed, ...thawedInClusters];
 }
 
-/** Returns undefined if the scope is already frozen. */
+/** Returns the state with the freeze added, or undefined if its scope is already frozen. */
 export function withFreeze(state: FreezeState, freeze: Freeze): FreezeState | undefined {
   if (state.freezes.some(({ scope }) => scope === freeze.scope)) return undefined;
   return { ...state, freezes: [...state.freezes, freeze] };
 }
 
-/** Returns undefined if the scope has no freeze. */
+/**
+ * Lifts the freeze of this scope, and returns the new state and the thaw. Returns undefined if the scope has no
+ * freeze.
+ */
 export function withThaw(
   state: FreezeState,
   scope: FreezeScope,

@@ -74,7 +74,10 @@ export class Freezes {
     return last === undefined || last.startedAt < this.#clock.monotonic() - ageMs ? this.read() : last.answer;
   }
 
-  /** If this throws, the scope is not frozen, unless the write succeeded and only its response was lost. */
+  /**
+   * Adds a freeze. If this throws, the scope is not frozen, unless the write succeeded and only its response was
+   * lost.
+   */
   freeze(freeze: Freeze, call: Call): Promise<FreezeResult> {
     return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
       if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
@@ -86,8 +89,9 @@ export class Freezes {
   }
 
   /**
-   * Ends the freeze of exactly this scope. `clears` replaces an unsigned record with an empty one, and then the
-   * caller must show what it contained. A signed record that can't be read is never replaced.
+   * Ends the freeze of exactly this scope. If the stored record is unsigned and `clears` is true, it is replaced with
+   * an empty one, and the caller must show the user what it contained. A signed record that can't be read is never
+   * replaced.
    */
   thaw(scope: FreezeScope, by: Actor, call: Call, clears: boolean): Promise<ThawResult> {
     return this.#change<ThawResult>(call, 'thawing writes', (frozen) => {
@@ -161,7 +165,10 @@ export type ThawResult =
   | { readonly outcome: 'cleared' | 'unreadable'; readonly rejected: RejectedRecord }
   | { readonly outcome: 'none'; readonly others: readonly Freeze[] };
 
-/** Threat: a record was forged, or written by a newer release. If in doubt, everything is frozen. */
+/**
+ * Returns the freezes in a stored record. If the record was rejected as unsigned or unreadable, everything is treated
+ * as frozen. Threat: the record was forged, or written by a newer release.
+ */
 function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
   if (stored === undefined) return nothingFrozen;
   return stored.rejected === undefined ? stored.record : { unreadable: true, rejected: stored.rejected };

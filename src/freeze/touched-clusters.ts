@@ -12,7 +12,7 @@ import type { ViewName } from '../ports/fleet.ts';
 import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
 
-/** The view in which a change is made. */
+/** The Vault mount in which a change is made, and the ports for the clusters that read that mount. */
 export interface ChangeView {
   /** Absent if only one cluster and one mount are configured. */
   readonly view?: ViewName | undefined;
@@ -21,10 +21,11 @@ export interface ChangeView {
 }
 
 /**
- * Puts the cluster in front of every name, and adds the ExternalSecrets that may read the changed paths. Those get the
- * new value at their next refresh, even if the bot leaves their cluster alone.
+ * Returns the affected names, each prefixed with its cluster, and adds the ExternalSecrets that may read the changed
+ * paths. Those get the new value at their next refresh, even if the bot leaves their cluster alone.
  *
- * In a view with a focus, a path can't be told from the name of a secret in that cluster. Such a name counts as both.
+ * If one cluster's names have no prefix (`view.focus`), `media/jellyfin` could be either a Vault path or a secret in
+ * that cluster. Such a name is treated as both.
  */
 export function touchedInClusters(touched: Touched, where: ChangeView | undefined): Touched {
   if (touched === undefined || where?.view === undefined) return touched;
@@ -46,7 +47,10 @@ function clustersReading(path: VaultPath, where: ChangeView): readonly ClusterNa
   return readersOf(path, where).flatMap(({ namespace }) => clusterOf(namespace) ?? []);
 }
 
-/** Leaves out the clusters that aren't loaded. `Cluster.health` reports those. */
+/**
+ * Returns the ExternalSecrets that may read a KV path or a static role's credentials. Clusters whose caches aren't
+ * loaded are left out. The caller learns of those from `Cluster.health`.
+ */
 function readersOf(path: VaultPath, { secretSync }: ChangeView): readonly ObjectName[] {
   const [mountText, nameText] = path.split('/static-creds/');
   const mount = VaultMount.safeParse(mountText).data;

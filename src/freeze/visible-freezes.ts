@@ -18,7 +18,10 @@ export interface FreezeViewer {
   readonly actor: Actor;
   readonly permissions: Permissions;
   readonly secrets: Pick<Secrets, 'all'>;
-  /** If set, the viewer's permissions and secrets in all mounts count. */
+  /**
+   * If set, the viewer's permissions and secrets in every Vault mount are considered, instead of only the current
+   * mount.
+   */
   readonly fleet?: Fleet | undefined;
 }
 
@@ -38,14 +41,18 @@ export function maySeeFreeze(viewer: FreezeViewer): (freeze: Freeze) => boolean 
   return ({ scope }) => {
     if (scope === everything || viewers.some((each) => isGranted(each, scope))) return true;
     names ??= viewers.flatMap(readableNames);
-    // Matching a pattern is slow, and there can be ten thousand secrets.
+    // Narrow the names down by the scope's literal prefix first, because matching a pattern is slow and there can be
+    // ten thousand secrets.
     const [prefix = ''] = withoutCluster(scope).split('*');
     const candidates = names.filter((name) => withoutCluster(name).startsWith(prefix));
     return blocks(scope, candidates);
   };
 }
 
-/** Splits off the hidden freezes. `hiddenLines` counts them, because they can still block a write to a shared path. */
+/**
+ * Returns the freezes that the viewer may see, and a line that says how many others there are. The viewer is told
+ * that number because a hidden freeze can still block their write to a shared path.
+ */
 export function visibleFreezes(
   freezes: readonly Freeze[],
   viewer: FreezeViewer,
@@ -56,7 +63,10 @@ export function visibleFreezes(
   return { visible, hiddenLines: hidden === 0 ? [] : [line] };
 }
 
-/** A wildcard in the scope is compared as plain text, so it only matches a wildcard in the grant. */
+/**
+ * Whether one of the viewer's grants to read, freeze or thaw includes the scope. A wildcard in the scope is compared
+ * as plain text, so it only matches a wildcard in the grant.
+ */
 function isGranted({ actor, permissions }: FreezeViewer, scope: FreezeScope): boolean {
   const [first = '', ...rest] = scope.split('/');
   const path = rest.length === 0 ? undefined : (withoutCluster(scope) as string as VaultPath);
@@ -65,7 +75,10 @@ function isGranted({ actor, permissions }: FreezeViewer, scope: FreezeScope): bo
   );
 }
 
-/** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
+/**
+ * Returns the namespaces, names and paths of the secrets that the viewer may read. Empty if the bot can't read the
+ * cluster, so that nothing is revealed by mistake.
+ */
 function readableNames({ secrets }: FreezeViewer): readonly string[] {
   try {
     return secrets.all().flatMap(freezableNames);

@@ -20,7 +20,10 @@ import {
 } from './permission-errors.ts';
 import type { Grant, Permission, Permissions, ReaderPorts, Scope } from './permissions.ts';
 
-/** `place` is absent if only one cluster and one mount are configured. */
+/**
+ * Builds the permission checks from the grants. `place` says which Vault mount and clusters the checks are for, and
+ * is absent if only one cluster and one mount are configured.
+ */
 export function permissionsFrom(
   grants: readonly Grant[],
   ports: ReaderPorts,
@@ -103,12 +106,16 @@ export function reachesEveryPath({ namespaces, paths }: Pick<Grant, 'namespaces'
 }
 
 /**
- * Explains why a grant doesn't cover a scope. It returns an error if the bot can't tell. It is a function because
- * most checks only need to know that there is a gap.
+ * A reason why a grant doesn't cover a scope. Calling it returns the explanation, or an error if the bot can't tell
+ * whether the grant covers the scope. The text is built lazily, because most checks only need to know that there is
+ * such a reason.
  */
 type Gap = () => Explanation | ChatelaineError;
 
-/** Returns undefined if a grant that gives the permission in the namespace covers the rest of the scope too. */
+/**
+ * For a grant that gives the permission in the scope's namespace, returns why it doesn't cover the scope's cluster,
+ * path or role. Returns undefined if it covers them.
+ */
 function findGap(rule: Rule, permission: Permission, scope: Scope, ports: ReaderPorts): Gap | undefined {
   const { grant, place } = rule;
   if (place === undefined) return pathGap(rule, permission, scope, ports);
@@ -117,12 +124,14 @@ function findGap(rule: Rule, permission: Permission, scope: Scope, ports: Reader
   try {
     const gap = pathGap(rule, permission, scope, ports);
     if (gap !== undefined || rule.clusters.isComplete || !writePermissions.has(permission)) return gap;
-    // Threat: a user with a grant for staging changes a value that production also reads.
+    // A write requires the grant to cover every cluster that reads the value. Threat: a user with a grant for staging
+    // changes a value that production also reads.
     const missing = rule.clusters.missingFor(readersOf(scope, ports, place));
     if (missing.length === 0) return undefined;
     return () => explainClusters(grant, place.layout, missing, 'shared');
   } catch (error) {
-    // Another grant may cover the scope whatever the readers are, so don't throw yet.
+    // The bot doesn't know which ExternalSecrets read the value. Don't throw yet, because another grant may cover the
+    // scope regardless of that.
     if (!isKnownError(error, 'cache-not-ready')) throw error;
     return () => unknownReadersError(grant, error);
   }
@@ -137,14 +146,18 @@ function pathGap(rule: Rule, permission: Permission, scope: Scope, ports: Reader
   });
 }
 
-/** Throws cache-not-ready if the ExternalSecrets of any cluster are unknown. */
+/**
+ * Returns the ExternalSecrets that may read the scope's path or role. Throws cache-not-ready if the ExternalSecrets
+ * of any cluster are unknown.
+ */
 function readersOf(
   { path, role }: Scope,
   { secretSync }: ReaderPorts,
   place: GrantPlace | undefined,
 ): readonly ObjectName[] {
   if (role === undefined) return path === undefined ? [] : secretSync.possibleReadersOf(path);
-  // `readersOfRole` leaves out unreachable clusters, whereas `possibleReadersOf` throws if there are any.
+  // `possibleReadersOf` is called only because it throws if a cluster is unreachable. `readersOfRole` would silently
+  // leave that cluster out.
   if (place !== undefined) secretSync.possibleReadersOf(credentialsPath(role) as VaultPath);
   return secretSync.readersOfRole(role);
 }

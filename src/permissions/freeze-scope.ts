@@ -15,8 +15,8 @@ import { coversPattern } from './patterns.ts';
  */
 export const FreezeScope = z
   .string()
-  // Cards in Slack show this character instead of an asterisk that might start bold text, and users copy scopes from
-  // cards.
+  // Turn the look-alike character U+2217 back into an asterisk. Cards in Slack show it in place of an asterisk that
+  // might start bold text, and users copy scopes from cards.
   .overwrite((text) => text.replaceAll('\u2217', '*'))
   .superRefine((text, context) => {
     const problem = scopeProblem(text);
@@ -55,7 +55,10 @@ export type Touched = readonly string[] | undefined;
 
 export const everything = '**' as FreezeScope;
 
-/** The entry of `Touched` for a cluster in which a write may affect anything, because the bot can't see it. */
+/**
+ * Returns the entry of `Touched` that means "anything in this cluster". It is used when the bot has no current data
+ * for the cluster, and so can't tell what a write affects there.
+ */
 export function anythingIn(cluster: string): string {
   return `${cluster}:*`;
 }
@@ -78,8 +81,8 @@ export function appliesInCluster(scope: FreezeScope, cluster: string): boolean {
 export function blocks(scope: FreezeScope, touched: Touched): boolean {
   if (scope === everything || touched === undefined) return true;
   const pattern = withoutCluster(scope);
-  // If no name has a cluster, for example because `clusters` was removed from the configuration, the write may be in
-  // the frozen cluster.
+  // The scope's cluster is compared only if some affected name has a cluster. If none has, for example because
+  // `clusters` was removed from the configuration, the write may be in the frozen cluster, so the freeze applies.
   const isLimited = pattern !== scope && touched.some((each) => clusterOf(each) !== undefined);
   return touched.some((each) => {
     const cluster = clusterOf(each);

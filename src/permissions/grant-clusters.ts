@@ -6,23 +6,32 @@ import { clustersOfVault, mountOf } from '../ports/fleet.ts';
 import { coversPattern } from './patterns.ts';
 import type { Grant } from './permissions.ts';
 
-/** The view in which permissions are checked. */
+/**
+ * Where permissions are checked: one Vault mount and the clusters that read it (`view`), among all configured ones
+ * (`layout`).
+ */
 export interface GrantPlace {
   readonly layout: FleetLayout;
   readonly view: ViewName;
 }
 
-/** The clusters of one view that a grant covers. */
+/** Says which of the clusters that read one Vault mount are covered by a grant. */
 export interface ClusterCoverage {
-  /** Whether the grant covers every cluster that uses the view's Vault. */
+  /** Whether the grant covers every cluster that uses any mount of the same Vault. */
   readonly isComplete: boolean;
-  /** Whether the grant covers the cluster of a namespace that a user named. Without one, any cluster of the view. */
+  /**
+   * Whether the grant covers the cluster of a namespace that a user named. If there is no namespace, or its cluster
+   * is unknown, it is enough that the grant covers any cluster that reads the mount.
+   */
   includes(namespace: string | undefined): boolean;
-  /** The clusters that the grant doesn't cover, among those of these existing objects. */
+  /** Returns the clusters that contain one of these objects and that the grant doesn't cover. */
   missingFor(objects: readonly { readonly namespace: string }[]): readonly string[];
 }
 
-/** Stands for the cluster if the configuration lists none for a mount. Only the pattern `*` matches it. */
+/**
+ * The placeholder for the cluster's name if the configuration lists no clusters for a mount. Only the pattern `*`
+ * matches it.
+ */
 const unnamed = '';
 
 const completeCoverage: ClusterCoverage = { isComplete: true, includes: () => true, missingFor: () => [] };
@@ -58,15 +67,16 @@ export function coversClusters(grant: Grant, layout: FleetLayout | undefined, pa
       .filter((cluster) => coversPattern(pattern, cluster))
       .map((cluster) => ({ mount, cluster })),
   );
-  // The freeze of a cluster that is no longer configured must remain possible to lift.
+  // No configured cluster matches. Compare the grant's patterns directly, so that someone can still lift the freeze
+  // of a cluster that was removed from the configuration.
   if (used.length === 0) return grant.clusters?.some((each) => coversPattern(each, pattern)) ?? true;
   return used.every(({ mount, cluster }) => coversCluster(grant, layout, mount, cluster));
 }
 
 /**
- * Threat: someone adds a production cluster or another Vault to the configuration, and every existing grant applies to
- * it without review. So a grant without `clusters` covers only what it covered before: the bot's own cluster and the
- * main mount.
+ * Whether a grant covers this mount in this cluster. A grant without `clusters` covers only the main mount in the
+ * bot's own cluster. Threat: someone adds a production cluster or another Vault to the configuration, and every
+ * existing grant applies to it without review.
  */
 function coversCluster(
   { clusters }: Grant,
@@ -82,7 +92,10 @@ function clustersUsing(mount: FleetMount | undefined): readonly string[] {
   return mount === undefined || mount.clusters.length === 0 ? [unnamed] : mount.clusters;
 }
 
-/** The clusters that a grant needs for a namespace. Without a namespace, those of the view. */
+/**
+ * Returns the clusters to name when a grant doesn't cover a namespace: the namespace's cluster or, if that is
+ * unknown, all clusters that read the mount.
+ */
 export function clustersOfScope(
   { layout, view }: GrantPlace,
   namespace: string | undefined,

@@ -84,7 +84,10 @@ export function describeScope({ namespace, path, role }: Scope): string {
   ].join('');
 }
 
-/** Explains that a grant lacks the `needed` clusters. With `shared`, they read the value that the user wants to change. */
+/**
+ * Explains that a grant doesn't cover the `needed` clusters. Pass `shared` if those clusters are needed because they
+ * also read the value that the user wants to change.
+ */
 export function explainClusters(
   grant: Grant,
   layout: FleetLayout,
@@ -114,7 +117,10 @@ function clustersSetting(patterns: readonly string[]): string {
   return `\`clusters: [${patterns.map((each) => (each.includes('*') ? `"${each}"` : each)).join(', ')}]\``;
 }
 
-/** The grant depends on which ExternalSecrets read a value, and those of some cluster are unknown. */
+/**
+ * The error for a permission check that can't be decided. The answer depends on which ExternalSecrets read the value,
+ * and the bot can't list the ExternalSecrets of some cluster.
+ */
 export function unknownReadersError(grant: Grant, cause: ChatelaineError): ChatelaineError {
   return new ChatelaineError({
     code: cause.code,

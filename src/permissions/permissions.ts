@@ -60,7 +60,7 @@ export interface PathReaders {
   definingObjects(secret: ObjectName): readonly NamespacedObject[];
 }
 
-/** What decides whether a grant without `paths` covers a path. */
+/** The lookups that are needed to decide whether a grant without `paths` covers a path. */
 export interface ReaderPorts {
   readonly secretSync: PathReaders;
   readonly deployer: Pick<Deployer, 'reviewedSources' | 'cannotVerifyReview'>;

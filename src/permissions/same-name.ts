@@ -5,7 +5,10 @@ import { ChatelaineError } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 
-/** The ExternalSecrets with this one's namespace and name in every cluster of the view, in rollout order. */
+/**
+ * Returns the ExternalSecrets that have this one's namespace and name, from all clusters that read the same Vault
+ * mount, in rollout order.
+ */
 export function namesakesOf(secretSync: SecretSync, secret: SyncedSecret): readonly SyncedSecret[] {
   if (clusterOf(secret.namespace) === undefined) return [secret];
   return secretSync
@@ -14,8 +17,8 @@ export function namesakesOf(secretSync: SecretSync, secret: SyncedSecret): reado
 }
 
 /**
- * Returns the first of these ExternalSecrets if they all read the same values, because they are then one secret.
- * Otherwise throws ambiguous-secret, with one candidate for each set of values.
+ * If these ExternalSecrets all read the same paths and roles, they are treated as one secret, and the first is
+ * returned. Otherwise throws ambiguous-secret, which offers one ExternalSecret from each group with the same sources.
  */
 export function oneSecretOf(namesakes: readonly SyncedSecret[]): SyncedSecret | undefined {
   const groups = [...Map.groupBy(namesakes, sourcesOf).values()];
@@ -23,7 +26,10 @@ export function oneSecretOf(namesakes: readonly SyncedSecret[]): SyncedSecret | 
   throw differentPerCluster(groups.flatMap((group) => group.slice(0, 1).map(formatObjectName)));
 }
 
-/** A dynamic role gives each ExternalSecret its own credentials. */
+/**
+ * Returns a string that is equal for ExternalSecrets that get the same values. With a dynamic role, each
+ * ExternalSecret gets its own credentials, so the string then includes the namespace with its cluster.
+ */
 function sourcesOf({ namespace, reads, staticRoles = [], dynamicRoles }: SyncedSecret): string {
   const paths = [...new Set(reads.map(({ path }) => path))].toSorted();
   return JSON.stringify([paths, staticRoles, dynamicRoles && namespace]);

@@ -47,7 +47,8 @@ export async function certificatesNamed(
   target: string,
 ): Promise<readonly Certificate[]> {
   const result = await certificates.list(call).catch((error: unknown) => {
-    // The user probably asked for a secret, so an error about certificates would only confuse them.
+    // Treat an error as "no certificates". The user probably asked for a secret, so an error about certificates would
+    // only confuse them.
     if (isRecoverable(error, call)) return undefined;
     throw error;
   });
@@ -57,7 +58,10 @@ export async function certificatesNamed(
     .filter((each) => acceptedNames(each).some((name) => name === target));
 }
 
-/** Throws ambiguous-secret if there are several. */
+/**
+ * Returns the only certificate in the list, or undefined if it is empty. Throws ambiguous-secret if there are
+ * several.
+ */
 export function onlyCertificateOf<T extends Certificate>(target: string, named: readonly T[]): T | undefined {
   const [found, another] = named;
   if (found === undefined || another === undefined) return found;

@@ -76,7 +76,7 @@ export interface Consumer {
   readonly reader: SyncedSecret;
 }
 
-/** Like `secretsVisibleTo`, from the ports of a view. */
+/** Like `secretsVisibleTo`, but takes its options from the ports and permissions of one Vault mount. */
 export function secretsIn(
   view: Omit<SecretsOptions, 'actor' | 'mount'> & { readonly vault: { readonly mount: string } },
   actor: Actor,
@@ -91,7 +91,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const identify: Secrets['identify'] = (target, permission, properties = []) => {
     const found = findInClusters(options, target, permission, visible());
     permissions.require(actor, permission, { namespace: found.namespace });
-    // The name has a cluster only if the user typed one, because suggested commands must cover the same clusters.
+    // The name includes a cluster only if the user typed one. It appears in suggested commands, which must apply to
+    // the same clusters as the user's command.
     const name =
       clusterOf(target) === undefined ? withoutCluster(formatObjectName(found)) : formatObjectName(found);
     const secret = { ...secretOf(options, found, choosePaths(found, properties, options.mount)), name };
@@ -155,8 +156,8 @@ function findVisible({ actor, secretSync, permissions }: SecretsOptions): readon
 }
 
 /**
- * A single grant must cover both the namespace and a path. The namespace of one grant can't be combined with the
- * paths of another.
+ * Whether the actor may read every path of the secret. For each path, a single grant must cover both the namespace
+ * and the path: the namespace of one grant can't be combined with the paths of another.
  */
 function canRead(permissions: Permissions, actor: Actor, secret: SyncedSecret): boolean {
   const { namespace } = secret;
@@ -165,7 +166,10 @@ function canRead(permissions: Permissions, actor: Actor, secret: SyncedSecret): 
   return paths.every((path) => permissions.allows(actor, 'read', { namespace, path }));
 }
 
-/** Every path that an ExternalSecret names. A `find` names only a prefix, so it doesn't count. */
+/**
+ * Returns every path that an ExternalSecret names. `dataFrom.find` entries are left out, because they name only a
+ * prefix.
+ */
 export function pathsOf(secret: SyncedSecret): readonly VaultPath[] {
   // A list calls this for ten thousand secrets, nearly all with one path: a Set for each would be slow.
   const paths: VaultPath[] = [];
@@ -185,7 +189,11 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-/** Without a cluster, a name stands for its ExternalSecrets in all the clusters where the actor has the permission. */
+/**
+ * Finds the ExternalSecret that a typed name refers to. A name without a cluster refers to the ExternalSecrets of
+ * that name in all clusters where the actor has the permission. If they read different values, this throws
+ * ambiguous-secret.
+ */
 function findInClusters(
   options: SecretsOptions,
   target: string,
@@ -262,7 +270,8 @@ function findByFullName(
     withoutCluster(each.namespace) === withoutCluster(objectName.namespace) &&
     each.targetSecret === objectName.name;
   const named = secretSync.externalSecret(objectName);
-  // Threat: a name without a cluster reveals what exists in a cluster that the actor's grants don't cover.
+  // For a name without a cluster, consider only the ExternalSecrets in which the actor has this permission or `read`.
+  // Threat: the name reveals what exists in a cluster that the actor's grants don't cover.
   const mayKnow = (each: SyncedSecret): boolean =>
     [permission, 'read' as const].some((may) =>
       permissions.allows(actor, may, { namespace: each.namespace }),
@@ -337,7 +346,10 @@ function findByShortName(target: string, visible: readonly SyncedSecret[]): Sync
   return found;
 }
 
-/** Returns the paths that may have all these properties. Without properties, or if none has, all paths. */
+/**
+ * Returns the secret's paths that may have all these properties. Returns all of its paths if no properties are given,
+ * or if no single path has them all.
+ */
 function choosePaths(
   secret: SyncedSecret,
   properties: readonly PropertyName[],
@@ -360,7 +372,7 @@ function choosePaths(
   return holding.length === 0 ? paths : holding;
 }
 
-/** Whether a read takes this key from its path, if the path has it. */
+/** Whether this entry of an ExternalSecret would fetch the key, provided that the entry's path has it. */
 export function maySupply(read: SecretRead, key: PropertyName): boolean {
   if (read.property === undefined) return read.how !== 'find';
   return read.property === key || key.startsWith(`${read.property}.`);
@@ -393,7 +405,7 @@ function secretOf(
       ...staticRoles.map(credentialsPath),
       ...dynamicRoles.map(newUserPath),
     ].join(', '),
-    // The port lists the clusters in rollout order, which is kept.
+    // Sort by name only within each cluster, to keep the rollout order in which `secretSync` lists the clusters.
     readers: [...Map.groupBy(readers.values(), ({ namespace }) => clusterOf(namespace)).values()].flatMap(
       (group) => group.toSorted(byName),
     ),

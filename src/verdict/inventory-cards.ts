@@ -1,4 +1,4 @@
-/** Describes an inventory on a card: what was checked, and what remains open. */
+/** Describes on a card which objects were checked for a value, and which of them are not verified. */
 
 import { sentence } from '../core/card.ts';
 import { clusterOf } from '../core/cluster-names.ts';
@@ -13,7 +13,7 @@ export function isVisible({ namespace }: Pick<Holder, 'namespace'>, canSee: Visi
   return namespace === undefined || canSee(namespace);
 }
 
-/** Counts the holders that the viewer may not see, without naming them. */
+/** Returns a line that says how many objects use the value in namespaces that the viewer may not see. It names none. */
 export function hiddenHolderLines(inventory: Inventory, canSee: Visibility): readonly string[] {
   const hidden = inventory.filter((each) => each.state !== 'unaffected' && !isVisible(each, canSee));
   if (hidden.length === 0) return [];
@@ -25,7 +25,7 @@ export function hiddenHolderLines(inventory: Inventory, canSee: Visibility): rea
 /** The most reasons that a card lists outside its details. */
 const maxReasons = 3;
 
-/** Returns one line for each distinct reason, with the holders that it applies to. */
+/** Returns one line for each distinct reason (`why`), with the names of the objects that it applies to. */
 export function reasonsOf(holders: Inventory): readonly string[] {
   const groups = [...Map.groupBy(holders, ({ why = '' }) => why)];
   const rest = groups.slice(maxReasons).flatMap(([, group]) => group);
@@ -38,7 +38,10 @@ export function reasonsOf(holders: Inventory): readonly string[] {
   ];
 }
 
-/** Puts a holder's name in front of its reason. The reason for a whole cluster already names that cluster. */
+/**
+ * Puts an object's name in front of the reason for its state. The name of a cluster is left out if the reason already
+ * contains it.
+ */
 export function labelReason(name: string, why: string): string {
   return name.startsWith('cluster ') && why.includes(name) ? why : `${name}: ${why}`;
 }
@@ -56,7 +59,10 @@ const checkedTypes = [
   ['workload', 'workload'],
 ] as const;
 
-/** States the scope of a verdict, because the bot can't see a value's users outside the cluster. */
+/**
+ * Returns a line that says what was checked. Cards include it because something outside the clusters may use the
+ * value too, and the bot can't detect that.
+ */
 export function scopeLine(inventory: Inventory): string {
   const checked = checkedTypes.flatMap(([type, noun]) => {
     const { length } = inventory.filter((each) => each.type === type);

@@ -1,4 +1,7 @@
-/** The inventory: everything that holds a value, and what is known about each holder. */
+/**
+ * Defines the inventory: the list of everything that has or may have a secret's value (its "holders"), such as
+ * ExternalSecrets, workloads and database users, with what the bot knows about each.
+ */
 
 /**
  * - verified: observed to have the new value.
@@ -22,12 +25,16 @@ export interface Holder {
   readonly type: 'external-secret' | 'workload' | 'database-user' | 'other';
   /** The name that users see, such as `Deployment media/jellyfin`. */
   readonly name: string;
-  /** Decides who may see the name. Absent if anyone who may see the secret may see it. */
+  /**
+   * Only users who may see this namespace are shown the name. If absent, everyone who may see the secret is shown it.
+   */
   readonly namespace?: string | undefined;
   readonly state: HolderState;
   /** The reason for the state. */
   readonly why?: string | undefined;
 }
 
-/** Code that builds an inventory never leaves out a possible holder. It gives the holder a state and a reason. */
+/**
+ * All holders of a value. If the bot isn't sure about an object, it must still be listed, with a state and a reason.
+ */
 export type Inventory = readonly Holder[];

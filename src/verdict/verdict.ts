@@ -4,9 +4,12 @@ import type { CardState } from '../core/card.ts';
 import type { HolderState, Inventory } from './inventory.ts';
 
 export interface Verdict {
-  /** `unverified` means that nothing is known to be stale or pending, but some holder can't be verified. */
+  /**
+   * `unverified` means that nothing is known to be stale or pending, but the bot can't tell which value some object
+   * has.
+   */
   readonly outcome: 'success' | 'unverified' | 'incomplete';
-  /** The holders that prevent success. */
+  /** The objects that prevent success, because they are pending, stale or unverifiable. */
   readonly open: Inventory;
   /** How many running workloads were verified. If none was, a message must not say "live" or "every app". */
   readonly verifiedWorkloads: number;
@@ -29,7 +32,10 @@ export function isSuccess(inventory: Inventory): boolean {
   return verdictOf(inventory).outcome === 'success';
 }
 
-/** The only source of the green state for a card about a secret's value. A structure test enforces that. */
+/**
+ * Returns `success` (green) for a successful verdict, and `otherwise` for any other. A card about a secret's value
+ * may get its green state only from this function. A test of the source code's structure enforces that.
+ */
 export function cardStateOf(
   { outcome }: Verdict,
   otherwise: Exclude<CardState, 'success'> = 'warning',

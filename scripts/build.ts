@@ -42,7 +42,10 @@ async function buildLauncher(): Promise<readonly string[]> {
   return inputs;
 }
 
-/** Builds a script instead of a module, because V8's code cache is only available for scripts. See src/code-cache.ts. */
+/**
+ * Bundles the bot and the CLI into main.js. The output is a classic script instead of an ES module, because V8's code
+ * cache is only available for scripts. See src/code-cache.ts.
+ */
 function buildMain(): Promise<readonly string[]> {
   return bundle({
     entryPoints: { main: 'src/main.ts' },
@@ -60,7 +63,8 @@ async function buildPlayground(): Promise<readonly string[]> {
   return bundle({ entryPoints: { 'playground/main': 'playground/main.ts' }, outdir });
 }
 
-// Files from an earlier build must not end up in the package. A directory that the caller chose is never emptied.
+// Empty the default directory, so that files from an earlier build don't end up in the package. A directory that the
+// caller named on the command line is never emptied.
 if (positionals[0] === undefined) await rm(outdir, { recursive: true, force: true });
 const inputs = await Promise.all([
   buildLauncher(),
@@ -69,5 +73,6 @@ const inputs = await Promise.all([
   values.playground ? buildPlayground() : [],
 ]);
 await writeFile(join(outdir, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(inputs.flat()));
-// Declares the bundles ES modules. Otherwise Node would parse them twice and keep both results.
+// This package.json declares that the bundles are ES modules. Without it, Node would parse each bundle twice to find
+// out its format, and keep both results in memory.
 await writeFile(join(outdir, 'package.json'), '{"name":"chatelaine","type":"module","private":true}\n');

@@ -24,11 +24,12 @@ const stubUnusedModules: Plugin = {
 };
 
 /**
- * Parts of libraries that tree shaking can't remove. They made up a fifth of the bundle, which is parsed at every
- * start and stays in memory.
+ * Library files that the bot doesn't use but that tree shaking can't remove, each with a stub to replace it. They
+ * would make up a fifth of the bundle, which Node parses at every start and keeps in memory.
  */
 const unusedParts: readonly { readonly file: RegExp; readonly contents: string }[] = [
-  // Translations of error messages. zod imports English directly.
+  // Translations of zod's error messages. The English messages still work, because zod imports them without this
+  // index.
   { file: /zod[\\/]v4[\\/]locales[\\/]index\.js$/, contents: 'export {};' },
   // Mocks, response caches and server-sent events.
   {
@@ -53,7 +54,8 @@ const dropKubernetesModels: Plugin = {
       const isPure = /client-node[\\/]dist[\\/](?!polyfill)/.test(file);
       return isPure ? { path: file, sideEffects: false } : undefined;
     });
-    // The informer uses the serializer, which refers to every class, only to turn a string into a string.
+    // Remove the informer's calls to `ObjectSerializer`. They only turn a string into the same string, but the
+    // serializer refers to the class of every kind, so esbuild would have to keep all of those classes.
     bundler.onLoad({ filter: /client-node[\\/]dist[\\/]cache\.js$/ }, async ({ path }) => ({
       contents: (await readFile(path, 'utf8')).replace(
         /ObjectSerializer\.serialize\((this\.\w+), 'string'\)/g,
@@ -64,8 +66,8 @@ const dropKubernetesModels: Plugin = {
 };
 
 /**
- * Importing a built-in module as an ES module evaluates all of its lazy exports. For `node:http`, that loads Node's
- * own copy of undici.
+ * Makes the bundle load these built-in modules with `require` instead of `import`. An `import` evaluates all of a
+ * module's lazy exports, and for `node:http` that needlessly loads Node's own copy of undici.
  */
 const requireBuiltins: Plugin = {
   name: 'require built-in modules',
@@ -80,8 +82,9 @@ const requireBuiltins: Plugin = {
 };
 
 /**
- * The MCP library goes into a file of its own, which only `chatelaine mcp` loads. In one file, esbuild would wrap
- * every module that the lazy import shares with the bot, zod included, and that slows down the whole bot.
+ * Leaves the MCP library out of the main bundle. It is bundled into a file of its own, which only `chatelaine mcp`
+ * loads. If both were in one file, esbuild would add a lazy-loading wrapper to every module that the MCP code shares
+ * with the bot, zod included, and those wrappers slow down the whole bot.
  */
 const separateMcp: Plugin = {
   name: 'separate MCP',
@@ -92,7 +95,10 @@ const separateMcp: Plugin = {
   },
 };
 
-/** Only `playground --real` imports test code, on demand and only in a clone of the repository. */
+/**
+ * Leaves test/servers out of the bundle. Only `playground --real` needs that code. It imports the code on demand, and
+ * works only in a clone of the repository.
+ */
 const excludeTests: Plugin = {
   name: 'exclude tests',
   setup(bundler) {
@@ -100,7 +106,9 @@ const excludeTests: Plugin = {
   },
 };
 
-/** Keeps the rest of package.json out of the bundle. */
+/**
+ * Replaces src/version.ts with a constant, so that the bundle contains the version but not the rest of package.json.
+ */
 export const inlineVersion: Plugin = {
   name: 'inline version',
   setup(bundler) {
@@ -132,7 +140,7 @@ const defaults = {
     excludeTests,
     inlineVersion,
   ],
-  // `yaml` and other dependencies are CommonJS modules that call require.
+  // Define `require`, which ES modules don't have. `yaml` and other bundled CommonJS dependencies call it.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
   },
@@ -148,7 +156,10 @@ export async function bundle(options: BuildOptions): Promise<readonly string[]> 
   return Object.keys(metafile.inputs);
 }
 
-/** A single non-ASCII character, for example in a regular expression, makes V8 store the whole source at two bytes per character. */
+/**
+ * Replaces each non-ASCII character with a `\u` escape, to save memory. A single such character, for example in a
+ * regular expression, makes V8 store the whole source at two bytes per character instead of one.
+ */
 function toAscii(source: string): string {
   return source.replace(
     /[\u0080-\uffff]/g,

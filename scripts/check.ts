@@ -6,7 +6,8 @@
 import { spawn } from 'node:child_process';
 
 const checks: Record<string, readonly string[]> = {
-  // Only the source is type-checked. tsconfig.json also includes the tests, because the type-aware lint rules need it.
+  // Type-check only the source, not the tests. That takes a separate project file, because tsconfig.json has to
+  // include the tests for the type-aware lint rules.
   types: ['tsc', '--project', 'tsconfig.source.json'],
   lint: ['oxlint'],
   format: ['biome', 'ci', '.', '--colors=off'],

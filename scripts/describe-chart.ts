@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { Configuration } from '../src/config/schema.ts';
 
 const text = z.string();
-/** A fragment of a Kubernetes object, which the API server validates. */
+/** A fragment of a Kubernetes object. Any fields are accepted here, because the API server validates them. */
 const object = z.looseObject({});
 const objects = z.array(object);
 const texts = z.record(text, text);
@@ -49,7 +49,8 @@ const Metrics = z.strictObject({
 export const ChartValues = z.strictObject({
   config: Configuration,
   existingSecret: text,
-  // Optional, because `helm upgrade --reuse-values` doesn't add the defaults of a newer chart.
+  // These two values are optional although values.yaml has defaults for them. `helm upgrade --reuse-values` doesn't
+  // add the defaults of a newer chart, so they can be missing in an upgrade from an older release.
   clusterSecrets: texts.optional(),
   remoteCluster: z.strictObject({ enabled: z.boolean(), tokenSecret: z.boolean() }).optional(),
   image: z.strictObject({

@@ -50,7 +50,7 @@ function keysUnder(schema: Schema, prefix: string): readonly Key[] {
 
 function nestedKeys(schema: Schema, path: string): readonly Key[] {
   if (isSecretSource(schema)) return [];
-  // These are alternatives, so none of them is required on its own.
+  // List the keys of every `anyOf` alternative. None is shown as required, because a user needs only one alternative.
   const ways = schema.anyOf?.flatMap((way) => keysUnder({ ...way, required: [] }, path));
   if (ways !== undefined) return ways;
   if (schema.items !== undefined) return keysUnder(schema.items, `${path}[]`);
@@ -106,7 +106,8 @@ function keyTable(): string {
 const secrets = '/var/run/secrets';
 
 /**
- * The example values for keys without a default. `off` comments a key out, because it is one of several alternatives.
+ * The values that the example configuration shows for keys without a default. A key with `off` is commented out in
+ * the example, because it is an alternative to another key or is rarely needed.
  */
 const samples: Readonly<Record<string, { readonly value: unknown; readonly off?: true }>> = {
   'slack.botToken': { value: { file: `${secrets}/slack/bot-token` } },

@@ -14,7 +14,10 @@ function withUnit(unit: string): Format {
   return (value) => `${number(value)} ${unit}`;
 }
 
-/** Uses the largest unit that divides the value. */
+/**
+ * Returns a formatter that shows a value in the largest unit that gives a whole number, such as 2 minutes for 120,000
+ * ms.
+ */
 function scaled(units: Readonly<Record<string, number>>, label: (n: number, unit: string) => string): Format {
   return (value) => {
     const found = Object.entries(units).find(([, size]) => value % size === 0);

@@ -13,7 +13,10 @@ interface Schema {
   readonly items?: Schema;
 }
 
-/** Allows unknown fields, because a release may add some without changing the version. */
+/**
+ * Returns the JSON schema of the `result` object. The schema allows unknown fields, because a release may add fields
+ * without changing `result.version`.
+ */
 export function resultSchema(): object {
   const schema = z.toJSONSchema(CommandResult, {
     override({ jsonSchema }) {

@@ -10,7 +10,8 @@ import packageJson from '../package.json' with { type: 'json' };
 const engines = ['docker', 'podman', 'buildah'];
 
 const [name = `chatelaine:${packageJson.version}`] = process.argv.slice(2);
-// `info` fails if the engine needs a daemon that isn't running. The client alone can't build.
+// Pick the first engine whose `info` command succeeds. That command also fails if the engine is installed but needs a
+// daemon that isn't running, in which case it couldn't build either.
 const engine = engines.find((each) => spawnSync(each, ['info'], { stdio: 'ignore' }).status === 0);
 
 if (engine === undefined) {

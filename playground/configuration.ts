@@ -38,7 +38,10 @@ export const grants = [
   },
 ];
 
-/** Without Flux, a grant that is limited to namespaces can change only the Vault paths that it lists. */
+/**
+ * The same grants, with an explicit list of Vault paths for the media team. Unless Flux deploys the ExternalSecrets,
+ * a grant that is limited to namespaces allows writes only to the paths that it lists.
+ */
 const grantsWithPaths = grants.map((grant) =>
   grant.to.includes('media-team')
     ? {
@@ -48,13 +51,16 @@ const grantsWithPaths = grants.map((grant) =>
     : grant,
 );
 
-/** The sections that differ under Argo CD. `gitops.paths` tells the bot where the directory of a new app belongs. */
+/**
+ * The configuration sections that differ if Argo CD deploys the homelab. `gitops.paths` tells the bot where in the
+ * repository to put the ExternalSecret of a new app.
+ */
 export const argoCdConfiguration = {
   grants: grantsWithPaths,
   gitops: { issuer: { name: issuer }, paths: { application: 'apps/{namespace}/{app}/externalsecret.yaml' } },
 };
 
-/** The keys with which the bot and the CLI sign their records. */
+/** Environment variables with the keys that the bot and the CLI use to sign the records they store, such as freezes. */
 export const signingKeys = {
   SIGNING_KEYS: 'a-key-of-the-playgrounds-bot-that-nobody-guesses',
   TERMINAL_KEYS: 'a-key-of-the-playgrounds-terminal-that-nobody-guesses',
@@ -107,7 +113,10 @@ export const aloneOnHost = {
   people: { [people.requester]: [accounts.requester] },
 };
 
-/** Returns the `web` section that makes the bot serve its one-time page on a free local port. */
+/**
+ * Returns a `web` section with free local ports for the bot's health checks and for its one-time page, the web form
+ * on which a user enters a secret value.
+ */
 export async function pageOnLoopback(): Promise<{ readonly web: object }> {
   const [health, page] = [await freePort(), await freePort()];
   return { web: { port: health, page: { port: page, publicUrl: `http://127.0.0.1:${page}` } } };

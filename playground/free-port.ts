@@ -6,13 +6,16 @@ import type { EventEmitter } from 'node:events';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** This range lies below the ephemeral ports of Linux, macOS and Windows. */
+/**
+ * This range lies below the ephemeral ports of Linux, macOS and Windows, so the operating system never assigns one of
+ * these ports to another socket on its own.
+ */
 const defaultPortRange = { first: 16_000, end: 30_000 };
 
 /**
- * Reserves a port for a server that starts later or restarts. This process holds the UDP port with the same number as
- * a lock, so no other caller gets the port until this process exits. The port is even, because Vault also uses the
- * next one.
+ * Reserves a TCP port for a server that starts later or restarts. As a lock, this process binds the UDP port with the
+ * same number, so no other call of this function, in any process, returns the port until this process exits. Only
+ * even ports are returned, because a Vault server also uses the port after its own.
  */
 export async function freePort({ first, end } = defaultPortRange): Promise<number> {
   const count = (end - first) / 2;

@@ -19,7 +19,7 @@ interface Homelab {
   readonly deployers: readonly SimulatedDeployer[];
   readonly files: () => Readonly<Record<string, string>>;
   readonly objects: (url: string) => readonly Manifest[];
-  /** `gitops.paths` of the configuration, unless the repository has the default layout. */
+  /** The value for `gitops.paths` in the bot's configuration. Absent if the repository has the default layout. */
   readonly paths?: Readonly<Record<string, string>>;
   /** Resolves when the repository has been deployed for the first time. */
   readonly deployed: (kubernetes: KubernetesStandIn) => Promise<unknown>;

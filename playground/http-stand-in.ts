@@ -35,8 +35,9 @@ export interface StandInOptions {
   readonly port?: number;
   readonly record?: (received: Received) => void;
   /**
-   * Called twice per request: before it is handled, and after it is handled but before the response is sent. A test
-   * can pause either moment by returning a promise, or kill the calling process to simulate a crash at that step.
+   * A hook that is called twice per request: before the request is handled (`received`), and after it is handled but
+   * before the response is sent (`done`). A test can hold the request at either moment by returning a promise, or
+   * kill the process that sent the request to simulate a crash at that step.
    */
   readonly gate?: (moment: 'received' | 'done', received: Received) => Promise<void> | void;
   /** The object to read faults from. Mocks that have additional faults pass their own. */

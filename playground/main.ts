@@ -101,7 +101,10 @@ const roles: Readonly<Record<string, string>> = {
 
 const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/vault status', '/secret list'];
 
-/** Seeded to fail, so that there is an alert to look at. */
+/**
+ * The secrets whose ExternalSecret is broken on purpose in the seed data, so that playground users get to see an
+ * alert.
+ */
 const staged = ['home/mealie'];
 
 /** Serves the page until the process is interrupted. Throws if the port is in use. */
@@ -123,7 +126,10 @@ async function servePage(scene: Scene, port: number): Promise<void> {
   await page.close();
 }
 
-/** Runs the --say and --git lines in order. Returns whether every line ended in a success or an answer. */
+/**
+ * Runs the --say and --git arguments in order. Returns false if any of them failed. An informational reply from the
+ * bot is not a failure.
+ */
 async function runLines({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
   const { id: user } = findPerson(slack.seed, as);
   const write = (text: string): void => void process.stdout.write(`${text}\n`);

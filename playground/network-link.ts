@@ -14,7 +14,7 @@ export interface NetworkLink {
   readonly port: number;
   outage(): Outage | undefined;
   cut(outage: Outage): void;
-  /** Ends the outage. Connections that lost data in it are closed. */
+  /** Ends the outage. Also closes all connections that are still open, because they may have lost data during it. */
   restore(): Promise<void>;
   /** The data that clients have sent since a silent outage began. */
   dropped(): string;

@@ -1,4 +1,4 @@
-/** Sets up the default playground scene, in which every server is a mock. */
+/** Sets up the playground's default environment, in which every server is a mock. */
 
 import { remoteSwitches } from './clusters/page.ts';
 import type { ClustersOptions, ClustersWorld } from './clusters/world.ts';
@@ -14,7 +14,7 @@ import { switchesOf } from './stand-in-switches.ts';
 import type { World } from './world.ts';
 import { startWorld } from './world.ts';
 
-/** Starts a scene of mocks, which needs nothing but Node. */
+/** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
   const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
@@ -23,7 +23,8 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
     configuration: { ...(await pageOnLoopback()), ...forDeployer, ...options.configuration },
   });
   await addLoginsInTurn(world);
-  // Record what a first `/secret sync home/wallabag --restart` would have verified: every workload uses login a.
+  // wallabag alternates between two database logins, a and b. Write the metadata that the bot would record after a
+  // first `/secret sync home/wallabag --restart`: it has verified that every workload uses login a.
   const lastRotation = world.vault.database.credentials('wallabag-a')?.['last_vault_rotation'];
   const known = ['a', '7f3a9c2e', new Date().toISOString(), lastRotation, 'proven'].join('|');
   await setActiveLogin(world, 'a', 'home/wallabag', { 'chatelaine-login': known });
@@ -125,7 +126,10 @@ export async function addLoginsInTurn(world: Pick<World, 'kubernetes' | 'vault'>
   for (const each of [externalSecretInTurn('wallabag'), wallabag]) kubernetes.put(each);
 }
 
-/** Sets the active login, as an admin would with `bao kv metadata patch`. */
+/**
+ * Sets which of an app's two alternating database logins (`a` or `b`) its ExternalSecret provides. This writes
+ * `active` to the path's custom metadata, as an admin would with `bao kv metadata patch`.
+ */
 export async function setActiveLogin(
   { vault }: Pick<World, 'vault'>,
   active: string,

@@ -4,7 +4,10 @@ import type { PageSwitch } from './page/panels.ts';
 import { slackSwitches } from './page/slack-panel.ts';
 import type { World } from './world.ts';
 
-/** Returns the page's switches, each of which turns a fault on or off at runtime. `cluster` names the bot's own. */
+/**
+ * Returns the page's switches, each of which turns a fault on or off at runtime. If there are several clusters,
+ * `cluster` is the name of the one that the bot runs in, and appears in the heading of its Kubernetes switches.
+ */
 export function switchesOf(
   { slack, vault, kubernetes, gitHost }: World,
   cluster?: string,

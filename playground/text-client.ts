@@ -19,7 +19,10 @@ export interface Conversation {
   readonly write: (text: string) => void;
   /** How long to wait for a reply, in milliseconds. Default: 2 minutes. */
   readonly patience?: number;
-  /** How long nothing must change after the last final message, in milliseconds. A second message may follow it. */
+  /**
+   * How long the conversation must stay unchanged before it counts as finished, in milliseconds. The wait is needed
+   * because the bot may post a second message after its final reply.
+   */
   readonly quiet?: number;
 }
 
@@ -164,12 +167,15 @@ class ReplyWatcher {
 
   #isFinal(): boolean {
     const answers = this.#answers();
-    // A thread reply reports on an earlier request, so it doesn't count.
+    // Only a top-level message answers this command. A thread reply is the bot reporting on an earlier request.
     const hasAnswer = answers.some(({ threadTs }) => threadTs === undefined);
     return hasAnswer && !answers.some(isWorking) && !this.#hasOutdatedMessage();
   }
 
-  /** Whether a message still awaits its update. Changes to other messages prove nothing about it. */
+  /**
+   * Whether a message that the bot is expected to update still has its old content. Changes to other messages don't
+   * show that the bot has noticed the action, so the watcher must wait for this one.
+   */
   #hasOutdatedMessage(): boolean {
     const { isOutdated } = this;
     return isOutdated !== undefined && this.#all().some(isOutdated);
@@ -277,7 +283,10 @@ export async function actByLine(
   }
 }
 
-/** How long to wait for the status checks to pass after an approval. A timeout means that the bot didn't accept it. */
+/**
+ * How long to wait for the bot's status checks to pass after an approval. A timeout means that the bot didn't accept
+ * the approval.
+ */
 const checksTimeoutMs = 5_000;
 
 /**
@@ -303,8 +312,8 @@ function outdatedMessageMatcher(
 }
 
 /**
- * Waits until the bot's status checks on the pull request pass, which shows that it counts an approval. Returns false
- * on timeout.
+ * Waits until the bot's status checks on the pull request pass, which shows that the bot has accepted an approval.
+ * Returns false on timeout.
  */
 async function waitForChecks(host: GitHostWebsite, number: number): Promise<boolean> {
   const havePassed = async (): Promise<boolean> => {

@@ -6,7 +6,10 @@ import { elementsOf } from './slack/modals.ts';
 import type { Block, Entry, OpenView } from './slack/shapes.ts';
 import { isFields, listOf, stringOf } from './slack/shapes.ts';
 
-/** Returns the text behind a message's Details button, which can't be clicked here. The button's value contains it. */
+/**
+ * Returns the lines that a message's Details button would reveal, since a button can't be clicked in text output. The
+ * bot stores these lines, compressed, in the button's value.
+ */
 export function detailsIn(block: Block): readonly string[] {
   if (block.type !== 'actions') return [];
   const button = elementsOf(block).find((element) => element['action_id'] === 'details');

@@ -29,7 +29,7 @@ import { waitFor } from './wait-for.ts';
 export interface WorldOptions {
   readonly record?: (received: Received) => void;
   readonly gate?: StandInOptions['gate'];
-  /** What deploys the repository. The cluster serves no other deployer's kinds. Default: `flux`. */
+  /** The GitOps tool that deploys the repository. The cluster has no CRDs of the other tools. Default: `flux`. */
   readonly deployer?: HomelabDeployer;
   /** The cluster's initial objects. Default: the homelab. */
   readonly seed?: KubernetesSeed;
@@ -147,7 +147,10 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   };
 }
 
-/** Returns the repository URL that Flux and users see. Only the API is served on loopback. */
+/**
+ * Returns the repository URL that Flux and users see. It looks like a GitHub URL, but nothing connects to it: the
+ * mock Git host only serves its API, on loopback.
+ */
 export function repositoryUrl({ repository }: GitHostStandIn): string {
   return `https://github.com/${repository}`;
 }

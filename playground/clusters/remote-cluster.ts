@@ -1,4 +1,7 @@
-/** Starts a mock cluster that the bot reaches over the network, with a token of that cluster's ServiceAccount. */
+/**
+ * Starts a mock of a remote cluster, which is any cluster other than the one that the bot runs in. The bot reaches it
+ * over the network, and authenticates with a token of a ServiceAccount in that cluster.
+ */
 
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,12 +21,12 @@ import { repositoryUrl, treesOf } from '../world.ts';
 export interface RemoteCluster {
   readonly name: string;
   readonly kubernetes: KubernetesStandIn;
-  /** The Vault that its External Secrets reads. */
+  /** The Vault that External Secrets reads from in this cluster. */
   readonly vault: VaultStandIn;
   readonly mount: string;
-  /** The network between the bot and this cluster. */
+  /** The simulated network between the bot and this cluster. It can be cut to simulate an outage. */
   readonly link: NetworkLink;
-  /** The `server` and `tokenFile` of its entry in the configuration. */
+  /** The `server` and `tokenFile` of this cluster's entry under `clusters` in the bot's configuration. */
   readonly connection: { readonly server: string; readonly tokenFile: string };
   /** Invalidates the bot's token, so that the API server answers 401 as it does for an expired one. */
   expireToken(): void;
@@ -41,7 +44,10 @@ export function appsDirectory(cluster: string): string {
   return `kubernetes/${cluster}/apps`;
 }
 
-/** Appends a suffix to the server's name in recorded requests, to tell several mocks of one kind apart. */
+/**
+ * Wraps the `record` and `gate` request hooks so that they see a server name with a suffix, such as `vault-staging`.
+ * That lets a test tell several mocks of one kind apart.
+ */
 export function withServerSuffix({ record, gate }: WorldOptions, suffix: string): StandInOptions {
   return {
     record: (received) => record?.({ ...received, server: `${received.server}-${suffix}` }),
@@ -62,7 +68,8 @@ export async function startRemoteCluster(
     trees: treesOf(gitHost),
     timing: options.timing,
   });
-  // As in the chart's remote mode, the bot can't use Leases or snapshot Jobs here.
+  // Remove the bot's permissions for Leases and snapshot Jobs. The Helm chart doesn't grant them in a remote cluster
+  // (`remoteCluster.enabled`) either.
   kubernetes.remove('RoleBinding', 'chatelaine', 'chatelaine');
   kubernetes.remove('RoleBinding', 'vault-snapshots', 'chatelaine-snapshots');
   const link = await startNetworkLink(kubernetes.port);
@@ -77,7 +84,7 @@ export async function startRemoteCluster(
     link,
     connection: { server: `http://127.0.0.1:${link.port}`, tokenFile },
     expireToken() {
-      // Tokens are bound to the UID of their ServiceAccount.
+      // Recreate the ServiceAccount. That gives it a new UID, which invalidates all tokens issued for the old UID.
       const metadata = { namespace: 'chatelaine', name: 'chatelaine' };
       kubernetes.remove('ServiceAccount', metadata.namespace, metadata.name);
       kubernetes.put({ apiVersion: 'v1', kind: 'ServiceAccount', metadata });

@@ -9,7 +9,7 @@ import { seedHomelab } from '../kubernetes/seed.ts';
 import type { SeedSecret, VaultSeed } from '../vault/seed.ts';
 import { homelab } from '../vault/seed.ts';
 
-/** The secret that only remote clusters read. */
+/** The Vault secret of the app `media/preview`, which runs only in remote clusters. */
 export const previewSecret: SeedSecret = {
   path: 'media/preview',
   properties: { 'api-key': 'hex' },
@@ -17,7 +17,10 @@ export const previewSecret: SeedSecret = {
   custom: { 'chatelaine-locations': 'api-key=vault-only' },
 };
 
-/** The contents of a Vault or mount that only a remote cluster reads. Its versions differ from the homelab's. */
+/**
+ * The initial secrets of a Vault or KV mount that belongs to one remote cluster. Their version numbers differ from
+ * those of the same paths in the main Vault.
+ */
 export const remoteSecrets: VaultSeed = [
   ...homelab
     .filter(({ path }) => ['media/jellyfin', 'radarr'].includes(path))
@@ -25,7 +28,10 @@ export const remoteSecrets: VaultSeed = [
   previewSecret,
 ];
 
-/** Returns the objects of a remote cluster whose store reads `mount` at the same address as the homelab's store. */
+/**
+ * Returns the Kubernetes objects of a remote cluster. Its ClusterSecretStore reads from the KV mount `mount`, and has
+ * the same Vault address as the store in the bot's own cluster.
+ */
 export function remoteObjects(mount: string): readonly Manifest[] {
   const { objects } = seedHomelab();
   const named = (...names: readonly string[]): readonly Manifest[] =>

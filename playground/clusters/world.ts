@@ -1,4 +1,7 @@
-/** Starts the simulated homelab with several clusters. The bot runs in `production`, which is last in rollout order. */
+/**
+ * Starts the simulated homelab with several clusters. The bot runs in the cluster `production`. That cluster is
+ * listed last in the configuration, so a change is rolled out to it last.
+ */
 
 import { writeFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
@@ -18,8 +21,9 @@ import { appsDirectory, startRemoteCluster, withServerSuffix } from './remote-cl
 import { previewSecret, remoteObjects, remoteSecrets } from './seed.ts';
 
 /**
- * How the clusters get their secrets. In every shape, all stores have the same in-cluster address. A remote
- * cluster's own Vault or mount has the cluster's name.
+ * Whether the clusters share one Vault and KV mount, have a Vault each, or have a mount each in one Vault. In all
+ * three cases, every cluster's ClusterSecretStore has the same in-cluster Vault address. A Vault or mount that
+ * belongs to one remote cluster is named after that cluster.
  */
 export type FleetShape = 'shared-vault' | 'vault-per-cluster' | 'mount-per-cluster';
 
@@ -34,15 +38,20 @@ export interface ClustersOptions extends WorldOptions {
   readonly remoteSecrets?: VaultSeed;
 }
 
-/** The `kubernetes` and `vault` of the world are those of production. */
+/** The mocks of a setup with several clusters. The inherited `kubernetes` and `vault` belong to `production`. */
 export interface ClustersWorld extends World {
-  /** In rollout order: `staging`, `staging-2` and so on. */
+  /**
+   * The clusters other than `production`, in the order in which changes reach them: `staging`, `staging-2` and so on.
+   */
   readonly remotes: readonly RemoteCluster[];
   /** The `clusters` section of the configuration. */
   readonly clusterEntries: readonly object[];
 }
 
-/** Starts the mocks, and writes a configuration that lists every cluster. Its grants cover all of them. */
+/**
+ * Starts the mocks, and writes a bot configuration that lists every cluster. Each permission grant in that
+ * configuration applies to all clusters.
+ */
 export async function startClustersWorld(options: ClustersOptions = {}): Promise<ClustersWorld> {
   const { clusters = 2, shape = 'shared-vault' } = options;
   const names = Array.from({ length: clusters - 1 }, (_, at) => (at === 0 ? 'staging' : `staging-${at + 1}`));
@@ -88,7 +97,10 @@ function ownSecrets(cluster: string, options: ClustersOptions): VaultSeed {
   return verifiedIn([cluster], [...remoteSecrets, ...(options.remoteSecrets ?? [])]);
 }
 
-/** Records that the bot verified the newest versions in these clusters. */
+/**
+ * Adds the custom metadata that the bot writes after it has verified that a secret's newest version reached these
+ * clusters. Only secrets with `writtenBy`, which simulate earlier writes by the bot, get this metadata.
+ */
 function verifiedIn(clusters: readonly string[], seed: VaultSeed): VaultSeed {
   return seed.map((secret) => {
     const stamp = { 'chatelaine-proven-clusters': `v${secret.version}|${clusterDigest(clusters)}` };
@@ -119,7 +131,10 @@ function seedsOf(names: readonly string[], options: ClustersOptions): WorldOptio
   };
 }
 
-/** The bot logs in to every Vault with the token of its own cluster. */
+/**
+ * Starts a separate Vault for a remote cluster. This Vault checks login tokens against the bot's own cluster, not the
+ * remote one, because the bot logs in to every Vault with a ServiceAccount token from its own cluster.
+ */
 function startOwnVault(world: World, cluster: string, options: ClustersOptions): Promise<VaultStandIn> {
   return startVault({
     ...withServerSuffix(options, cluster),

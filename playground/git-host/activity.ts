@@ -6,7 +6,10 @@ import { notFound, pageOf, time } from './request.ts';
 import type { GitHostState, RepositoryState } from './state.ts';
 import { headOf } from './state.ts';
 
-/** GitHub reports whole seconds. A simulated user takes this long between a push and a review, so their order shows. */
+/**
+ * The minimum simulated time between a push and a review. GitHub's timestamps have only whole seconds, so with a
+ * shorter gap the bot couldn't tell which of the two came first.
+ */
 const reactionMs = 1_000;
 
 /** Records that a branch has just been created, updated or deleted. */
@@ -18,7 +21,10 @@ export function recordUpdate(state: RepositoryState, branch: string): void {
   state.activity.push({ branch, before: previous?.after, after: headOf(state, branch), at });
 }
 
-/** Returns the time of a review that is submitted now. */
+/**
+ * Returns the timestamp for a review that is submitted now. If a push has just updated the branch, the timestamp is
+ * moved to one second after that push.
+ */
 export function reviewTime(state: RepositoryState, branch: string): number {
   const previous = state.activity.findLast((each) => each.branch === branch);
   return previous?.before === undefined ? state.now() : Math.max(state.now(), previous.at + reactionMs);

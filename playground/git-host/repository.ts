@@ -15,8 +15,9 @@ interface Entry {
 }
 
 /**
- * Objects get the same hashes that git would give them. Starting git takes longer than starting all the mocks, so git
- * is only run for two tasks: merging two changes to the same file, and producing a diff.
+ * Implements the Git operations in TypeScript, and gives objects the same hashes that git would. Starting a git
+ * process takes longer than starting all the mocks, so git is only run for two tasks: merging two changes to the same
+ * file, and producing a diff.
  */
 export class Repository {
   readonly #folder: string;
@@ -165,8 +166,8 @@ export class Repository {
   }
 
   /**
-   * Moves a branch if it still points to `old` (undefined: if it doesn't exist). An undefined `to` deletes the
-   * branch.
+   * Points a branch at the commit `to`, or deletes the branch if `to` is undefined. This only happens if the branch
+   * still points to `old`. To create a branch, pass undefined as `old`. Returns whether the update succeeded.
    */
   moveBranch(branch: string, to: string | undefined, old: string | undefined): boolean {
     if (this.#branches.get(branch) !== old || !isValidPath(branch)) return false;

@@ -38,7 +38,10 @@ async function writeAtomically(file: string, content: string | Buffer): Promise<
 
 const isolatedEnv = { GIT_CONFIG_GLOBAL: '/dev/null', GIT_CONFIG_NOSYSTEM: '1', GIT_TERMINAL_PROMPT: '0' };
 
-/** Unsets the variables that would be inherited when this code runs inside a Git hook. */
+/**
+ * Arguments for `env` that unset the variables that git sets for its hooks. If this code runs inside a Git hook, the
+ * inherited variables would point to the wrong repository.
+ */
 const unset = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_WORK_TREE'].flatMap((name) => ['-u', name]);
 
 /**

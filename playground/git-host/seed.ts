@@ -103,7 +103,10 @@ stores:
     indent: 2
 `;
 
-/** Without this, Flux would wait a whole interval after any failure, such as a webhook that isn't ready yet. */
+/**
+ * How soon Flux retries a failed Kustomization. Without this setting, Flux would wait for the whole `interval` of one
+ * hour after any failure, such as a webhook that isn't ready yet.
+ */
 const retryInterval = '5s';
 
 const clusterApps = {
@@ -122,8 +125,8 @@ const clusterApps = {
 };
 
 /**
- * Flux substitutes variables from this Secret. It is optional because the same Kustomization applies the
- * ExternalSecret that creates it, so it is missing at first.
+ * The Secret from which Flux substitutes variables in the external-dns app. It is marked optional because it is
+ * missing on the first reconcile: the same Kustomization applies the ExternalSecret that creates it.
  */
 const substituteFrom = [{ kind: 'Secret', name: 'external-dns-secret', optional: true }];
 
@@ -199,7 +202,10 @@ function filesOfApps(apps: readonly App[]): Readonly<Record<string, string>> {
   ) as Readonly<Record<string, string>>;
 }
 
-/** A database called `paperless-db` belongs to the app `paperless`. */
+/**
+ * Returns the app that an ExternalSecret belongs to, with its manifests. These include the app's CloudNativePG
+ * Cluster, which is found by name: `paperless-db` belongs to the app `paperless`.
+ */
 function withSecret({ metadata, spec }: Manifest, databases: readonly Manifest[]): App {
   const { name = '', namespace = '' } = metadata;
   const secret = {

@@ -5,7 +5,10 @@ import type { Repository } from './repository.ts';
 
 export type Permission = 'contents' | 'pull_requests' | 'statuses' | 'issues' | 'administration';
 
-/** A token and its write permissions. It can also read everything, like any token with access to the repository. */
+/**
+ * An API token and its write permissions. Read permissions aren't modelled: any token with access to the repository
+ * can read everything in it.
+ */
 export interface GitHostToken {
   readonly login: string;
   readonly writes: ReadonlySet<Permission>;
@@ -51,7 +54,10 @@ export interface Review {
   readonly at: number;
 }
 
-/** An entry in the repository's activity log. A commit is absent if the branch didn't exist. */
+/**
+ * An entry in the repository's activity log, with the branch's commit before and after an update. `before` is
+ * undefined if the branch was created, and `after` if it was deleted.
+ */
 export interface BranchUpdate {
   readonly branch: string;
   readonly before: string | undefined;
@@ -85,7 +91,10 @@ export interface GitHostFaults extends CommonFaults {
   readonly lacks: Set<Permission>;
   /** Every request is rate-limited until this time, in epoch milliseconds. 0 turns the fault off. */
   limitedUntil: number;
-  /** The secondary rate limit: requests are rejected with a message, but no header indicates the limit. */
+  /**
+   * Simulates GitHub's secondary rate limit: requests get a 403 whose message mentions the limit, while the rate
+   * limit headers still show remaining requests.
+   */
   tooFast: boolean;
   /** Simulates GitHub Free, where private repositories have no rulesets, branch protection or drafts. */
   freePlan: boolean;
@@ -95,9 +104,15 @@ export interface GitHostFaults extends CommonFaults {
   loseAnswer: number;
   /** The maximum number of tree entries in one response. */
   mostEntries: number;
-  /** Every approval names the pull request's current head, as can happen on GitHub after a push. */
+  /**
+   * Every approval is reported as if it were for the pull request's current head commit, even if it was given for an
+   * earlier commit. This can happen on GitHub after a push.
+   */
   movesApprovals: boolean;
-  /** The number of upcoming reads that return 404 for an existing branch other than `main`, as if it were new. */
+  /**
+   * The number of upcoming reads that return 404 for an existing branch other than `main`, as if the branch had just
+   * been created and weren't visible yet.
+   */
   staleBranchReads: number;
   /** A ruleset forbids creating and updating branches. */
   restrictsBranches: boolean;

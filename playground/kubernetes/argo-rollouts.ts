@@ -25,7 +25,8 @@ export function startArgoRollouts(context: ControllerContext): Controller {
     if (rollout !== undefined && new Reconciliation(context, rollout).run())
       queue.add(key, Math.max(20, context.timing.rolloutMs / 4));
   });
-  // The delay lets the watches send a change before the status that follows from it.
+  // Queue the Rollout with a short delay, so that watch clients receive a change before the status update that it
+  // causes.
   const enqueue = ({ metadata }: KubeObject): void => queue.add(keyOf(metadata.namespace, metadata.name), 1);
   for (const rollout of store.list('Rollout')) {
     new Reconciliation(context, rollout).run();
@@ -66,7 +67,7 @@ class Reconciliation {
     }
     const { spec, status } = this.#rollout;
     const restartAt = textAt(spec, 'restartAt');
-    // As in the real controller, a new template cancels the restart.
+    // As in the real controller, a change of the pod template cancels a pending `restartAt` restart.
     const isNewTemplate = textAt(status, 'currentPodHash') !== this.#hash;
     const isRestarting = !isNewTemplate && restartAt !== textAt(status, 'restartedAt');
     this.#scale();
@@ -87,7 +88,10 @@ class Reconciliation {
     return this.#rollout.status?.['abort'] === true;
   }
 
-  /** An update stops at a `pause` step, after one pod has been replaced. */
+  /**
+   * Whether a canary update is paused. If the strategy has a `pause` step, the simulated update stops after replacing
+   * one pod, until `status.promoteFull` is set.
+   */
   #isPaused(): boolean {
     const hasPause = objectsAt(this.#rollout.spec, 'strategy', 'canary', 'steps').some(
       (step) => 'pause' in step,
@@ -103,7 +107,10 @@ class Reconciliation {
     for (const pod of this.#pods().filter((each) => !isReady(each) && !this.#isStuck())) this.#replace(pod);
   }
 
-  /** Returns whether the restart is still in progress. */
+  /**
+   * Advances a restart by replacing one pod that was created before `restartAt`, provided that all pods are ready.
+   * Returns whether the restart is still in progress.
+   */
   #evictOlderThan(restartAt: number): boolean {
     if (this.#context.now().getTime() < restartAt) return true;
     const old = this.#pods().filter(({ metadata }) => Date.parse(metadata.creationTimestamp) < restartAt);
@@ -192,7 +199,10 @@ class Reconciliation {
     );
   }
 
-  /** Records the generation of the `workloadRef` in an annotation, and returns it as a status field. */
+  /**
+   * For a Rollout that takes its pod template from a Deployment (`workloadRef`), writes that Deployment's generation
+   * to an annotation on the Rollout, and returns it as the status field `workloadObservedGeneration`.
+   */
   #observeTemplate(): JsonObject {
     if (this.#source?.kind !== 'Deployment') return {};
     const generation = String(this.#source.metadata.generation);

@@ -79,7 +79,11 @@ function conditionOf(object: KubeObject | undefined, type: string): JsonObject |
   return objectsAt(object, 'status', 'conditions').find((each) => each['type'] === type);
 }
 
-/** The real cert-manager retries a failed Certificate after an hour. This one only retries on request. */
+/**
+ * Whether a Certificate needs to be issued: its Issuing condition is true, or its Secret doesn't exist. A failed
+ * issuance is only retried if a client sets Issuing to true again, whereas the real cert-manager retries after an
+ * hour.
+ */
 function isDue(api: ObjectApi, certificate: KubeObject): boolean {
   if (isIssuing(certificate)) return true;
   if (conditionOf(certificate, 'Issuing') !== undefined) return false;

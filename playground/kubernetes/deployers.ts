@@ -1,4 +1,4 @@
-/** Installs the simulated deployers in the mock cluster. */
+/** Installs the simulated deployers, Flux and Argo CD, in the mock cluster. */
 
 import { runApplicationSets } from './argo-cd/application-sets.ts';
 import { runApplications } from './argo-cd/applications.ts';
@@ -10,10 +10,16 @@ export type SimulatedDeployer = 'flux' | 'argocd';
 
 const fluxGroups = ['kustomize', 'source', 'helm'].map((name) => `${name}.toolkit.fluxcd.io`);
 
-/** Argo Rollouts has the same API group, so these are hidden one by one. */
+/**
+ * The kinds to hide if Argo CD isn't installed. Hiding the whole `argoproj.io` API group would also hide Argo
+ * Rollouts.
+ */
 const argoCdKinds = ['Application', 'ApplicationSet', 'AppProject'];
 
-/** Starts the deployers' controllers if there is a repository to read, and hides the kinds of the other deployers. */
+/**
+ * Starts the controllers of the listed deployers, unless there is no Git repository to read (`trees`). For a deployer
+ * that isn't listed, makes the API server respond as if its CRDs weren't installed.
+ */
 export function startDeployers(
   context: ControllerContext,
   deployers: readonly SimulatedDeployer[],

@@ -15,8 +15,9 @@ export interface KubernetesFaults extends CommonFaults {
   /** Vault refuses the requests of External Secrets. */
   storeDenied: boolean;
   /**
-   * External Secrets leaves Vault's error out of its Events, which then repeat the Ready condition's message. Up to
-   * 2.9, Events contain the whole error. The 2.14 release notes mention sanitizing them, but not the exact text.
+   * External Secrets leaves Vault's error out of its Events, which then only repeat the Ready condition's message. Up
+   * to External Secrets 2.9, Events contain the whole error. The 2.14 release notes say that Events are sanitized,
+   * but don't give the new text, so the mock's text is an assumption.
    */
   sanitisedEvents: boolean;
   /** The admission policies exist but aren't enforced. */

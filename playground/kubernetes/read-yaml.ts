@@ -3,7 +3,10 @@
 import { LRUCache } from 'lru-cache';
 import { parseAllDocuments } from 'yaml';
 
-/** Keyed by text. Flux rebuilds the same files for every commit, and every test starts with the same files. */
+/**
+ * Parsed documents, keyed by their YAML text. The same text is parsed often, because the simulated Flux rebuilds all
+ * files for every commit, and every test starts with the same files.
+ */
 const read = new LRUCache<string, readonly unknown[]>({ max: 2_000 });
 
 /** Returns the documents in a YAML text. They are cached, so callers must not modify them. Throws on invalid YAML. */

@@ -39,7 +39,8 @@ export function startRollouts(context: ControllerContext): Controller {
     for (const [phase, share] of steps) {
       await pause(timing.rolloutMs * share);
       const current = read();
-      // A newer change restarts the rollout. Its key is already back in the queue.
+      // Stop if the workload was deleted or has changed again. A change has already put the workload back in the
+      // queue, so its rollout starts over.
       if (current === undefined || current.metadata.generation !== object.metadata.generation) return;
       if (phase === 'done' && rollouts.isStuck(current)) {
         rollouts.reportStuck(current);
@@ -67,7 +68,8 @@ export function startRollouts(context: ControllerContext): Controller {
 /** Returns the phases of a rollout, each with the fraction of the rollout time that precedes it. */
 function stepsOf(object: KubeObject): readonly (readonly [Phase, number])[] {
   const paused = object.kind === 'Deployment' && object.spec?.['paused'] === true;
-  // New pods appear only when somebody deletes the old ones or resumes the Deployment.
+  // A paused or `OnDelete` workload never gets past `observed`. Its pods are only replaced when somebody resumes the
+  // Deployment or deletes the old pods.
   if (paused || textAt(object.spec, 'updateStrategy', 'type') === 'OnDelete') return [['observed', 0.1]];
   if (wantedReplicas(object) === 0) return [['done', 0.1]];
   return [

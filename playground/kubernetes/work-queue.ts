@@ -1,8 +1,9 @@
 /** The work queue of a simulated controller. */
 
 /**
- * A controller's queue of keys. A waiting key is processed once, and never twice at the same time. If it is
- * added again while it is being processed, it is processed again afterwards.
+ * A controller's queue of object keys. A key that is added several times while it waits is processed only once, and
+ * two workers never process the same key at the same time. A key that is added while it is being processed is
+ * processed again afterwards.
  */
 export class WorkQueue {
   readonly #work: (key: string) => Promise<void>;

@@ -24,7 +24,7 @@ export function externalSecretRows(objects: readonly KubeObject[]): readonly Pan
     return {
       id: nameOf(object),
       label: nameOf(object),
-      // The page highlights this when a sync changes it.
+      // Every sync changes this text, which makes the page highlight the row.
       ...(refreshTime == null ? {} : { detail: `synced at ${refreshTime.slice(11, 19)} UTC` }),
       badge: { text, tone },
     };
@@ -55,7 +55,8 @@ export function workloadRows(objects: readonly KubeObject[]): readonly PanelRow[
 
 function rolloutBadge(object: KubeObject): { readonly text: string; readonly tone: Tone } {
   const { wanted, updated, available, old } = countPods(object);
-  // An Argo Rollout restarts its pods without changing the template, so they all count as updated.
+  // Check for an Argo Rollout's restart first. Such a restart doesn't change the pod template, so the pod counts
+  // below would show all pods as updated while it is still in progress.
   if (object.spec?.['restartAt'] !== object.status?.['restartedAt'])
     return { text: 'restarting', tone: 'busy' };
   return updated >= wanted && available >= wanted && old <= 0

@@ -41,7 +41,8 @@ export async function maintainBotFiles(servers: Servers, ask: CallVault): Promis
   };
   await write();
   const timer = setInterval(() => {
-    // If Vault stays sealed or a server stays down until the tokens expire, logins fail, as they would in a cluster.
+    // Ignore a failed renewal, which is tried again at the next interval. If Vault stays sealed or a server stays
+    // down until the tokens expire, the bot's logins fail, as they would in a real cluster.
     void Promise.allSettled([write(), renewReviewer(servers, ask)]);
   }, renewMs);
   timer.unref();

@@ -6,7 +6,7 @@ import { ServerPoller } from './poller.ts';
 import type { VaultServers } from './servers.ts';
 import type { Health } from './vault.ts';
 
-/** Returns the panels, with the same IDs as in the mock scene. They never contain secret values. */
+/** Returns the panels, with the same IDs as when the servers are mocks. They never contain secret values. */
 export function panelsOf(poller: ServerPoller, vault: VaultServers): readonly PagePanel[] {
   return [
     {

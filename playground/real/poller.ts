@@ -8,8 +8,8 @@ import type { Health } from './vault.ts';
 import { callNode, healthOf } from './vault.ts';
 
 /**
- * The last known names, versions and states on the real servers. None of the calls that fetch them can return a
- * value.
+ * The last known names, versions and states on the real servers. None of the API calls that fetch them can return a
+ * secret value.
  */
 interface ServerState {
   readonly replicas: readonly { readonly name: string; readonly health: Health }[];
@@ -20,7 +20,10 @@ interface ServerState {
   readonly answers: { readonly vault: boolean; readonly kubernetes: boolean };
 }
 
-/** The maximum age of the data, in milliseconds. Vault is polled less often, because it audits each request. */
+/**
+ * The minimum pause between two polls, in milliseconds. Vault is polled less often than Kubernetes, because it writes
+ * each request to its audit log.
+ */
 const kubernetesMs = 400;
 
 const vaultMs = 1000;
@@ -33,7 +36,9 @@ const Listed = z.object({
   items: z.array(z.looseObject({ metadata: z.looseObject({ name: z.string(), namespace: z.string() }) })),
 });
 
-/** Polls the servers on demand, so only while the page is open. */
+/**
+ * Polls the servers when `now` is called. Only an open page calls it, so nothing is polled while the page is closed.
+ */
 export class ServerPoller {
   readonly #servers: Servers;
   readonly #polls: readonly ThrottledPoll[];

@@ -25,7 +25,10 @@ async function seedSecret(ask: CallVault, secret: SeedSecret, now: number): Prom
   await ask('POST', `kv/metadata/${path}`, { custom_metadata: custom });
 }
 
-/** The newest versions are recorded as a few days old, so that they don't count towards the rotation rate limits. */
+/**
+ * The age that the bot's custom metadata records for each secret's newest version. It is a few days, so that the
+ * seeded versions don't count as recent rotations towards the rotation rate limits.
+ */
 const secretAgeMs = 4 * 24 * 60 * 60_000;
 
 /**

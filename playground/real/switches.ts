@@ -88,7 +88,7 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
   ];
 }
 
-/** Marks pods as ready. */
+/** A simulated kubelet, which marks pods as ready while it runs. */
 export interface Kubelet {
   /** Does nothing if it is already running. */
   start(): void;
@@ -97,7 +97,7 @@ export interface Kubelet {
 
 type Named = Pick<PageSwitch, 'id' | 'group' | 'label' | 'hint'>;
 
-/** A switch that shows its last successful change, and doesn't move if a change fails. */
+/** Returns a switch that calls `turn` to make its change. The switch keeps its position if `turn` throws. */
 function toggle(named: Named, turn: (on: boolean) => Promise<void>): PageSwitch {
   let now = false;
   return {
@@ -112,7 +112,7 @@ function toggle(named: Named, turn: (on: boolean) => Promise<void>): PageSwitch 
 }
 
 const Policy = z.object({ data: z.object({ policy: z.string() }) });
-/** Vault rejects an empty policy, so this one grants nothing instead. */
+/** The text of an "emptied" policy. Vault rejects a policy without text, so this one has a rule that grants nothing. */
 const denyAllPolicy = 'path "sys/nothing" { capabilities = ["deny"] }';
 
 /** Empties a policy, and later restores it. That takes effect immediately, even for existing tokens. */

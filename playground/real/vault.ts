@@ -5,7 +5,10 @@ import type { VaultServers } from './servers.ts';
 /** Sends a request to the active node as the admin. Throws an error with the status if it isn't 2xx. */
 export type CallVault = (method: string, path: string, body?: object) => Promise<unknown>;
 
-/** Uses the active node's own address, because an open connection to the service would stay with a sealed node. */
+/**
+ * Returns a function that calls Vault with the root token. Each call goes to the active node's own address. With the
+ * cluster's shared address, a reused connection could still lead to a node that has since been sealed.
+ */
 export function askVault(vault: VaultServers): CallVault {
   return async (method, path, body) => {
     const { address } = await vault.active();

@@ -24,7 +24,10 @@ import { withIds } from './workspace.ts';
 
 const maxMessageBlocks = 50;
 const maxViewBlocks = 100;
-/** This limit is undocumented. Slack has rejected totals between 11,000 (bolt-js#2867) and 13,200 (bolt-js#2509). */
+/**
+ * The maximum total length of the text in a message's blocks. Slack doesn't document this limit. Users have reported
+ * rejections at about 11,000 characters (bolt-js#2867) and 13,200 (bolt-js#2509), so the mock uses the lower number.
+ */
 const maxBlockText = 11_000;
 
 /** Validates the blocks of a message. Throws SlackError invalid_blocks or msg_blocks_too_long, like Slack. */
@@ -162,7 +165,10 @@ function choices(fields: Readonly<Record<string, Rule>>): Rule {
   };
 }
 
-/** Slack compares whole options, including their text. */
+/**
+ * Checks that an element's initial options are among its `options`. As in Slack, both the value and the text must
+ * match.
+ */
 function checkInitial(element: Fields, pointer: string, problems: Problem[]): void {
   const all = listOf(element['options']).map(identify);
   const first = element['initial_option'];

@@ -32,7 +32,8 @@ export async function sendEvent(
   event: Fields & { readonly type: string },
 ): Promise<Delivered | undefined> {
   const { seed } = context.workspace;
-  // Apps subscribe to `message.im`, and receive `message`.
+  // Work out the subscription that covers this event. For messages, its name includes the channel type: an app that
+  // subscribes to `message.im` receives events of type `message`.
   const { channel_type: where } = event;
   const subscription = where === undefined ? event.type : `${event.type}.${stringOf(where)}`;
   if (seed.app.events?.includes(subscription) !== true) return undefined;

@@ -46,7 +46,10 @@ function findElement(view: OpenView, name: string): Field | undefined {
   );
 }
 
-/** Users can only choose suggested options, so any other value is first typed as a search. */
+/**
+ * In a select whose options come from the app, types each wanted value as a search unless it is already on offer. A
+ * user can only choose options that the app has suggested.
+ */
 async function searchForOptions(
   context: UserActionContext,
   view: OpenView,

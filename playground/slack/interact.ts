@@ -117,7 +117,7 @@ function containerFields(context: UserActionContext, user: string, { place }: In
       thread_ts: message.threadTs,
       is_ephemeral: ephemeral,
     },
-    // The payload of an ephemeral message doesn't contain the message.
+    // As in Slack, a click in an ephemeral message doesn't send the message's content to the app.
     ...(ephemeral ? {} : { message: content }),
     state: { values: {} },
   };

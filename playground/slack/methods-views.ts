@@ -42,7 +42,8 @@ const open: Method = {
   run(context, args) {
     const view = checkView(args['view']);
     const { user, isInModal } = redeemTrigger(context, args);
-    // Some Slack clients show nothing if another modal is open, although the call succeeds.
+    // If the app opens a modal from inside another open modal, report success but show nothing, as some Slack clients
+    // do.
     const isLost = isInModal === true && context.modals.of(user) !== undefined;
     return { view: viewObject(context, isLost ? newView(user, view) : context.modals.open(user, view)) };
   },

@@ -25,7 +25,8 @@ export class SlackError extends Error {
 export const malformedPayloads = 'chatelaine:slack:malformed-payloads';
 
 /**
- * Creates the error for a malformed payload. It is also published to `malformedPayloads`, since an app may ignore it.
+ * Creates the error for a malformed payload from the app. Also publishes the error to `malformedPayloads`, so that
+ * tests fail even if the app ignores the error response.
  */
 export function malformed(code: string, extra: Fields = {}): SlackError {
   channel(malformedPayloads).publish(`${code} ${JSON.stringify(extra)}`);

@@ -63,7 +63,8 @@ function commandPayload(
   const responsePath = context.shortLivedIds.responseUrl('commands', seed.team.id, origin);
   return {
     token: 'deprecated-verification-token',
-    // On Enterprise Grid, a command names the current workspace, whereas a button names any of the user's workspaces.
+    // On Enterprise Grid, a command's `team_id` is the workspace in which the user typed it. In the payload of a
+    // button click, the user's `team_id` can be any of the user's workspaces.
     team_id: sender === undefined || sender.gridTeams !== undefined ? seed.team.id : sender.teamId,
     team_domain: seed.team.domain,
     channel_id: channel.id,

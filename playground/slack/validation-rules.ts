@@ -27,7 +27,10 @@ export const number: Rule = (value, pointer, problems) => {
   if (typeof value !== 'number') problems.push({ message: 'must provide a number', pointer });
 };
 
-/** It is unclear whether Slack counts UTF-16 units or characters. Counting units is stricter. */
+/**
+ * A string with a length from `min` to `max`. It is unclear whether Slack counts UTF-16 code units or characters, so
+ * this counts code units, which is stricter for the maximum.
+ */
 export function string(max: number, min = 0): Rule {
   return (value, pointer, problems) => {
     if (typeof value !== 'string') problems.push({ message: 'must provide a string', pointer });

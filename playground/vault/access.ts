@@ -9,7 +9,11 @@ export interface LeasedAccess {
   /** The role, such as `database/readonly`. */
   readonly role: string;
   readonly person: string;
-  /** The AppRole secret ID that the bot looks up. It only grants access after an approver has registered it. */
+  /**
+   * The AppRole secret ID that identifies this request. Another user approves the request by registering the secret
+   * ID in Vault, and only then can the requester log in with it. The bot looks it up to find out whether that has
+   * happened.
+   */
   readonly ticket: string;
   state: 'asked' | 'approved' | 'open' | 'ended';
   /** The expiry time of the ticket, or of the login once the user has logged in. */

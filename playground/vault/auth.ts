@@ -38,7 +38,8 @@ export async function handleLogin(
   if (typeof jwt !== 'string') return refuse(400, 'missing jwt');
   const role = roles.get(roleName);
   if (role === undefined) return refuse(400, `invalid role name "${roleName}"`);
-  // Vault gives the same answer if the API server can't be reached.
+  // Treat a failed TokenReview like an invalid token. The real Vault also answers "permission denied" if it can't
+  // reach the Kubernetes API server.
   const account = await reviewToken(jwt).catch(() => undefined);
   if (account === undefined) return refuse(403, 'permission denied');
   const { namespace, name } = role.serviceAccount;

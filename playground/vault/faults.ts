@@ -3,7 +3,7 @@
 import type { CommonFaults } from '../http-stand-in.ts';
 import type { DatabaseFaults } from './database-engine.ts';
 
-/** Faults that can be switched at runtime. Those that count requests decrease automatically. */
+/** Faults that can be switched at runtime. A fault that is a number of upcoming requests counts down as they occur. */
 export interface VaultFaults extends CommonFaults, DatabaseFaults {
   /** Every request for secrets is refused, as if its policy had been removed. */
   denied: boolean;

@@ -165,7 +165,10 @@ export class KvStore {
     return version;
   }
 
-  /** The shorter of the path's and the mount's `delete_version_after` applies. */
+  /**
+   * Returns when a version that is written at `from` gets deleted automatically, or undefined if it never does. If
+   * both the path and the mount set `delete_version_after`, the shorter one applies.
+   */
   #expiry(entry: KvEntry, from: number): number | undefined {
     const settings = [entry.deleteVersionAfter, this.config.deleteVersionAfter].filter((each) => each > 0);
     return settings.length === 0 ? undefined : from + Math.min(...settings);
@@ -264,7 +267,10 @@ export function isData(value: unknown): value is KvData {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The same names with null for every value, like the answer of `subkeys`. A `depth` of 0 means no limit. */
+/**
+ * Returns a secret's keys with null in place of every value, as Vault's `subkeys` endpoint does. `depth` limits how
+ * many levels of nested objects are included, and 0 means no limit.
+ */
 export function subkeysOf(data: KvData, depth = 0): KvData {
   return Object.fromEntries(
     Object.entries(data).map(([key, value]) => [

@@ -74,7 +74,7 @@ export const homelab: VaultSeed = [
     path: 'home/home-assistant',
     properties: { 'recorder-key': 'key', 'mqtt-password': 'password' },
     version: 1,
-    // It hasn't been recorded yet where else `mqtt-password` is used.
+    // `mqtt-password` has no entry here, so the bot doesn't know yet whether its value is also stored outside Vault.
     custom: vaultOnly('recorder-key'),
   },
   {
@@ -117,7 +117,8 @@ export const homelab: VaultSeed = [
     custom: locations({ 'client-secret': 'external', 'cookie-secret': 'vault-only' }),
   },
   {
-    // Renamed from secret-key: the ExternalSecret still reads the old name, and fails.
+    // This secret is broken on purpose. Its key `secret-key` was renamed to `session-key`, but the ExternalSecret
+    // still reads the old name and therefore fails.
     path: 'home/mealie',
     properties: { 'session-key': 'key' },
     version: 2,

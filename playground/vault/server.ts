@@ -34,7 +34,7 @@ interface ServerOptions {
   readonly faults: VaultFaults;
   readonly reviewToken: ReviewToken;
   readonly addressOf: (name: string) => string;
-  /** Further KV v2 mounts. Every policy grants the same on them as on `kv`. */
+  /** The names of further KV v2 mounts. Every policy grants the same permissions on these mounts as on `kv`. */
   readonly otherMounts: readonly string[];
 }
 

@@ -121,7 +121,11 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   return { ...handleOf(server), ...addressesOf(http, addresses) };
 }
 
-/** Routes a request like the chart's `vault-active` Service. If no node is active, another node explains why. */
+/**
+ * Routes a request to the active node, like the Vault chart's `vault-active` Service. If no node is active, the
+ * request goes to a standby, which responds with a redirect. If all nodes are sealed, the first one responds with
+ * 503.
+ */
 function throughService(server: VaultServer, received: Received): Promise<Reply> | Reply {
   const { all, active } = server.replicas;
   const name = active ?? all.find(({ sealed }) => !sealed)?.name ?? all[0]?.name ?? '';

@@ -1,7 +1,7 @@
 /**
- * Implements manifests/chart/templates/annotations-only.yaml in TypeScript, because the mock has no CEL. It checks
- * the same requests in the same order, with the same messages. A test compares the two, and the real API server runs
- * the CEL expressions.
+ * Implements the admission policy in manifests/chart/templates/annotations-only.yaml in TypeScript, because the mock
+ * API server can't evaluate CEL. This file makes the same checks as the policy, in the same order and with the same
+ * messages. A test compares this file with the policy. The CEL expressions themselves only run on a real API server.
  */
 
 import { botUsername } from './admission.ts';
@@ -19,7 +19,7 @@ const fluxObjects = ['kustomizations', 'gitrepositories'];
 
 const argoObjects = ['applications', 'applicationsets'];
 
-/** Groups in which every request of the bot is checked. */
+/** The API groups in which the policy checks every write by the bot. */
 const groups = [
   'external-secrets.io',
   'apps',
@@ -113,7 +113,10 @@ function specProblem(resource: string, object: KubeObject, previous: KubeObject)
   return stores.includes(resource) ? policyMessages.storeSpec : policyMessages.secretSpec;
 }
 
-/** Checks only the status, because a write to the status subresource leaves everything else unchanged. */
+/**
+ * Returns the policy's message if a write to a Certificate's status does more than trigger a renewal. Only the status
+ * is compared, because a write to the status subresource leaves everything else unchanged.
+ */
 function renewalProblem(object: KubeObject, previous: KubeObject | undefined): string | undefined {
   if (!equalExcept(['conditions'], object.status, previous?.status)) return policyMessages.certificateStatus;
   const [now, before] = [object, previous].map((each) => objectsAt(each, 'status', 'conditions'));

@@ -1,7 +1,8 @@
 /**
- * Implements manifests/chart/templates/snapshots/snapshot-job-only.yaml in TypeScript, because the mock has no CEL.
- * It checks the same requests in the same order, with the same messages. A test compares the two, and the real API
- * server runs the CEL expressions.
+ * Implements the admission policy in manifests/chart/templates/snapshots/snapshot-job-only.yaml in TypeScript,
+ * because the mock API server can't evaluate CEL. This file makes the same checks as the policy, in the same order
+ * and with the same messages. A test compares this file with the policy. The CEL expressions themselves only run on a
+ * real API server.
  */
 
 import { botUsername } from './admission.ts';

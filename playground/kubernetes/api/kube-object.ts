@@ -29,7 +29,10 @@ export interface Metadata {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly finalizers?: readonly string[];
   readonly ownerReferences?: readonly OwnerReference[];
-  /** The mock tracks only the manager of a Rollout's `restartAt`. Otherwise this is what the writer supplied. */
+  /**
+   * The mock API server itself only records which field manager set a Rollout's `spec.restartAt`. Apart from that,
+   * this list is stored as the client sent it.
+   */
   readonly managedFields?: readonly JsonObject[];
 }
 

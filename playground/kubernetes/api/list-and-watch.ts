@@ -57,7 +57,10 @@ export function listObjects(store: ObjectStore, route: Route, query: URLSearchPa
   };
 }
 
-/** List items of built-in kinds have no apiVersion and kind. Only the list itself has them. */
+/**
+ * Removes `apiVersion` and `kind` from an item of a list. For built-in kinds, the real API server sets these fields
+ * only on the list itself.
+ */
 function withoutKind(json: string): string {
   const { apiVersion: _a, kind: _k, ...rest } = JSON.parse(json) as KubeObject;
   return JSON.stringify(rest);
@@ -72,8 +75,8 @@ function hasSelector(query: URLSearchParams): boolean {
 }
 
 /**
- * Returns the pagination metadata. With a selector, remaining items aren't counted, since each would have to be
- * tested.
+ * Returns a list's `continue` token and `remainingItemCount`. Like the real API server, this omits the count if the
+ * request has a selector, since counting would mean testing every remaining item against the selector.
  */
 function nextPage(
   items: readonly KubeObject[],
@@ -190,7 +193,8 @@ export class Watches {
   #send(response: ServerResponse, change: Change, selected: Selector): void {
     const type = filteredEventType(change, selected);
     if (type === undefined) return;
-    // An object that leaves the selection is shown as it was before, but with the version of the change.
+    // If a change makes an object stop matching the watch's selector, the DELETED event contains the object as it was
+    // before the change, but with the new resourceVersion.
     const { object } = change;
     const shown =
       type === 'DELETED' && change.type !== 'DELETED' && change.previous !== undefined

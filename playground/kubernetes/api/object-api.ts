@@ -69,7 +69,10 @@ export function wholeSeconds(date: Date): string {
   return `${date.toISOString().slice(0, 19)}Z`;
 }
 
-/** Used both by the HTTP handlers and by the simulated controllers in this process. */
+/**
+ * Creates, reads, updates and deletes objects. The HTTP handlers use this class, and the simulated controllers call
+ * it directly because they run in the same process.
+ */
 export class ObjectApi {
   readonly store: ObjectStore;
   readonly #parts: ObjectApiParts;
@@ -146,7 +149,11 @@ export class ObjectApi {
     return this.#replace(type, current, manifest, options);
   }
 
-  /** A missing Lease with a version or UID is a conflict rather than a 404, because the intended object is gone. */
+  /**
+   * Handles a PUT for an object that doesn't exist. A Lease is created, and any other kind gets a 404. If the Lease
+   * in the request has a resourceVersion or UID, the client meant to update a Lease that has since been deleted, so
+   * the result is a conflict.
+   */
   #updateMissing(type: ResourceType, target: Target, manifest: Manifest, options: WriteOptions): KubeObject {
     const { resourceVersion = '', uid } = manifest.metadata;
     if (type.kind !== 'Lease') throw notFound(type, target.name);

@@ -10,9 +10,9 @@ const strategic = 'application/strategic-merge-patch+json';
 const apply = 'application/apply-patch+yaml';
 
 /**
- * Turns the body of a PATCH into a change of an object, according to its content type. Throws
- * UnsupportedMediaType (custom resources have no strategic merge) and BadRequest. Apply works like a merge
- * patch, because fields have no managers here.
+ * Turns the body of a PATCH into a function that changes an object, according to the content type. Throws
+ * UnsupportedMediaType (custom resources have no strategic merge) and BadRequest. A server-side apply is treated as a
+ * merge patch, because the mock doesn't track which manager owns each field.
  */
 export function readPatch(
   type: ResourceType,

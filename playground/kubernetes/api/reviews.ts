@@ -68,7 +68,7 @@ export function reviews(store: ObjectStore, tokens: Tokens): readonly Review[] {
   ];
 }
 
-/** Omits `authenticated` if it is false, as Go does. */
+/** Builds the status of a TokenReview. Like the real API server, this omits `authenticated` if it is false. */
 function reviewStatus({ authenticated, user, audiences, error }: ReviewedToken): JsonObject {
   if (!authenticated || user === undefined) return { user: {}, error: error ?? 'invalid bearer token' };
   const { username, uid = '', groups } = user;

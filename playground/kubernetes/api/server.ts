@@ -111,7 +111,10 @@ function authenticate(tokens: Tokens, { headers }: Received): Caller {
   return user;
 }
 
-/** Handles an unserved path. Permissions are checked first. Only built-in API groups respond with a Status object. */
+/**
+ * Responds to a path that the mock doesn't serve. A caller without permission for the resource gets a 403. Otherwise
+ * the response is a 404: a Status object in a built-in API group, and plain text anywhere else.
+ */
 function unknownPath({ api }: ApiServer, { method }: Received, url: URL, caller: Caller): Reply {
   const asked = readUnknown(url.pathname);
   if (asked !== undefined) {

@@ -53,7 +53,10 @@ export function conflict(type: ResourceType, name: string, why: string = modifie
   return new StatusError(409, 'Conflict', message, detailsOf(type, name, type.resource));
 }
 
-/** A delete's precondition isn't met. Here the real server names the kind, not the resource. */
+/**
+ * The error for a delete whose precondition isn't met. As on the real API server, the message names the kind
+ * (`Secret`), whereas other conflicts name the resource (`secrets`).
+ */
 export function preconditionFailed(type: ResourceType, name: string, why: string): StatusError {
   const message = `Operation cannot be fulfilled on ${qualifiedKind(type)} "${name}": ${why}`;
   return new StatusError(409, 'Conflict', message, detailsOf(type, name, type.kind));
@@ -69,7 +72,10 @@ export function invalid(type: ResourceType, name: string, errors: readonly Field
   return validationError(`${qualifiedKind(type)} "${name}"`, detailsOf(type, name, type.kind), errors);
 }
 
-/** A PUT lacks the resourceVersion that its kind requires. Here the real server names the resource, not the kind. */
+/**
+ * The error for a PUT without the resourceVersion that its kind requires. As on the real API server, the message
+ * names the resource (`leases`), whereas other validation errors name the kind (`Lease`).
+ */
 export function versionRequired(type: ResourceType, name: string): StatusError {
   const message = 'Invalid value: 0: must be specified for an update';
   const fault: FieldError = { field: 'metadata.resourceVersion', reason: 'FieldValueInvalid', message };

@@ -35,7 +35,10 @@ export function checkShape(type: ResourceType, body: unknown): Manifest {
   return { ...body, kind, apiVersion, metadata };
 }
 
-/** A custom resource must state its kind. For built-in kinds, the URL determines it. */
+/**
+ * Returns the body's kind and apiVersion, and throws BadRequest if they don't match the URL. A custom resource must
+ * state its kind, whereas a built-in kind defaults to the one in the URL.
+ */
 function checkKind(type: ResourceType, body: JsonObject): Pick<Manifest, 'kind' | 'apiVersion'> {
   const expected = groupVersionOf(type);
   const kind = textAt(body, 'kind') ?? (type.custom ? '' : type.kind);

@@ -17,10 +17,16 @@ import { removeIfPresent } from './sync.ts';
 
 export const setRefreshAnnotation = 'argocd.argoproj.io/application-set-refresh';
 
-/** The values of one generated Application, by the expression that a template uses for each. */
+/**
+ * The template parameters for one generated Application. Each key is the expression that a template puts between `{{`
+ * and `}}`, such as `.path.basename`.
+ */
 type Parameters = Readonly<Record<string, unknown>>;
 
-/** Generates a set's Applications when the set is created or changed, and on request. It never polls Git. */
+/**
+ * Generates an ApplicationSet's Applications when it is created, when its spec changes, and when it gets the refresh
+ * annotation. Unlike the real controller, this one never polls Git.
+ */
 export function runApplicationSets(context: ControllerContext, readTree: ReadTree): Controller {
   const { api, faults, timing } = context;
   const queue: WorkQueue = new WorkQueue(4, async (key) => {
@@ -91,7 +97,7 @@ async function parametersOf(generator: JsonObject, readTree: ReadTree): Promise<
     .map(directoryParameters);
 }
 
-/** Here, `*` doesn't match slashes. */
+/** Whether a directory matches a `path` pattern of the Git directory generator, in which `*` doesn't match slashes. */
 function matchesDirectory(pattern: string, path: string): boolean {
   const source = pattern.replaceAll(/\W/g, (character) => (character === '*' ? '[^/]*' : `\\${character}`));
   return new RegExp(`^${source}$`).test(path);
@@ -102,7 +108,10 @@ function directoriesAbove(file: string): readonly string[] {
   return segments.map((_, index) => segments.slice(0, index + 1).join('/'));
 }
 
-/** Includes the expressions of both template syntaxes. */
+/**
+ * Returns the template parameters for a directory that the Git generator found. Each is listed under its name in the
+ * default template syntax (`path.basename`) and in Go template syntax (`.path.basename`).
+ */
 function directoryParameters(path: string): Parameters {
   const basename = posix.basename(path);
   const normalized = basename.toLowerCase().replaceAll(/[^a-z0-9.-]/g, '-');

@@ -12,7 +12,7 @@ export const localServer = 'https://kubernetes.default.svc';
 
 export const refreshAnnotation = 'argocd.argoproj.io/refresh';
 
-/** An Application with this finalizer takes its objects with it when it is deleted. */
+/** When an Application with this finalizer is deleted, Argo CD also deletes the objects that it deployed. */
 export const resourcesFinalizer = 'resources-finalizer.argocd.argoproj.io';
 
 export const argoCdCaller: Caller = {
@@ -72,10 +72,13 @@ const Spec = z.object({
     .prefault({}),
 });
 
-/** An Application's object, with the parts of its spec that the simulation supports. */
+/** A parsed Application: its Kubernetes object, and the parts of its spec that the simulation supports. */
 export interface App extends Omit<z.infer<typeof Spec>, 'source'> {
   readonly object: KubeObject;
-  /** The name in tracking IDs: `name`, or `namespace_name` outside the Argo CD namespace. */
+  /**
+   * The Application's name as it appears in the `argocd.argoproj.io/tracking-id` annotation of its objects: `name`,
+   * or `namespace_name` for an Application outside the Argo CD namespace.
+   */
   readonly instance: string;
   readonly hasMultipleSources: boolean;
 }
@@ -99,7 +102,10 @@ export function instanceOf({ metadata: { namespace, name } }: KubeObject): strin
   return namespace === argoCdNamespace ? name : `${namespace}_${name}`;
 }
 
-/** The status fields for the revisions and the sources. Their names are plural if the spec has `sources`. */
+/**
+ * Returns the fields with which an Application's status records revisions and sources. Argo CD calls them `revisions`
+ * and `sources` if the spec has `sources`, and otherwise `revision` and `source`.
+ */
 export function sourceFields(
   { object, hasMultipleSources }: App,
   revisions: readonly string[],

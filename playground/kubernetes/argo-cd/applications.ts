@@ -22,16 +22,21 @@ import { reportComparison, reportComparisonError, reportInvalidSpec } from './re
 import { type Rendered, renderApp } from './render.ts';
 import { removeIfPresent } from './sync.ts';
 
-/** What the controller keeps in memory about an Application. */
+/**
+ * The controller's cache for one Application. `target` holds the manifests rendered from Git, or the rendering error.
+ */
 interface Memory {
   /** The spec that `target` was rendered for. */
   spec: unknown;
   target: Rendered | Error;
-  /** The target of the running sync. It stays the same through all retries, even if Git changes. */
+  /** The manifests that the running sync applies. They stay the same through all retries, even if Git changes. */
   syncing?: Rendered | Error | undefined;
 }
 
-/** Compares an Application when it or one of its objects changes, and runs its syncs. */
+/**
+ * Starts the controller. It compares an Application's manifests with the cluster whenever the Application or one of
+ * its deployed objects changes, and it runs the Application's syncs.
+ */
 export function runApplications(context: ControllerContext, readTree: ReadTree): Controller {
   const { api, faults, timing } = context;
   const memories = new Map<string, Memory>();
@@ -102,7 +107,7 @@ export function runApplications(context: ControllerContext, readTree: ReadTree):
     if (object['operation'] !== undefined && previous?.['operation'] === undefined) syncs.add(key);
     const isRequested = object.metadata.annotations?.[refreshAnnotation] !== undefined;
     const isChanged = object.metadata.generation !== previous?.metadata.generation;
-    // `object.status` is missing if a test has replaced the whole Application.
+    // Also refresh an Application without a status. That happens if a test has replaced the whole Application.
     if (isRequested || isChanged || object.status === undefined) refreshes.add(key);
   }
 

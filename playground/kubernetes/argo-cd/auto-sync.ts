@@ -11,7 +11,10 @@ interface Decision {
   readonly error?: string;
 }
 
-/** Argo CD syncs each revision once. It repeats a sync only to self-heal, and never repeats one that failed. */
+/**
+ * Decides whether to start an automated sync. Like Argo CD, this syncs each revision once. It syncs the same revision
+ * again only if `selfHeal` is on, and never if the last sync of that revision failed.
+ */
 export function decideAutoSync(
   app: App,
   revisions: readonly string[],
@@ -32,7 +35,11 @@ export function decideAutoSync(
   return { operation: { initiatedBy: { automated: true }, retry, sync: { prune, ...target } } };
 }
 
-/** Returns a decision if the last sync had the same target and must not be repeated. */
+/**
+ * Checks whether the last sync already had these revisions and sources. If so, returns the decision not to sync
+ * again, with an error if that sync failed. Returns undefined if a sync may start: the target is new, or its sync
+ * succeeded and `selfHeal` is on.
+ */
 function decideRepeat(app: App, target: JsonObject, listed: string, selfHeal: boolean): Decision | undefined {
   const last = app.object.status?.['operationState'];
   const isSame = Object.entries(target).every(([field, value]) =>

@@ -1,4 +1,7 @@
-/** Applies a manifest as `kubectl apply` does, which keeps every field that no manifest has ever set. */
+/**
+ * Applies a manifest as client-side `kubectl apply` does. Fields of the live object that neither this manifest nor
+ * the previously applied one contains are left unchanged.
+ */
 
 import type { Json, JsonObject, KubeObject, Manifest } from '../api/kube-object.ts';
 import { isObject, objectsAt, valueAt } from '../api/kube-object.ts';
@@ -23,7 +26,10 @@ export function afterApply(live: KubeObject, manifest: Manifest): Manifest {
 
 type MergeKeys = typeof mergeKeys;
 
-/** Turns a manifest into a patch that also deletes whatever only the last applied manifest has. */
+/**
+ * Turns a manifest into a patch. The patch also deletes the fields that were in the previously applied manifest
+ * (`last`) but are missing from the new one.
+ */
 function withDeletions(next: JsonObject, last: unknown, keys: MergeKeys): JsonObject {
   const removed = Object.keys(isObject(last) ? last : {}).map((field) => [field, null] as const);
   const kept = Object.entries(next).map(([field, value]): readonly [string, Json] => {

@@ -22,8 +22,9 @@ export interface Resource {
 }
 
 /**
- * Returns the name of the Application that tracks an object. An annotation that names another object was copied, for
- * example from an ExternalSecret to its Secret, and is ignored.
+ * Returns the name of the Application that manages an object, according to the object's tracking ID annotation. A
+ * tracking ID also names the object that it was written for. If that is a different object, the annotation was
+ * copied, for example from an ExternalSecret to its Secret, and the result is undefined.
  */
 export function trackerOf(object: KubeObject): string | undefined {
   const { namespace, name, annotations } = object.metadata;
@@ -59,11 +60,13 @@ function compareObject(api: ObjectApi, desired: Manifest): Resource {
   if (live === undefined) return { ...resource, isSynced: false };
   try {
     const options = { caller: argoCdCaller, dryRun: true };
-    // The API returns the stored object itself if a write changes nothing.
+    // Apply the manifest as a dry run. If that changes nothing, `patch` returns the stored object itself, so
+    // comparing by identity tells whether the object is in sync.
     const predicted = api.patch(type, { namespace, name }, () => afterApply(live, desired), options);
     return { ...resource, live, isSynced: predicted === live };
   } catch {
-    // The sync reports why the manifest is invalid.
+    // Treat an invalid manifest as out of sync. The error isn't lost, because a sync runs into it again and reports
+    // it.
     return { ...resource, live, isSynced: false };
   }
 }
@@ -77,7 +80,9 @@ function prepare({ destination, instance }: App, manifest: Manifest): Manifest {
   return { ...withEncodedData(manifest), metadata: { ...metadata, ...place, annotations } };
 }
 
-/** The mock API server doesn't convert a Secret's `stringData`. */
+/**
+ * Moves a Secret's `stringData` into `data` as base64. A real API server would do that itself, but the mock doesn't.
+ */
 function withEncodedData(manifest: Manifest): Manifest {
   if (manifest.kind !== 'Secret') return manifest;
   const { stringData: _, ...rest } = manifest;

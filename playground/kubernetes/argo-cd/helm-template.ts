@@ -2,7 +2,7 @@
 
 import { valueAt } from '../api/kube-object.ts';
 
-/** Matches an action. A string literal inside it may contain braces. */
+/** Matches a template action, `{{ … }}`. A string literal inside the action may contain braces. */
 const action = /(\s*)\{\{(-\s)?((?:\/\*[\s\S]*?\*\/|`[^`]*`|"(?:[^"\\]|\\.)*"|[^`"])*?)(?:\s-\}\}\s*|\}\})/g;
 
 const word = /`[^`]*`|"(?:[^"\\]|\\.)*"|\||[^\s|]+/g;
@@ -49,7 +49,10 @@ function evaluate(pipeline: string, root: object): unknown {
   return value;
 }
 
-/** Like Helm, this turns an unknown field into nothing. That is what happens to an unescaped `{{ .KEY }}`. */
+/**
+ * Evaluates a literal or a field such as `.Values.name`. As in Helm, an unknown field renders as empty text. So if a
+ * chart doesn't escape a `{{ .KEY }}` that is meant for an ExternalSecret's template, that placeholder disappears.
+ */
 function operand(text: string, root: object): unknown {
   if (text.startsWith('`')) return text.slice(1, -1);
   if (/^(?:"|\d+$)/.test(text)) return JSON.parse(text);

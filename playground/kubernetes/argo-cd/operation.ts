@@ -10,8 +10,9 @@ import type { Rendered } from './render.ts';
 import { attemptSync, type SyncAttempt } from './sync.ts';
 
 /**
- * Makes one attempt. Returns the milliseconds until the next one, or undefined if the operation has ended. As in Argo
- * CD, `status.resources` stays out of date until the next comparison.
+ * Makes one attempt at the requested sync. Returns the milliseconds until the retry, or undefined if the sync has
+ * succeeded or has no retries left. As in Argo CD, a sync doesn't update `status.resources`. That only happens the
+ * next time the Application is compared with the cluster.
  */
 export function runOperation(
   context: ControllerContext,

@@ -9,7 +9,11 @@ import { decideAutoSync } from './auto-sync.ts';
 import { compareApp, type Resource } from './compare.ts';
 import type { Rendered } from './render.ts';
 
-/** The revision in the status changes here, before anything has been applied. */
+/**
+ * Compares the rendered manifests with the cluster, starts an automated sync if one is due, and writes the result to
+ * the Application's status. `status.sync.revision` shows the new commit from this point on, before anything from that
+ * commit has been applied.
+ */
 export function reportComparison(context: ControllerContext, app: App, rendered: Rendered): void {
   const { api, now } = context;
   const { revisions, sourceTypes, manifests } = rendered;
@@ -29,7 +33,11 @@ export function reportComparison(context: ControllerContext, app: App, rendered:
   });
 }
 
-/** Without manifests, every live object appears to need pruning, and the revision is not a commit. */
+/**
+ * Writes the status of an Application whose manifests couldn't be rendered. With no manifests to compare against,
+ * every deployed object is marked `requiresPruning`. The reported revision is the spec's `targetRevision`, such as
+ * `main`, instead of a commit hash.
+ */
 export function reportComparisonError(context: ControllerContext, app: App, reason: string): void {
   const { api, now } = context;
   const message = `Failed to load target state: failed to generate manifest: ${reason}`;
@@ -64,7 +72,10 @@ function entryOf({ id, desired }: Resource, status: string): JsonObject {
   return { ...id, status, ...(desired === undefined ? { requiresPruning: true } : {}) };
 }
 
-/** An unchanged condition keeps its transition time. */
+/**
+ * Builds a status condition. If the Application already has one with the same type and message, returns that one, so
+ * that its `lastTransitionTime` is kept.
+ */
 function conditionOf(
   { now }: ControllerContext,
   object: KubeObject,

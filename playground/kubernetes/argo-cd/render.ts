@@ -32,7 +32,10 @@ export async function checkOut(readTree: ReadTree, url: string, revision: string
   return tree;
 }
 
-/** Fetches and renders all sources. A chart from a Helm repository has no objects here. Throws if a source fails. */
+/**
+ * Fetches and renders all of an Application's sources. A chart from a Helm repository yields no manifests, because
+ * the simulation doesn't download charts. Throws if a source can't be fetched or rendered.
+ */
 export async function renderApp(app: App, readTree: ReadTree): Promise<Rendered> {
   const checkouts = await Promise.all(
     app.sources.map(async (source): Promise<Checkout> => {
@@ -109,7 +112,10 @@ function renderChart(app: App, checkout: Checkout, all: readonly Checkout[]): re
     .flatMap(([, text]) => readYaml(renderHelmTemplate(text, root)).filter(isNamedManifest));
 }
 
-/** Reads a path that is relative to the chart, or that starts with `/` or with another source's `$ref/`. */
+/**
+ * Reads an entry of `helm.valueFiles`. The path is relative to the chart's directory, or to the repository root if it
+ * starts with `/`. A path that starts with `$name/` is read from the source whose `ref` is `name`.
+ */
 function readValueFile(path: string, chart: Checkout, all: readonly Checkout[]): string {
   const [, ref, rest = path] = /^\$([\w-]+)(\/.*)$/.exec(path) ?? [];
   const from = ref === undefined ? chart : all.find(({ source }) => source.ref === ref);

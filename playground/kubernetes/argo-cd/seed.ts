@@ -14,7 +14,10 @@ type Files = Readonly<Record<string, string>>;
 
 const automated = { automated: { prune: true, selfHeal: true } };
 
-/** The apps that differ from the rest, so that each case can be tried. */
+/**
+ * The apps that don't use Kustomize or don't have fully automated sync. They let a playground user try the bot with a
+ * plain directory, a Helm chart, manual sync and manual pruning.
+ */
 const exceptions: Readonly<
   Record<string, { readonly tool?: 'directory' | 'helm'; readonly syncPolicy?: JsonObject }>
 > = {
@@ -72,7 +75,10 @@ function objectsByApp(): ReadonlyMap<string, readonly Manifest[]> {
   );
 }
 
-/** The directory of each app, under `apps/`. Without Argo CD, someone applies these by hand. */
+/**
+ * Returns the files of every app's directory under `apps/`. The homelab variant that has neither Argo CD nor Flux
+ * uses the same files, as if someone applied them by hand.
+ */
 export function appDirectories(): Files {
   const files = [...objectsByApp()].flatMap(([app, objects]) =>
     Object.entries(filesOfApp(app, objects)).map(([file, text]) => [`apps/${app}/${file}`, text]),

@@ -77,7 +77,7 @@ function pruneObject(api: ObjectApi, live: KubeObject, prune: boolean): Result {
   return { status: 'Pruned', message: 'pruned' };
 }
 
-/** The garbage collector may have removed the object together with its owner. */
+/** Deletes an object unless it is already gone. The garbage collector may have deleted it together with its owner. */
 export function removeIfPresent(api: ObjectApi, { kind, metadata }: KubeObject): void {
   if (api.store.get(kind, metadata.namespace, metadata.name) === undefined) return;
   api.remove(typeOfKind(kind), metadata, {}, options);

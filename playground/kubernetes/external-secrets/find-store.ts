@@ -12,7 +12,11 @@ export interface StoreRef {
   readonly name?: string | undefined;
 }
 
-/** The referenced store, if External Secrets would use it: it must exist and be Ready (the flood gate). */
+/**
+ * Returns the Vault settings of the referenced store. Throws ProviderError if External Secrets wouldn't use the
+ * store: it doesn't exist, doesn't allow this namespace, or isn't Ready (External Secrets calls this last check the
+ * flood gate).
+ */
 export function findStore(store: ObjectStore, ref: StoreRef, namespace: string): VaultStore {
   if (ref.kind === 'VaultDynamicSecret') return findGenerator(store, ref, namespace);
   const kind = ref.kind === 'ClusterSecretStore' ? 'ClusterSecretStore' : 'SecretStore';

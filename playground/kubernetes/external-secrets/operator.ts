@@ -30,8 +30,8 @@ const workers = 4;
 const maxBackoffMs = 7 * 60_000;
 
 /**
- * Reconciles ExternalSecrets when they or their Secrets change, and when a refresh is due. Calls `sealed` after a
- * reconcile during which Vault is sealed.
+ * Reconciles ExternalSecrets when they or their Secrets change, and when a refresh is due. If Vault is sealed at the
+ * end of a reconcile, calls the `sealed` callback.
  */
 function runExternalSecrets(context: OperatorContext, sealed: () => void): Controller {
   const { api, vault, timing, random, faults } = context;
@@ -107,7 +107,7 @@ function reconcilerOf({ api, events, now, vault, faults }: OperatorContext): Rec
 class Targets {
   readonly #writers = new Map<string, Set<string>>();
 
-  /** Records which Secret an ExternalSecret writes, and returns its key. */
+  /** Records which Secret an ExternalSecret writes, and returns the ExternalSecret's `namespace/name`. */
   note(object: KubeObject): string {
     const { namespace, name } = object.metadata;
     const key = keyOf(namespace, name);

@@ -32,7 +32,10 @@ export class VaultReader {
     return asText(found);
   }
 
-  /** Supports the dots and the trailing `*` of a GJSON path. The `openBao` provider takes only plain names. */
+  /**
+   * Looks up a `property` that is a GJSON path, supporting only dots and a trailing `*`. Returns undefined for the
+   * `openBao` provider, which accepts only plain property names.
+   */
   #select(data: Readonly<Record<string, unknown>>, property: string): unknown {
     if (this.#store.isOpenBao) return undefined;
     if (!property.endsWith('*')) return valueAt(data, ...property.split('.'));
@@ -147,7 +150,10 @@ export function asText(value: unknown): string {
 
 /** Reading from the provider failed. The message is what External Secrets puts into its Event. */
 export class ProviderError extends Error {
-  /** The secret doesn't exist at all, and deletionPolicy decides what that means. */
+  /**
+   * Whether the error is that the secret doesn't exist in Vault. In that case, the ExternalSecret's `deletionPolicy`
+   * decides whether the sync fails.
+   */
   readonly absent: boolean;
 
   constructor(message: string, absent = false) {

@@ -30,7 +30,10 @@ export interface Reconciler {
 /** When to reconcile a key next: never, after a delay, immediately, or with backoff. */
 export type Requeue = 'nothing' | { readonly afterMs: number } | 'again' | 'backoff';
 
-/** A reconcile in progress, with the object as it was at the start. A later change to the object causes a conflict. */
+/**
+ * A reconcile in progress, with the ExternalSecret as it was at the start. If the ExternalSecret changes in the
+ * meantime, the status write at the end of the reconcile fails with a conflict.
+ */
 export interface StartedReconcile {
   readonly source: KubeObject;
   readonly spec: ExternalSecretSpec;

@@ -38,9 +38,9 @@ export function runStores(context: OperatorContext): Controller & { recheckSoon(
   );
   return {
     /**
-     * Schedules an early check of the stores that are Ready. Otherwise a playground user would have to wait for the
-     * next regular check to see the effect of a seal. Recovery after an unseal isn't sped up, because users should
-     * learn about that delay.
+     * Schedules an early check of the stores that are Ready. Otherwise a playground user who seals Vault would have
+     * to wait up to five minutes to see the stores fail. Failed stores are deliberately not checked early, so that
+     * users see that recovery after an unseal takes until the next regular check, as it does in a real cluster.
      */
     recheckSoon() {
       const readyStores = all().filter((store) => readyCondition(store)?.['status'] === 'True');

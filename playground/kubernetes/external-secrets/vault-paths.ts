@@ -3,8 +3,8 @@
 import { posix } from 'node:path';
 
 /**
- * The path below /v1/ that External Secrets reads for a key, with KV version 2: `buildPath` of its Vault
- * provider, then cleaned like Vault's client does.
+ * Returns the Vault API path, without `/v1/`, that External Secrets reads for a remote key on a KV v2 mount. This
+ * mirrors `buildPath` in its Vault provider, followed by the path normalization of Vault's Go client.
  */
 export function buildPath(storePath: string | undefined, key: string): string {
   return clean(storePath === undefined ? withoutStorePath(key) : withStorePath(storePath, key));

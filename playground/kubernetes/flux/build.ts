@@ -125,7 +125,10 @@ export function isNamedManifest(value: unknown): value is Manifest {
   );
 }
 
-/** Overrides the namespace in the file, as kustomize does. Namespaces themselves have none. */
+/**
+ * Sets a manifest's namespace, replacing any that it already has, as kustomize does. Namespace objects stay
+ * unchanged.
+ */
 export function inNamespace(manifest: Manifest, namespace: string): Manifest {
   return manifest.kind === 'Namespace'
     ? manifest

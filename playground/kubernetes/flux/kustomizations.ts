@@ -26,7 +26,10 @@ interface Outcome {
 /** Applies Kustomizations when they change, on request, and when their source has a new revision. */
 export function runKustomizations(context: ControllerContext, sources: () => Sources): Kustomizations {
   const { api, timing, now } = context;
-  /** The last applied manifests, by object id, to find the fields that have since disappeared. */
+  /**
+   * The last applied manifest of each object, by inventory ID. The next apply uses it to find the fields that have
+   * been removed from Git, so that it can remove them from the live object.
+   */
   const applied = new Map<string, Manifest>();
 
   function reconcile(object: KubeObject): Outcome {
@@ -104,7 +107,8 @@ export function runKustomizations(context: ControllerContext, sources: () => Sou
       return;
     }
     const { ready, status } = reconcile(object);
-    // Flux sets Ready to Unknown during a reconcile, so the condition always gets a new transition time.
+    // Always give Ready a new transition time, even if its status is the same as before. The real Flux has that
+    // effect, because it sets Ready to Unknown during each reconcile.
     const conditions = [
       { type: 'Ready', ...ready, lastTransitionTime: time },
       ...(ready.status === 'False' ? [{ ...retrying, lastTransitionTime: time }] : []),

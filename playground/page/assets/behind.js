@@ -56,7 +56,7 @@ function patch(container, items, dataOf, draw) {
   if (changed?.tagName === 'LI') scrollWithin(container, changed);
 }
 
-/** Only the panel's own list scrolls, so that the rest of the page stays in place. */
+/** Scrolls a row into view. This scrolls only the panel's own list, so that the rest of the page stays in place. */
 function scrollWithin(list, row) {
   const above = row.offsetTop - list.offsetTop;
   if (above < list.scrollTop || above + row.offsetHeight > list.scrollTop + list.clientHeight) {

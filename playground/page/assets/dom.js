@@ -25,7 +25,7 @@ export function byId(id) {
   return document.getElementById(id);
 }
 
-/** The time on the reader's clock, such as `14:02`. */
+/** Formats a time in the browser's locale and time zone, such as `14:02`. */
 export function clockTime(date) {
   return date.toLocaleTimeString([], { hour: '2-digit', minute: '2-digit' });
 }

@@ -28,7 +28,10 @@ function quoted(line) {
   return quote ? [h('blockquote', {}, ...inline(quote[1]))] : inline(line);
 }
 
-/** Bold text may contain code, mentions and links. Numbers replace these while styles are parsed. */
+/**
+ * Renders one line. Bold or italic text may contain code, mentions and links, so those are replaced with numbered
+ * placeholders while the styles are parsed, and are put back afterwards.
+ */
 function inline(line) {
   const held = [];
   const text = line
@@ -97,7 +100,7 @@ const dateForms = {
   time_secs: { hour: '2-digit', minute: '2-digit', second: '2-digit' },
 };
 
-/** `<!date^seconds^{date_short} at {time}|fallback>`, in the reader's own time zone. */
+/** Renders Slack's date syntax, `<!date^seconds^{date_short} at {time}|fallback>`, in the browser's time zone. */
 function dateToken(target, fallback) {
   const [, seconds, form = '{date} {time}'] = target.split('^');
   const date = new Date(Number(seconds) * 1000);

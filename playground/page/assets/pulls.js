@@ -11,14 +11,18 @@ let accounts = [];
 let opened;
 /** The Git host account that performs actions. It stays selected when another pull request is opened. */
 let login = '';
-/** The link that was just clicked. A message can link to a pull request before the list includes it. */
+/**
+ * The URL of a clicked link that matches no known pull request yet. A message can link to a pull request before the
+ * list includes it, so `drawPulls` opens the pull request once it arrives.
+ */
 let awaitedUrl;
 
 export function startPulls() {
   byId('pull').addEventListener('keydown', (event) => {
     if (event.key === 'Escape') leave();
   });
-  // A link to the host opens its page here, because the repository doesn't exist anywhere else.
+  // Open links to pull requests in the side panel. Their URLs look real, but the repository only exists in the
+  // playground.
   document.addEventListener('click', (event) => {
     const link = event.target.closest?.('a[data-url]');
     if (!link) return;
@@ -46,7 +50,10 @@ export function drawPulls(shown) {
   else if (opened !== undefined) drawOpened();
 }
 
-/** Redraws a container if its data has changed. Keeps the focus, or moves it to the title if it is lost. */
+/**
+ * Redraws a container if its data has changed. If an element inside had the keyboard focus, the focus moves to its
+ * replacement, or to the pull request's title if there is none.
+ */
 function replace(container, data, draw) {
   const text = JSON.stringify(data);
   if (container.dataset.text === text) return;
@@ -66,7 +73,8 @@ const ended = { merged: ['merged', 'good'], closed: ['closed', 'quiet'] };
 
 function badgeOf({ state, statuses }) {
   if (ended[state]) return ended[state];
-  // Use the bot's statuses to tell whether it is approved, because a review could come from the requester.
+  // Use the status checks that the bot sets to tell whether the pull request is approved. An approving review isn't
+  // enough, because it could come from the user who requested the change.
   const approved = statuses.length > 0 && statuses.every((each) => each.state === 'success');
   return approved ? ['approved', 'good'] : ['waiting', 'warn'];
 }
@@ -137,7 +145,8 @@ function drawOpened() {
   ]);
   replace(byId('pull-facts'), [pull.head, badgeOf(pull), pull.mergedBy], () => drawFacts(pull));
   replace(byId('pull-checks'), [pull.statuses, pull.reviews], () => drawChecks(pull));
-  // Don't redraw when the login changes, because a button that is replaced during a click loses the click.
+  // Leave the selected account (`login`) out of the data, so that changing it doesn't redraw the buttons. A button
+  // that is replaced during a click loses the click.
   replace(byId('pull-acts'), [pull.state, accounts], () => drawActs(pull));
   replace(byId('pull-files'), pull.files, () => pull.files.map(drawFile));
   replace(byId('pull-body'), pull.body, () => markdown(pull.body));

@@ -204,7 +204,7 @@ describe('submitting the form', () => {
     const path = url.slice(publicUrl.length);
     const response = await send(path, both);
     expect(response.status).toBe(503);
-    expect(await response.text()).toContain('A different version of Chatelaine created the link');
+    expect(await response.text()).toContain('This link was created by a different version of Chatelaine');
     expect((await fetch(at(path))).status).toBe(200);
   });
 

@@ -20,7 +20,7 @@ import { confirmationRecords } from '../recovery/confirmations.ts';
 import type { OldLease, OldRecord } from './old-leases.ts';
 import { isOldFormat, oldFreezesAnnotation } from './old-leases.ts';
 
-/** A record in the current format, exactly as it was shown. */
+/** An old record that was converted to the current format and can be signed. It is exactly what the admin was shown. */
 export type Signable =
   | { readonly kind: 'freeze'; readonly freeze: Freeze }
   | { readonly kind: 'confirmation'; readonly confirmation: Confirmation }
@@ -30,7 +30,10 @@ export type Signable =
 export interface Decision {
   readonly old: OldLease;
   readonly sign: readonly Signable[];
-  /** Records to leave as they are. Each has its own annotation. The rest of the Lease is deleted. */
+  /**
+   * The records that the admin skipped. Each is stored in its own annotation of the Lease, which stays. The Lease's
+   * other records are removed from it.
+   */
   readonly skipped: readonly OldRecord[];
 }
 
@@ -58,10 +61,11 @@ async function removeOld({ leases }: RecordStore, { old, skipped }: Decision, ca
     await leases.replace(without(old.lease, ...answered.map(({ annotation }) => annotation)), call);
     return;
   }
-  // Locks go first: once the journal is gone, a later run can't tell that they are old.
+  // Delete the operation's locks before its journal. Old locks are found through their journal, so if the journal
+  // went first and the run were interrupted, a later run couldn't find them.
   for (const lock of old.locks) {
     await leases.remove(lock, call).catch((error: unknown) => {
-      // A new operation has taken over the lock.
+      // Ignore a conflict: it means that a new operation has taken over the lock.
       if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     });
   }
@@ -73,7 +77,10 @@ function without(lease: Lease, ...keys: readonly (string | undefined)[]): Lease 
   return { ...lease, annotations: Object.fromEntries(kept) };
 }
 
-/** If a scope has both a signed and an old freeze, the signed one stays. */
+/**
+ * Adds the chosen old freezes to the signed record of freezes. If a scope already has a signed freeze, that one is
+ * kept.
+ */
 async function signFreezes(store: RecordStore, { old, sign }: Decision, call: Call): Promise<void> {
   let state: FreezeState = old.hasSignedFreezes
     ? store.decode(freezeRecord, old.lease)
@@ -104,7 +111,7 @@ async function signProposal(
   if (saved === undefined) throw changedMeanwhile(lease.name);
 }
 
-/** If the same person has confirmed the item since, the newer confirmation stays. */
+/** Saves an old confirmation as a signed record, unless the same person has confirmed the same item since. */
 async function signConfirmation(store: RecordStore, confirmation: Confirmation, call: Call): Promise<void> {
   const records = store.of(confirmationRecords);
   const existing = await records.get(call, confirmationRecords.id?.(confirmation));

@@ -34,7 +34,10 @@ export type ProposalConversion =
   | { readonly converted: ProposalRecord; readonly state?: Proposal['state'] }
   | { readonly problem: string };
 
-/** Changes nothing. A Git host that can't be read is a problem, not an exception. */
+/**
+ * Returns the converted record, or the reason why it can't be signed. Changes nothing. If the Git host can't be read,
+ * that is returned as the `problem` instead of being thrown.
+ */
 export async function convertProposal(
   old: OldProposal,
   { git, mount, clock }: ProposalSources,
@@ -59,7 +62,8 @@ export async function convertProposal(
       ...(old.story.change === 'edit' && {
         edit: { base, url: `${url}/compare/${base}...${old.branch}?expand=1` },
       }),
-      // The old date may have passed during the upgrade, and the bot would close the pull request at once.
+      // Set a new expiry date. The old one may have passed during the upgrade, and the bot would then close the pull
+      // request at once.
       expiresAt: new Date(clock.now() + git.settings.expiryDays * dayMs).toISOString(),
     };
     return { converted, state: pull?.state };
@@ -134,7 +138,11 @@ function commonFields(old: OldProposal): Omit<ProposalRecord, 'progress' | 'expi
   };
 }
 
-/** The old release wrote a new secret's values before it opened the pull request. They must not be generated again. */
+/**
+ * Returns the keys whose values the bot still has to write after approval, which is only the case when keys are
+ * added. For a new secret, the old release wrote the values before it opened the pull request, so they must not be
+ * generated again.
+ */
 function sourcesOf({ story, makings }: OldProposal): ProposalRecord['sources'] {
   return story.change === 'add' ? makings : [];
 }

@@ -54,7 +54,10 @@ function summariseProposal({ story, branch, actor }: OldProposal): string {
   return `${subject} to ${verb} ${story.target}, requested by ${describeActor(actor)}`;
 }
 
-/** The fields that the summary leaves out, and what each answer means. Proposals have `describeConvertedProposal`. */
+/**
+ * Returns the lines to show under a record's summary: its remaining fields, and what signing or deleting it does. The
+ * fields of a proposal are listed by `describeConvertedProposal` instead.
+ */
 export function describeDetails(
   record: OldContent,
   { lease, hasSignedFreezes }: OldLease,

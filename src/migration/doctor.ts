@@ -9,7 +9,7 @@ import { type DoctorCheck, type Finding, findingsFor } from '../ports/doctor.ts'
 import { summarise, targetOf } from './describe.ts';
 import { findOldLeases, type OldContent, type OldLease } from './old-leases.ts';
 
-/** Threat: many forged records that push the other findings out of a Slack message. */
+/** The most old records to list. Threat: many forged records push the other findings out of a Slack message. */
 const maxShown = 12;
 
 const findings = findingsFor('Kubernetes');
@@ -22,7 +22,8 @@ export function createOldRecordDoctorCheck(
     area: 'Kubernetes',
     async inspect(call) {
       const { actor } = call;
-      // `chatelaine doctor` has no actor, and runs with credentials that can read the Leases anyway.
+      // Without an actor, show every record. That is the case for `chatelaine doctor`, whose credentials can read the
+      // Leases anyway.
       const maySee = (record: OldContent): boolean =>
         actor === undefined || permissions.allows(actor, 'read', scopeOf(record));
       try {
@@ -61,7 +62,11 @@ function report(all: readonly OldLease[], maySee: (record: OldContent) => boolea
   ];
 }
 
-/** Freezes and confirmations have no scope: `/vault status` and `/vault readiness` show them to every reader. */
+/**
+ * Returns the namespace and Vault path for which a user needs the `read` permission to see a record. Freezes and
+ * confirmations have neither, because `/vault status` and `/vault readiness` show them to everyone with that
+ * permission.
+ */
 function scopeOf(record: OldContent): Scope {
   if (record.kind === 'proposal') return scopeFor(record.proposal.story.target, record.proposal.path);
   if (record.kind === 'deleted-path') return scopeFor(record.deletedPath.target, record.deletedPath.path);

@@ -22,7 +22,7 @@ export interface MigrateOptions extends ProposalSources {
   readonly input: NodeJS.ReadableStream;
   readonly write: (text: string) => void;
   readonly isDryRun: boolean;
-  /** Throws unless the bot will accept what `store` signs. */
+  /** Throws unless `store` signs with the running bot's own key. */
   readonly assertKey: (call: Call) => Promise<void>;
 }
 

@@ -59,7 +59,10 @@ export const OldFreezes = z.object({
     .max(maxFreezes),
 });
 
-/** A note that looks like a secret is dropped, because it would be shown to everyone who can read. */
+/**
+ * An old confirmation of a restore prerequisite. A note that looks like a secret is dropped, because it would be
+ * shown to everyone with the `read` permission.
+ */
 export const OldAttestation = z
   .object({ item: z.enum(confirmable), by: OldActor, at: Time, note: text(200).optional() })
   .transform(({ note, ...rest }) =>
@@ -90,7 +93,10 @@ const OldValueSource = z.discriminatedUnion('by', [
   z.object({ by: z.literal('person'), name: PropertyName }),
 ]);
 
-/** Leaves out the stored approval and merge: the bot reads both from the Git host again. */
+/**
+ * An old record of a proposed change. The schema drops the stored approval and merge, because the bot reads both from
+ * the Git host again.
+ */
 export const OldProposal = z.object({
   id: z.string().regex(/^[0-9a-f]{8,32}$/),
   requestId: RequestId,
@@ -138,7 +144,10 @@ export const OldRetiredPath = z
   })
   .transform(({ place, ...rest }) => ({ ...rest, replyTo: place }));
 
-/** The journal fields needed to describe the operation. A journal is never signed. */
+/**
+ * The fields of an old operation's journal that are needed to describe the operation. The migration never signs a
+ * journal: the admin can only delete or skip it.
+ */
 export const OldJournal = z.object({
   kind: text(40),
   actor: OldActor,

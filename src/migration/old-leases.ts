@@ -25,9 +25,12 @@ export type OldRecord = OldContent & { readonly annotation?: string };
 
 export interface OldLease {
   readonly lease: Lease;
-  /** Empty for bookkeeping, which holds nothing that a user stored. */
+  /**
+   * The records to review. Empty if the Lease holds only the old bot's internal state ("bookkeeping"), such as
+   * finished operations or alert state.
+   */
   readonly records: readonly OldRecord[];
-  /** The locks that a journal's operation holds. */
+  /** If the Lease is an operation's journal, the lock Leases that the operation holds. */
   readonly locks: readonly Lease[];
   /** Whether the Lease also holds signed freezes, which must be kept. */
   readonly hasSignedFreezes: boolean;
@@ -63,7 +66,10 @@ const readers: ReadonlyMap<string, Reader> = new Map([
   ['freeze-told', bookkeeping],
 ]);
 
-/** Throws the API server's errors. */
+/**
+ * Returns the Leases that have unsigned content from the old release, with their parsed records. Throws the API
+ * server's errors.
+ */
 export async function findOldLeases(store: RecordStore, call: Call): Promise<readonly OldLease[]> {
   const all = await store.listAll(call);
   const now = Date.parse(store.timestamp());
@@ -85,12 +91,18 @@ export async function findForeignLeases(store: RecordStore, call: Call): Promise
   return all.filter((lease) => !store.isSigned(lease) && !isOld(lease)).map(({ name }) => name);
 }
 
-/** A Lease with a signature or a record annotation belongs to a later release, even if this one can't read it. */
+/**
+ * Whether a Lease is in the old, unsigned format. One with a signature or a record annotation was written by a later
+ * release, even if this release can't read it.
+ */
 export function isOldFormat({ annotations }: Lease): boolean {
   return annotations[signatureAnnotation] === undefined && annotations[recordAnnotation] === undefined;
 }
 
-/** Both releases use the same Lease for freezes, so the old annotation can survive next to a signed record. */
+/**
+ * Whether a Lease holds both old, unsigned freezes and a valid signed record of freezes. That can happen because both
+ * releases use the same Lease for freezes, each with its own annotation.
+ */
 function isSignedOverOldFreezes(store: RecordStore, lease: Lease): boolean {
   return (
     lease.annotations[oldFreezesAnnotation] !== undefined &&
@@ -114,7 +126,7 @@ function readFreezes(lease: Lease): readonly OldRecord[] {
   return state.freezes.map((freeze) => ({ kind: 'freeze', freeze }));
 }
 
-/** Allows for clocks that differ. */
+/** How far in the future a confirmation may be dated, to allow for clocks that differ. */
 const maxSkewMs = 10 * 60_000;
 
 function readAttestations(lease: Lease, now: number): readonly OldRecord[] {

@@ -15,7 +15,10 @@ export interface Reviewer {
   choose(choices: readonly Choice[]): Promise<Choice>;
 }
 
-/** Returns no decision for a Lease that stays as it is. Throws what the reviewer throws. */
+/**
+ * Asks the reviewer about every old record, and returns a decision for each Lease that has to change. Errors from the
+ * reviewer are passed on.
+ */
 export async function reviewOldLeases(
   all: readonly OldLease[],
   reviewer: Reviewer,
@@ -28,7 +31,8 @@ export async function reviewOldLeases(
     if (decision !== undefined) decisions.push(decision);
   }
   const bookkeeping = all.filter(({ records }) => records.length === 0);
-  // Bookkeeping is applied first, because it includes the finished journals of proposals.
+  // Put the deletion of the old bot's internal state first. It includes the finished journals of proposals, and a
+  // proposal can't be signed while its old journal exists.
   return [...(await reviewBookkeeping(bookkeeping, reviewer)), ...decisions];
 }
 
@@ -48,7 +52,9 @@ async function reviewLease(
     if (choice === 'sign' && signable !== undefined) sign.push(signable);
     if (choice === 'skip') skipped.push(record);
   }
-  // All freezes share one annotation. Signing only some would silently end the skipped ones.
+  // Leave the Lease unchanged if all its records were skipped, or if a skipped record has no annotation of its own.
+  // The latter applies to freezes, which share one annotation: signing only some would silently lift the skipped
+  // ones.
   const isUnchanged =
     skipped.length === old.records.length || skipped.some(({ annotation }) => annotation === undefined);
   return isUnchanged ? undefined : { old, sign, skipped };

@@ -48,7 +48,7 @@ export async function runCli(context: CliContext, words: readonly string[]): Pro
   return finish(context, command, answer);
 }
 
-/** In text output, errors go to standard error. JSON always goes to standard output. */
+/** Prints a card as text or JSON. In text output, errors go to standard error. JSON always goes to standard output. */
 export function print(
   { output, style, write, writeError = write }: Pick<CliContext, 'output' | 'style' | 'write' | 'writeError'>,
   card: Card | Report,
@@ -57,7 +57,10 @@ export function print(
   else (isError(card) ? writeError : write)(renderCard(card, style));
 }
 
-/** A query that reports bad news, such as a sealed Vault, has still answered. */
+/**
+ * Whether the command itself failed. A query that reports bad news, such as a sealed Vault, has answered
+ * successfully, so it isn't an error.
+ */
 function isError(card: Card | Report): boolean {
   if (!('result' in card)) return card.state === 'failure';
   return card.result.outcome === 'failed' || card.result.outcome === 'invalid';
@@ -69,7 +72,10 @@ function commandAsCode(_key: string, value: unknown): unknown {
   return value.map((part: unknown) => (isCommandPart(part) ? { code: part.command } : part));
 }
 
-/** A button also has a `command` field, so only an object without other fields counts. */
+/**
+ * Whether a value is a `{ command }` part of a text. A button also has a `command` field, so the object must have no
+ * other fields.
+ */
 function isCommandPart(part: unknown): part is { readonly command: unknown } {
   return typeof part === 'object' && part !== null && 'command' in part && Object.keys(part).length === 1;
 }
@@ -91,7 +97,8 @@ function finish(context: CliContext, command: Command, answer: Answer): number {
   const report = reportAnswer(command, answer);
   if (context.output === 'json') print(context, { ...report, ...answer.jsonParts?.() });
   else if (answer.card !== undefined) print(context, report);
-  // A query also fails if its answer is an outage, such as a sealed Vault.
+  // Exit with 1 for every failure card, even that of a query which succeeded but found an outage, such as a sealed
+  // Vault.
   if (report.state === 'failure') return exitCodes.failed;
   const code = exitCodeByOutcome[report.result.outcome];
   return code === exitCodes.done && context.failIfUnhealthy === true && isFailing(report)

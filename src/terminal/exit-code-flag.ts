@@ -30,7 +30,10 @@ export function supportsExitCodeFlag(command: string): boolean {
   return healthChecks.has(command);
 }
 
-/** Unchecked freezes and pull requests say nothing about health. The other sources do, so a gap in them counts as failing. */
+/**
+ * If a query couldn't check one of these sources, `--exit-code` treats the answer as failing. Freezes and pull
+ * requests aren't listed, because they say nothing about health.
+ */
 const healthSources: readonly string[] = ['cluster', 'vault', 'role-policies'];
 
 export function isFailing({ state, result }: Report): boolean {

@@ -87,7 +87,7 @@ function page(sections: readonly (readonly string[])[]): string {
   return `${texts.join('\n\n')}\n`;
 }
 
-/** The items aren't wrapped, so that they can be pasted into a shell. */
+/** Formats a titled list. Long items aren't wrapped, so that they can be pasted into a shell. */
 function list(title: string, items: readonly string[] = []): readonly string[] {
   return items.length === 0 ? [] : [`${title}:`, ...items.map((item) => `  ${item}`)];
 }

@@ -70,7 +70,10 @@ function notConnected(): never {
   });
 }
 
-/** Suggests only the help of a similar command, so that a typo never leads to a change. */
+/**
+ * Builds the error card for an unknown command. It suggests the `--help` of a similar command and not the command
+ * itself, so that pasting a wrong guess can't change anything.
+ */
 function unknownCommand(tree: CommandTree, words: readonly string[]): Card {
   const [first = '', second = ''] = words[0] === 'help' ? words.slice(1) : words;
   const group = tree.groups.find(({ name }) => name === first);

@@ -4,8 +4,9 @@ import { userInfo } from 'node:os';
 import type { Actor } from '../core/names.ts';
 
 /**
- * The actor isn't authenticated, because anyone with the configuration and its credentials could do the same without
- * the CLI. The name is only recorded.
+ * Returns the actor (the requester) for a command from the CLI or a coding agent. The actor isn't authenticated,
+ * because anyone with the configuration and its credentials could do the same without the CLI. The OS user's name is
+ * recorded, but has no effect on permissions.
  */
 export function localActor(id: 'terminal' | 'agent'): Actor {
   const user = safeUserName();

@@ -29,7 +29,10 @@ const ToolArguments = z
   .record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.array(z.string())]))
   .default({});
 
-/** The versions with a handshake, newest first. 2025-03-26 is left out because it alone requires batches. */
+/**
+ * The supported MCP versions that start with a handshake, newest first. 2025-03-26 is left out, because it is the
+ * only version that requires servers to accept JSON-RPC batches.
+ */
 const handshakeVersions = ['2025-11-25', '2025-06-18', '2024-11-05'];
 
 /** Clients may cache the tool list, because it changes only with a new release. */
@@ -43,8 +46,8 @@ export function serveTools(options: ServeOptions): { readonly ended: Promise<voi
 }
 
 /**
- * Uses the library's low-level `Server`. Its `McpServer` would validate arguments itself, so an agent would get the
- * library's errors instead of the dispatcher's cards and result objects.
+ * Creates the MCP server with the library's low-level `Server` class. The high-level `McpServer` would validate
+ * arguments itself, so an agent would get the library's errors instead of the bot's own messages and result objects.
  */
 function createServer({ tools, instructions, version }: ServeOptions): Server {
   const server = new Server(

@@ -16,7 +16,10 @@ import type { Report } from './result.ts';
 import { reportAnswer, reportError, reportInProgress, reportUsage } from './result.ts';
 
 export interface ToolRunnerOptions {
-  /** Called at the first tool call, because agents start this program for every session but use it in few. */
+  /**
+   * Connects to Vault and the cluster. It isn't called until the first tool call, because agents start this program
+   * for every session, but rarely use it.
+   */
   readonly connect: (surface: OperationSurface) => Promise<Connection>;
   readonly clock: Clock;
 }
@@ -28,7 +31,10 @@ interface Connection {
 
 const maxCalls = 8;
 
-/** Many clients time out after a minute. The agent would then repeat the call, and the work would be done twice. */
+/**
+ * After this long, a tool call whose operation is still running returns an "in progress" answer. Many MCP clients
+ * time out after a minute. The agent would then repeat the call, and the work would be done twice.
+ */
 const answerTimeoutMs = 45_000;
 
 export class ToolRunner {
@@ -50,7 +56,7 @@ export class ToolRunner {
     );
   }
 
-  /** Runs one tool call, which `signal` cancels. Never throws: a failure is a report too. */
+  /** Runs one tool call, which `signal` cancels. Never throws: errors are returned as reports. */
   async run(command: Command, rawArgs: RawArguments, signal: AbortSignal): Promise<Report> {
     if (this.#calls.size >= maxCalls) return reportError(tooManyCalls(), 'limit-reached');
     const refusal = refuseUnknown(command, rawArgs);

@@ -59,7 +59,10 @@ function isFormMetadata(key: string): boolean {
   ].includes(key);
 }
 
-/** An agent reads the whole result, and clients reject very long ones. */
+/**
+ * The most lines of text, and the most entries of each list, in a tool result. An agent has to read the whole result,
+ * and MCP clients reject very long ones.
+ */
 const maxLines = 300;
 
 export function toolResult({ result, ...card }: Report): CallToolResult {

@@ -91,7 +91,10 @@ export class LineTransport implements Transport {
   }
 }
 
-/** The library requires these two parameters, but clients that were written against a release may omit them. */
+/**
+ * Adds defaults for `capabilities` and `clientInfo` to an `initialize` request. The MCP library requires both, but
+ * clients that were written for an earlier release of Chatelaine may omit them.
+ */
 function withHandshakeDefaults(message: JSONRPCMessage): JSONRPCMessage {
   if (!isJSONRPCRequest(message) || message.method !== 'initialize') return message;
   const defaults = { capabilities: {}, clientInfo: { name: 'unknown', version: 'unknown' } };

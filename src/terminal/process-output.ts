@@ -15,7 +15,7 @@ export function openProcessOutput(
   formatCommand: ShellFormatter,
 ): ProcessOutput {
   const { stdout, stderr } = process;
-  // A reader such as `head` may close the pipe early. The command still has to finish its work.
+  // Ignore EPIPE: a program such as `head` may close the pipe early, and the command still has to finish its work.
   stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
   });

@@ -58,7 +58,8 @@ function outcomeOf(
 ): CommandResult['outcome'] {
   if (isReadOnly(command)) return error === undefined ? 'answered' : 'failed';
   if (!isOperation && state === 'warning') return 'warning';
-  // Every ExternalSecret has synced, but a workload can't be verified.
+  // A sync ends with an `info` card if every ExternalSecret has synced but a workload can't be verified. Report that
+  // as a partial success.
   if (state === 'info' && isOperation && operation === 'sync') return 'partial';
   return outcomes[state];
 }

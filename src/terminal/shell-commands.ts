@@ -7,7 +7,8 @@ import { usageOf } from '../dispatcher/help.ts';
 export type ShellFormatter = (line: string) => string;
 
 /**
- * Quotes every argument that a shell would interpret. Only the usage lines of `commands` are left as they are.
+ * Returns a formatter that quotes every argument that a shell would interpret. Only the usage lines of `commands` are
+ * left unquoted.
  * Threat: a reason or a key name contains `$(…)`, and runs when an admin pastes the suggested command.
  */
 export function createShellFormatter(commands: readonly Command[]): ShellFormatter {
@@ -17,14 +18,20 @@ export function createShellFormatter(commands: readonly Command[]): ShellFormatt
   };
 }
 
-/** Reverses `quoteWord`, with which the bot builds the commands that it suggests. */
+/**
+ * Splits a suggested command into words, and removes the quotes that `quoteWord` added when the bot built the
+ * command.
+ */
 function splitWords(line: string): readonly string[] {
   return [...line.matchAll(/"((?:\\.|[^"\\])*)"|\S+/gs)].map(
     ([word, quoted]) => quoted?.replace(/\\(.)/gs, '$1') ?? word,
   );
 }
 
-/** The result is safe in bash, zsh and fish. Backslashes go outside the quotes, because fish reads them as escapes inside. */
+/**
+ * Quotes a word for bash, zsh and fish. Backslashes are escaped outside the single quotes, because fish treats them
+ * as escapes even inside.
+ */
 export function quoteForShell(word: string): string {
   if (/^[\w@+:,./…-][\w@%+=:,./…-]*$/.test(word)) return word;
   return `'${word.replace(/['\\]/g, (character) => `'\\${character}'`)}'`;

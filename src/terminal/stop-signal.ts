@@ -2,7 +2,10 @@
 
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
-/** The launcher forwards signals, so one Ctrl-C can arrive twice: from the terminal and from the launcher. */
+/**
+ * A second signal within this time is ignored. launcher.ts forwards signals, so one Ctrl-C can arrive twice: from the
+ * terminal and from the launcher.
+ */
 const duplicateWindowMs = 1_000;
 
 /** Resolves at the first SIGINT or SIGTERM. Another signal more than a second later terminates the process at once. */

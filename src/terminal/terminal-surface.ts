@@ -30,7 +30,8 @@ export function createTerminalSurface(output: Output): OperationSurface {
     // Moves the cursor up over the drawn lines, and clears from there.
     if (drawnRows > 0) write(`\u001b[${drawnRows}A\u001b[J`);
     writerFor(card)(text);
-    // Standard error may be redirected, so a failure must never be drawn over.
+    // Never erase a failure on the next redraw. It went to standard error, which may be redirected, so its rows may
+    // not be on the screen.
     drawnRows = card.state === 'failure' ? 0 : countRows(text, output.style.width);
   };
   return {

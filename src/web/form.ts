@@ -39,7 +39,9 @@ export async function readForm(
 }
 
 /**
- * Threat: a megabyte of empty parts would keep the parser busy for seconds. The final delimiter doesn't start a part.
+ * Whether a multipart body has more than `maxParts` parts. It counts the delimiters, except the final one, which
+ * doesn't start a part.
+ * Threat: a megabyte of empty parts would keep the parser busy for seconds.
  */
 function hasMoreParts(body: Buffer, delimiter: string, maxParts: number): boolean {
   let at = body.indexOf(delimiter);
@@ -106,7 +108,10 @@ async function readFileText(file: File): Promise<string | undefined> {
   }
 }
 
-/** Editors end files with a line break that is rarely part of the value, so the user must choose whether to keep it. */
+/**
+ * Keeps or removes a value's final line break, as the user chose, and reports a problem if the user made no choice.
+ * The bot asks because editors end files with a line break that is rarely part of the value.
+ */
 function applyLineBreakChoice(text: string, end: string): FieldResult {
   if (!text.endsWith('\n') || end === 'keep') return { text };
   if (end === 'remove') return { text: text.replace(/\r?\n$/, '') };

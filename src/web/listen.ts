@@ -19,7 +19,8 @@ export function listen(
   server: Server,
   { port, what, key }: { readonly port: number; readonly what: string; readonly key: string },
 ): Promise<void> {
-  // Threat: a response or a logged error could quote a malformed request, which may contain a secret value.
+  // Drop the connection of a malformed request, without responding or logging. Threat: a response or a logged error
+  // could quote the request, which may contain a secret value.
   server.on('clientError', (_error, socket) => socket.destroy());
   return new Promise((resolve, reject) => {
     server.once('error', () =>

@@ -4,9 +4,11 @@ import { createServer } from 'node:http';
 import { closeServer, listen } from './listen.ts';
 
 /**
- * Serves the probes. /healthz succeeds while the process responds. /readyz returns 503 until the caches are filled
- * and Slack is connected. The reason is only logged, because untrusted clients may reach this port. A sealed Vault
- * doesn't make the bot unready, because that is when it is needed. Throws config-invalid if the port can't be used.
+ * Serves the Kubernetes probes. /healthz succeeds while the process responds. /readyz returns 503 until the caches
+ * are filled and Slack is connected. Its response doesn't say why, because untrusted clients may reach this port.
+ *
+ * A sealed Vault doesn't make the bot unready, because the bot must then alert people. Throws config-invalid if the
+ * port can't be used.
  */
 export function serveHealth(port: number, isReady: () => boolean): Promise<ServedText> {
   return serveText({ port, what: 'health', key: 'web.port' }, async (url) => {
@@ -17,8 +19,9 @@ export function serveHealth(port: number, isReady: () => boolean): Promise<Serve
 }
 
 /**
- * Serves /metrics on its own port, so that a NetworkPolicy can restrict it to Prometheus. The metrics reveal how many
- * secrets are overdue and when Vault is sealed. Throws config-invalid if the port can't be used.
+ * Serves /metrics on its own port, so that a NetworkPolicy can restrict it to Prometheus. That matters because the
+ * metrics reveal how many secrets are overdue and when Vault is sealed. Throws config-invalid if the port can't be
+ * used.
  */
 export function serveMetrics(port: number, readMetrics: () => Promise<string>): Promise<ServedText> {
   return serveText({ port, what: 'metrics', key: 'web.metrics.port' }, async (url) =>

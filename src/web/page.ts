@@ -31,7 +31,10 @@ export interface PageOptions {
   readonly store: RequestStore;
   /** The handler that receives the values, for each kind of request. */
   readonly handlers: ReadonlyMap<string, ValueHandler>;
-  /** The configured slash command names. The page needs them because users request links in Slack. */
+  /**
+   * The configured slash command names. Commands that the page suggests are shown under these names, because users
+   * type them in Slack.
+   */
   readonly commandNames?: CommandNames;
   /** Decides whether the commands on the page use `bao` or `vault`. */
   readonly vaultProduct?: () => VaultProduct | undefined;
@@ -50,8 +53,8 @@ export interface ServedPage {
 const requestTimeoutMs = 30_000;
 
 /**
- * Serves the one-time page on its own port, because the health port must not be exposed. Throws config-invalid if the
- * port can't be used.
+ * Serves the one-time page. It has its own port, so that an Ingress can expose the page without exposing the health
+ * endpoints. Throws config-invalid if the port can't be used.
  */
 export async function servePage({ port, ...options }: ServeOptions): Promise<ServedPage> {
   const stop = new AbortController();
@@ -73,7 +76,7 @@ export async function servePage({ port, ...options }: ServeOptions): Promise<Ser
   };
 }
 
-/** Never rejects. */
+/** Returns the reply to one HTTP request. Never rejects. */
 export type PageHandler = (request: IncomingMessage) => Promise<Reply>;
 
 export interface Reply {
@@ -232,8 +235,8 @@ class Page {
 const maxUnknownTokens = 20;
 
 /**
- * Counts unknown tokens per IP address. A valid token is never rate limited, because all users behind an Ingress
- * share one address.
+ * Counts requests with unknown link tokens per IP address, to rate-limit guessing. A valid token is never rate
+ * limited: all users behind an Ingress share one address, so one guesser would otherwise lock everyone out.
  */
 export class UnknownTokenCounter {
   readonly #counts = new LRUCache<string, { count: number }>({ max: 1_000, ttl: 60_000 });
@@ -251,8 +254,11 @@ export class UnknownTokenCounter {
 }
 
 /**
- * Threat: cross-site request forgery. An attacker would also need the token, so this check is a second line of
- * defence. Browsers without `sec-fetch-site` send an Origin header, which our Referrer-Policy turns into `null`.
+ * Whether the form was submitted from the page itself. Threat: cross-site request forgery. An attacker would also
+ * need the link's token, so this check is a second line of defence.
+ *
+ * For browsers that don't send `sec-fetch-site`, it checks the Origin header. `null` is accepted there, because the
+ * page's Referrer-Policy makes browsers send that value.
  */
 function isSameOrigin({ headers }: IncomingMessage, publicUrl: string): boolean {
   const site = headers['sec-fetch-site'];

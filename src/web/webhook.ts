@@ -24,8 +24,9 @@ const statuses: Readonly<Record<DeliveryResult, number>> = {
 };
 
 /**
- * Serves the Git host's webhook on its own port, because the health port must not be exposed. Deliveries are
- * acknowledged before they are acted on. Throws config-invalid if the port can't be used.
+ * Serves the Git host's webhook. It has its own port, so that an Ingress can expose the webhook without exposing the
+ * health endpoints. The server acknowledges a delivery without waiting for the bot to act on it. Throws
+ * config-invalid if the port can't be used.
  */
 export async function serveWebhooks(port: number, receiver: WebhookReceiver): Promise<ServedWebhooks> {
   const bodies = new BodyReader();
@@ -53,8 +54,8 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
 }
 
 /**
- * Node joins repeated headers into one string, so a repeated signature header fails verification. Only `set-cookie`
- * is an array.
+ * Returns the request's headers as strings. It drops `set-cookie`, the only header that Node provides as an array.
+ * Node joins any other repeated header into one string, so a repeated signature header fails verification.
  */
 function headersOf({ headers }: IncomingMessage): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(

@@ -11,7 +11,7 @@ export interface ShellSyntax {
   readonly typedWords: string;
   readonly completePath: string;
   completeChoices(choices: readonly string[]): string;
-  /** Returns the right-hand side of an assignment. */
+  /** Formats the candidates as a shell value that can be assigned to a variable. */
   list(candidates: readonly Candidate[]): string;
 }
 

@@ -17,6 +17,9 @@ export type PolicyStatus =
 
 /** Stops an integration from patching objects of these kinds while the admission policy isn't enforced. */
 export interface AdmissionGuard<Kind extends string> {
-  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
+  /**
+   * Returns if the admission policy is enforced for this kind, and throws policy-not-enforced otherwise. If the dry
+   * run that tests the policy fails with a transient error, that error is thrown instead.
+   */
   readonly require: (kind: Kind, doing: string, call: Call) => Promise<void>;
 }

@@ -43,7 +43,7 @@ export interface Certificate extends ObjectName {
   readonly issuing: { readonly now: boolean; readonly reason: string; readonly message: string };
   /** Increases each time the certificate is issued; 0 before the first time. */
   readonly revision: number;
-  /** ISO 8601, for the certificate that is in the Secret. */
+  /** The start of the validity period of the certificate that is now in the Secret, in ISO 8601. */
   readonly notBefore?: string;
   readonly notAfter?: string;
   /** When cert-manager will renew the certificate automatically. */
@@ -52,7 +52,10 @@ export interface Certificate extends ObjectName {
 }
 
 export interface IssuanceRequest {
-  /** ISO 8601. The certificate's own `notBefore` is earlier, because Let's Encrypt backdates it by an hour. */
+  /**
+   * When the certificate was requested, in ISO 8601. The certificate's own `notBefore` can't replace this time,
+   * because Let's Encrypt backdates it by an hour.
+   */
   readonly requestedAt: string;
   /** Why nothing was issued. */
   readonly why?: string | undefined;
@@ -74,8 +77,9 @@ export interface Issuer extends IssuerName {
 }
 
 /**
- * The state of a Certificate before its renewal. Any newer revision or failure is the renewal's result. Stored in
- * journals.
+ * The state of a Certificate before its renewal. If the Certificate later shows a newer revision or failure than
+ * this, that is the renewal's result. It is saved in the operation's journal (the record from which another pod can
+ * resume the operation).
  */
 export interface RenewalTicket {
   readonly name: ObjectName;

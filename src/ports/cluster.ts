@@ -1,4 +1,7 @@
-/** The port for facts that concern the whole cluster. */
+/**
+ * The port for questions about the cluster as a whole: the health of the bot's caches, the namespaces, and the
+ * admission policy.
+ */
 
 import type { Call } from '../core/call.ts';
 import { namespaceFlags } from '../core/cluster-names.ts';
@@ -30,19 +33,26 @@ export interface ClusterHealth {
   readonly ready: boolean;
   /** Kinds whose cache is not filled or whose watch is broken, with the reason. */
   readonly problems: readonly string[];
-  /** The first problem without its kind. Set if every watch is broken, so that the kind doesn't matter. */
+  /**
+   * Set if the watches of all kinds are broken. It is the reason of the first entry in `problems`, without the name
+   * of that entry's kind, which doesn't matter when all kinds fail.
+   */
   readonly outage?: string | undefined;
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;
   /**
-   * In a view of several clusters: those whose caches may be incomplete or outdated. `ready` doesn't depend on them, so
-   * that one unreachable cluster doesn't stop work in the others.
+   * Set if this port combines several clusters (see ports/fleet.ts). Lists the clusters whose caches may be
+   * incomplete or outdated. `ready` can be true in spite of them, so that one unreachable cluster doesn't stop work
+   * in the others.
    */
   readonly unseen?: readonly ClusterName[];
-  /** In a view of several clusters: all of them, in rollout order. */
+  /** Set if this port combines several clusters. Lists all of them, in the order in which changes are rolled out. */
   readonly clusters?: readonly ClusterName[];
-  /** The unseen clusters whose caches were never filled. Lists have none of their objects. */
+  /**
+   * Those clusters in `unseen` whose caches were never filled. Their objects are missing from every list that the
+   * ports read from the caches.
+   */
   readonly unloaded?: readonly ClusterName[];
   /**
    * Set if the cluster has no External Secrets that the bot can use. `ready` then stays false, but this isn't listed
@@ -79,7 +89,8 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
     return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
   const [first, ...more] = problems;
   if (first === undefined) return [];
-  // A problem starts with the name of its cluster, which is needed only if there are several.
+  // With several clusters, each problem starts with its cluster's name. If only one cluster is affected, remove that
+  // prefix, because the message below already names the cluster.
   const reason = unseen.length === 1 ? first.replace(`${unseen[0]}: `, '') : first;
   if (unseen.length > 0)
     return [
@@ -91,7 +102,10 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
   ];
 }
 
-/** Like `staleCacheLines`, for a card that lists the holders of a value. Those include each unseen cluster. */
+/**
+ * Like `staleCacheLines`, for a message that lists the objects that may have a secret's value. Returns no warning if
+ * several clusters are configured, because that list already has an entry for each cluster that the bot can't see.
+ */
 export function staleCacheLinesBesideHolders(cluster: Pick<Cluster, 'health'>): readonly string[] {
   return cluster.health().unseen === undefined ? staleCacheLines(cluster) : [];
 }

@@ -39,7 +39,10 @@ export interface PasswordsSetAtStart {
   readonly byHand: readonly PropertyName[];
   /** PostgreSQL superuser passwords, which nothing sets in the database. */
   readonly ofSuperuser: readonly PropertyName[];
-  /** Passwords that a server read when it initialized its database. It ignores later values. */
+  /**
+   * Passwords that a database server reads only once, when it initializes its database. The server ignores a later
+   * change to them.
+   */
   readonly takenOnce: readonly PropertyName[];
 }
 
@@ -83,7 +86,10 @@ export interface DatabaseUser extends DatabaseUserName {
   readonly server: string;
   /** The ExternalSecret that creates the user's Secret. */
   readonly reader: ObjectName;
-  /** The keys of the Vault path that supply the user's password. `username` is the same for the name. */
+  /**
+   * The keys of the Vault path that supply the user's password. `username` lists the keys that supply the user's
+   * name.
+   */
   readonly password: readonly PropertyName[];
   readonly username: readonly PropertyName[];
   /**

@@ -11,7 +11,11 @@ import type { CommitId, Namespace, ObjectName } from '../core/names.ts';
 export interface Deployer {
   /** Names the deployers that the last call to `deployments` found, for messages: `Flux`, `Argo CD`. */
   readonly name: string;
-  /** True if `reviewedSources` is always empty in this cluster. Only Flux can show that an object matches Git. */
+  /**
+   * True if the bot can't confirm that any object in this cluster comes from the reviewed repository, so that
+   * `reviewedSources` is always empty. That is the case without Flux, because only Flux shows that an object matches
+   * Git.
+   */
   readonly cannotVerifyReview?: boolean;
   /**
    * Reads what is deployed now. Nothing is cached. A deployer that isn't installed deploys nothing, which is not an
@@ -41,19 +45,25 @@ export interface Deployer {
 export interface Deployments {
   /** The names of the deployers that have something to deploy to this cluster. */
   readonly deployers: readonly string[];
-  /** Finds the unit that applies a file or directory. The caller checks whether a kustomization file lists it. */
+  /**
+   * Finds the unit (Kustomization or Application source) whose directory contains a file or directory. It doesn't
+   * check whether a kustomization file lists that file; the caller has to.
+   */
   coverageOf(location: GitLocation): Coverage;
-  /** Lists the units that build exactly this directory, either as their path or as a component. */
+  /**
+   * Lists the Kustomizations and Application sources that build exactly this directory, either as their path or as a
+   * Kustomize component.
+   */
   unitsBuilding(location: GitLocation): readonly DeployUnit[];
-  /** Names the units that deploy this directory to other clusters. Only Argo CD has such units. */
+  /** Names the Argo CD Applications that deploy this directory to other clusters. Flux reports none. */
   deployedElsewhere?(location: GitLocation): readonly string[];
-  /** Lists the units that build any part of this branch. */
+  /** Lists the Kustomizations and Application sources that build any part of this branch. */
   unitsFollowing(branch: GitBranch): readonly DeployUnit[];
   /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
   followedBranch(url: string): GitBranch | undefined;
   /**
-   * Finds the unit that has applied an object and still manages it. The result includes the unit's settings
-   * (`covering`) only if the unit builds the given branch.
+   * Finds the Kustomization or Application that has applied an object and still manages it. The result includes its
+   * build settings (`covering`) only if it builds the given branch.
    */
   applierOf(object: AppliedObject, branch?: GitBranch): Applier | undefined;
   /**
@@ -84,7 +94,10 @@ export interface GitLocation extends GitBranch {
   readonly path: string;
 }
 
-/** Identifies a unit. Proposals store it. */
+/**
+ * Identifies a Flux Kustomization, an Argo CD Application or an ApplicationSet. The bot stores it in its record of a
+ * pull request.
+ */
 export interface UnitName extends ObjectName {
   /**
    * Absent for a Flux Kustomization. An ApplicationSet stands for the Application that it will generate once the
@@ -117,7 +130,10 @@ export interface DirectoryFilter {
   readonly exclude?: string;
 }
 
-/** A unit, with the settings that decide what its files become. */
+/**
+ * A Flux Kustomization or one source of an Argo CD Application, with the settings that decide how its files are built
+ * into objects.
+ */
 export interface DeployUnit {
   readonly id: UnitName;
   /** Absent for Flux, which uses the directory's kustomization file, or else every manifest under the directory. */
@@ -143,8 +159,8 @@ export interface DeployUnit {
   /** The known values for `${…}` variables in its files. Absent if it substitutes no variables. */
   readonly substitute?: Readonly<Record<string, string>>;
   /**
-   * The other units that are blocked while any object of this unit isn't Ready. An ExternalSecret whose value is
-   * missing in Vault is such an object.
+   * The other Flux Kustomizations that depend on this one, and can't apply anything while one of its objects isn't
+   * Ready. For example, an ExternalSecret isn't Ready while its value is missing in Vault.
    */
   readonly holdsUp?: readonly string[];
   /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */
@@ -170,7 +186,7 @@ export interface AppliedObject {
   readonly kind: string;
 }
 
-/** The unit that has applied an object. */
+/** The Flux Kustomization or Argo CD Application that has applied an object. */
 export interface Applier extends ObjectName {
   /** The unit's kind, for messages: `Kustomization`. */
   readonly kind: string;
@@ -178,7 +194,7 @@ export interface Applier extends ObjectName {
   readonly source?: string;
   /** Whether its source is a packed artifact, which `git.artifacts` can map to the repository. */
   readonly isFromArtifact?: boolean;
-  /** Absent if it doesn't build the branch in question. */
+  /** Its build settings. Absent if it doesn't build the branch that was passed to `applierOf`. */
   readonly covering?: DeployUnit;
   /**
    * The other directories of that branch that may define the object. An Application can have several sources, and
@@ -191,8 +207,9 @@ export interface CommitToApply {
   readonly unit: UnitName;
   readonly commit: CommitId;
   /**
-   * Tells whether another commit contains this one, because other changes may be merged in the meantime. Called once
-   * per commit. If absent, only this exact commit counts.
+   * Tells whether another commit contains `commit`. The deployer may apply such a later commit instead, if other
+   * changes are merged in the meantime. Called once for each commit that the deployer reports. If absent, the bot
+   * waits for exactly `commit`.
    */
   readonly isDescendant?: (commit: CommitId, call: Call) => Promise<boolean>;
   readonly change: ObjectChange;
@@ -203,7 +220,10 @@ export interface CommitToApply {
   readonly onDelay?: (delay: ApplyDelay) => Promise<void>;
 }
 
-/** What a commit does to one object. Argo CD tracks each object separately, and is verified for this one. */
+/**
+ * What a commit does to one object. Argo CD reports a sync status for each object, so the bot checks this object's
+ * status to tell whether the commit has been applied.
+ */
 export interface ObjectChange {
   readonly object: AppliedObject;
   readonly file: GitLocation;
@@ -220,8 +240,9 @@ export interface ApplyDelay {
 
 export type ApplyOutcome =
   /**
-   * As reported by the deployer. The applied object can still fail, so the caller verifies its status. `by` is the
-   * Application that applied it, which an ApplicationSet may have generated in the meantime.
+   * The deployer reports that it has applied the commit. The applied object can still fail, so the caller must check
+   * that object's own status. `by` is the Argo CD Application that applied it, which an ApplicationSet may have
+   * generated during the wait.
    */
   | { readonly state: 'applied'; readonly commit: CommitId; readonly by?: ObjectName }
   /** The deployer applied the object, but keeps reporting a difference from Git. `what` explains that. */

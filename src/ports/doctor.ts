@@ -11,7 +11,10 @@ export interface DoctorCheck {
   inspect(call: Call): Promise<readonly Finding[]>;
 }
 
-/** In the order in which to repair them: later areas often fail because of earlier ones. */
+/**
+ * The areas that the doctor checks, in the order in which to repair them: later areas often fail because of earlier
+ * ones.
+ */
 export const areas = [
   'Configuration',
   'Slack',

@@ -19,8 +19,8 @@ export interface Encrypter {
   /**
    * Returns the text of a `*.sops.yaml` file that holds the Secret, encrypted according to the rule. The text differs
    * each time. Throws sops-left-clear if the rule would leave a value unencrypted, and age-key-exposed if a label or
-   * the type contains a private key. A value may be a private key, because an age key for the cluster is a secret
-   * like any other.
+   * the Secret's type contains a private key. The Secret's values are allowed to be private keys, because an age key
+   * for the cluster is a secret like any other.
    */
   encryptSecret(secret: PlainSecret, rule: EncryptionRule): Promise<string>;
 }
@@ -34,7 +34,7 @@ export interface SopsRules {
 
 /** A validated creation rule. */
 export interface EncryptionRule {
-  /** `creation_rules[1] of .sops.yaml (path_regex ^kubernetes/)`. */
+  /** Describes the rule for messages, for example `creation_rules[1] of .sops.yaml (path_regex ^kubernetes/)`. */
   readonly name: string;
   /** The rule as written in the file. */
   readonly text: string;
@@ -52,7 +52,10 @@ export interface Selection {
   readonly pattern: string;
 }
 
-/** The option names in `.sops.yaml` and in the encrypted file. A file uses only one of them. */
+/**
+ * The SOPS options that select which values to encrypt, as they are named in `.sops.yaml` and in the encrypted file.
+ * A file uses only one of them.
+ */
 export const selectionKinds = [
   'unencrypted_suffix',
   'encrypted_suffix',

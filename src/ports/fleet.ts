@@ -1,8 +1,10 @@
 /**
  * Describes the configured clusters and Vault mounts, which together are called the fleet.
  *
- * Features don't loop over clusters. They work in a view: one KV mount, with ports that present all the clusters that
- * read it as one cluster with qualified namespaces (core/cluster-names.ts).
+ * Feature code doesn't loop over clusters. It works in a "view", which covers one KV mount and all the clusters that
+ * read that mount. The ports of a view present those clusters as if they were a single cluster. To keep their
+ * namespaces apart, each namespace is "qualified" with its cluster's name, as in `staging:media` (see
+ * core/cluster-names.ts).
  */
 
 import { z } from 'zod';
@@ -18,42 +20,64 @@ export interface FleetMount {
 }
 
 export interface FleetLayout {
-  /** In rollout order. Empty if there are several Vaults or mounts, but the configuration lists no clusters. */
+  /**
+   * The configured clusters, in the order in which changes are rolled out. Empty if the configuration has several
+   * Vaults or mounts, but lists no clusters.
+   */
   readonly clusters: readonly ClusterName[];
   /** The cluster in which the bot runs and stores its records. Undefined if `clusters` is empty. */
   readonly home: ClusterName | undefined;
-  /** Ordered by each mount's first cluster, and then as in the configuration. */
+  /**
+   * All mounts, sorted by the rollout position of the first cluster that uses each. Mounts with the same first
+   * cluster keep their order in the configuration.
+   */
   readonly mounts: readonly FleetMount[];
-  /** The mount in `vault.mount`. Records that name no view belong to this mount and to the home cluster. */
+  /**
+   * The mount that the setting `vault.mount` names. A stored record that doesn't say which mount and cluster it is
+   * about belongs to this mount and to the `home` cluster.
+   */
   readonly main: FleetMount;
 }
 
-/** Identifies a view in stored records. */
+/** Identifies a view (one KV mount with the clusters that read it) in stored records. */
 export const ViewName = z.strictObject({
   vault: z.string().max(63),
   mount: VaultMount,
   /**
-   * The cluster whose namespaces stay unqualified, and whose deployer and repository directories the view uses. Pull
-   * requests need this, because their manifests contain plain namespaces. If absent, every namespace is qualified.
+   * The one cluster whose namespaces get no cluster prefix in this view. The view also uses that cluster's deployer
+   * (Flux or Argo CD) and its directories in the repository. Work on a pull request needs such a cluster, because
+   * manifests contain namespaces without a prefix. If absent, every namespace has a prefix, as in `staging:media`.
    */
   focus: ClusterName.optional(),
-  /** The cluster that the user named. A delivery then leaves the other clusters alone, and reports them. */
+  /**
+   * The cluster to which the user limited the command. The bot then syncs a new value only in this cluster, and
+   * reports the ExternalSecrets in the other clusters as skipped.
+   */
   only: ClusterName.optional(),
 });
 
 export type ViewName = z.infer<typeof ViewName>;
 
-/** The view of a mount in which every namespace is qualified. */
+/**
+ * Returns the view of a mount that singles out no cluster, so that every namespace is prefixed with its cluster's
+ * name.
+ */
 export function viewOfMount({ vault, mount }: Pick<FleetMount, 'vault' | 'mount'>): ViewName {
   return { vault, mount };
 }
 
-/** The view for work and records that name none, such as those from before a second cluster was configured. */
+/**
+ * Returns the view of the main mount in which the namespaces of the bot's own cluster have no cluster prefix. It is
+ * used for work and stored records that name no view, such as records written before a second cluster was configured.
+ */
 export function defaultView({ main, home }: FleetLayout): ViewName {
   return { ...viewOfMount(main), ...(home !== undefined && { focus: home }) };
 }
 
-/** The name by which records tell a Vault from the others. Undefined for the main Vault, whose records have none. */
+/**
+ * Returns the Vault name to put in a stored record, so that records about different Vaults can be told apart. Returns
+ * undefined for the main Vault, whose records carry no Vault name.
+ */
 export function otherVaultName(
   layout: FleetLayout | undefined,
   view: Pick<ViewName, 'vault'> | undefined,
@@ -61,7 +85,7 @@ export function otherVaultName(
   return view?.vault === layout?.main.vault ? undefined : view?.vault;
 }
 
-/** Undefined if the mount is no longer configured. */
+/** Returns the mount that a view refers to, or undefined if that mount is no longer configured. */
 export function mountOf({ mounts }: FleetLayout, view: ViewName): FleetMount | undefined {
   return mounts.find(({ vault, mount }) => vault === view.vault && mount === view.mount);
 }
@@ -82,7 +106,10 @@ export interface Stage {
   readonly target: string;
 }
 
-/** Undefined if there is only one Vault, whose name would mean nothing to users. */
+/**
+ * Returns the Vault name to show in messages. Returns undefined if only one Vault is configured, because its name
+ * would mean nothing to users.
+ */
 export function shownVaultName(layout: FleetLayout | undefined, vault: string): string | undefined {
   return layout !== undefined && layout.mounts.some((each) => each.vault !== vault) ? vault : undefined;
 }

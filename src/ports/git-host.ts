@@ -70,21 +70,21 @@ export interface GitHost {
    */
   closeProposal(number: number, call: Call): Promise<Proposal>;
   /**
-   * Comments on a pull request at most once. The comment carries an invisible `mark` (letters, digits and hyphens),
-   * which prevents a duplicate.
+   * Comments on a pull request at most once. `mark` is an ID (letters, digits and hyphens) that is hidden in the
+   * comment's text. If a comment with that ID already exists, no second one is posted.
    */
   comment(
     number: number,
     comment: { readonly mark: string; readonly text: string },
     call: Call,
   ): Promise<void>;
-  /** Every submitted review, oldest first. Only a person's newest review counts. */
+  /** Every submitted review, oldest first. If a person has submitted several, the caller should use only the newest. */
   reviews(number: number, call: Call): Promise<readonly Review[]>;
 
   /**
-   * Approvals given as a comment that names the commit (`/approve COMMIT`), oldest first. They exist because the
-   * hosts' web pages accept no reviews after a merge. Threat: anyone with write access can edit other people's
-   * comments, so edited comments are ignored.
+   * Lists the approvals that people gave by posting the comment `/approve COMMIT`, oldest first. The bot accepts such
+   * comments because the hosts' web pages accept no reviews after a merge. Threat: anyone with write access can edit
+   * other people's comments, so edited comments are ignored.
    */
   commentedApprovals(number: number, call: Call): Promise<readonly Review[]>;
 
@@ -112,8 +112,9 @@ export interface RepositoryInfo {
   readonly archived: boolean;
   readonly isPrivate: boolean;
   /**
-   * True for Gitea with `autodetect_manual_merge`. If someone merges a pull request by pushing to the base branch,
-   * Gitea then reports the pushed commit's author as `mergedBy`. Anyone can forge a commit's author.
+   * True if the host's `mergedBy` can't be trusted, which is the case for Gitea with `autodetect_manual_merge`. If
+   * someone merges a pull request by pushing to the base branch, Gitea then reports the pushed commit's author as
+   * `mergedBy`, and anyone can forge a commit's author.
    */
   readonly isMergerGuessed?: boolean;
   /** The bot's account name on the host. */
@@ -218,10 +219,16 @@ export interface NewStatus {
   readonly url?: string;
 }
 
-/** again: the delivery is a duplicate. unreadable: its signature is valid, but its content can't be parsed. */
+/**
+ * The result of receiving one webhook request. 'again' means that the same request was received before. 'unreadable'
+ * means that its signature is valid, but its content can't be parsed.
+ */
 export type DeliveryResult = 'taken' | 'again' | 'refused' | 'unreadable';
 
-/** Receives the Git host's webhooks. A delivery's content is never trusted: it only triggers a request to the host. */
+/**
+ * Receives the Git host's webhooks. The bot never trusts a webhook's content: a webhook only prompts the bot to ask
+ * the host's API for the current state.
+ */
 export interface WebhookReceiver {
   /** `headers` have lower-case names; `body` has the exact bytes that were sent. Never throws. */
   receive(headers: Readonly<Record<string, string | undefined>>, body: Uint8Array): DeliveryResult;

@@ -1,4 +1,7 @@
-/** The terms for finding objects that may have a value, but that the bot can neither update nor verify. */
+/**
+ * Types for finding the "other holders" of a secret value: objects that may have the value, such as a copy of its
+ * Secret, but that the bot can neither update nor verify.
+ */
 
 import type { ClusterName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
 import type { StaticRole } from './vault.ts';
@@ -25,14 +28,17 @@ export interface UnverifiableHolder {
   readonly kind: string;
   readonly namespace?: Namespace;
   readonly name: string;
-  /** How it gets the value and what to do about that, as sentences that users read. */
+  /** How the object gets the value and what the user should do about that, as sentences to show to users. */
   readonly why: string;
 }
 
-/** The `kind` of a holder that stands for a whole cluster. */
+/** The `kind` of an `UnverifiableHolder` that stands for a whole cluster instead of one object. */
 export const clusterKind = 'cluster';
 
-/** Stands for everything in a cluster that can't be searched. */
+/**
+ * Returns one entry that stands for a whole cluster that the bot can't search, because any object there may have the
+ * value.
+ */
 export function unseenCluster(name: ClusterName, problem: string): UnverifiableHolder {
   const why = `Chatelaine can’t see cluster ${name} right now, so it can’t tell what uses the value there (${problem}).`;
   return { kind: clusterKind, name, why };

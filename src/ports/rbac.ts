@@ -1,9 +1,15 @@
-/** The terms in which each integration declares its Kubernetes permissions for the RBAC audit. */
+/**
+ * The types with which each integration declares its Kubernetes permissions. The doctor's RBAC audit compares these
+ * declarations with the permissions that the bot really has.
+ */
 
 export interface DeclaredPermissions {
-  /** The permissions that the chart grants. A test compares the two lists. */
+  /** The permissions that the bot needs. A test checks that the Helm chart grants the same ones. */
   readonly needed: readonly NeededPermission[];
-  /** Permissions that give access to a Secret or to more permissions. The audit reports any that isn't needed as an error. */
+  /**
+   * Permissions that give access to a Secret or to more permissions. If the bot has one of them that isn't also in
+   * `needed`, the audit reports an error.
+   */
   readonly dangerous: readonly DangerousPermission[];
 }
 

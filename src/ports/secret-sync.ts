@@ -20,8 +20,9 @@ export interface SecretSync {
   /** The ExternalSecrets that read a path (through data, dataFrom.extract or dataFrom.find), sorted. */
   readersOf(path: VaultPath): readonly SyncedSecret[];
   /**
-   * Predicts how a write changes the Secret of each ExternalSecret in `readersOf`. Asks Vault for the names of paths
-   * and keys where they decide that. Safe to repeat. Throws cache-not-ready, and Vault's errors other than a denial.
+   * Predicts how a write changes the Secret of each ExternalSecret in `readersOf`. If the result depends on which
+   * paths and keys exist, it asks Vault for their names. Safe to repeat. Throws cache-not-ready, and Vault's errors
+   * other than a denial.
    */
   predictEffects(write: VaultWrite, vault: OutlineSource, call: Call): Promise<readonly SecretEffect[]>;
   /** The ExternalSecrets that may read the written keys through a store that isn't known to use the bot's Vault. */
@@ -36,7 +37,8 @@ export interface SecretSync {
   /**
    * Every ExternalSecret that might refer to this path, whatever its store: the store may be missing, or may reach
    * the same Vault at another URL. This finds more than `readersOf`, so check it before deleting anything. With
-   * `other-stores`, it only counts references through stores that aren't known to use the bot's Vault.
+   * `other-stores`, it returns only those that refer to the path through a store that isn't known to use the bot's
+   * Vault.
    */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[];
   /** The stores that point at the bot's Vault mount. */
@@ -88,7 +90,10 @@ export type SecretEffect = { readonly reader: SyncedSecret } & (
       readonly possibleKeys: readonly string[] | undefined;
     }
   | { readonly state: 'unchanged' }
-  /** A later entry supplies the same key. `by` is that entry's path, if it has one in the bot's mount. */
+  /**
+   * The Secret doesn't change, because a later `data` or `dataFrom` entry supplies the same key and overrides the
+   * written value. `by` is that entry's path, if it has one in the bot's mount.
+   */
   | { readonly state: 'overridden'; readonly by: VaultPath | undefined }
   /** The Secret would change if the ExternalSecret didn't pin these versions. */
   | { readonly state: 'pinned'; readonly versions: readonly string[] }
@@ -112,7 +117,10 @@ export interface SyncedSecret extends ObjectName {
   readonly dynamicRoles?: readonly DynamicRole[];
   /** The values that every sync replaces. Absent if there are none, or if it has never synced. */
   readonly generated?: readonly GeneratedValue[];
-  /** The names that its template passes through `b64dec`; `anyName` if the bot can't tell which. */
+  /**
+   * The names of the values that its template passes through `b64dec`. Contains `anyName` if the bot can't tell which
+   * values those are.
+   */
   readonly decodedInTemplate?: readonly string[];
   /** The values that its template puts into the Secret under another key. */
   readonly renamedInTemplate?: readonly { readonly from: string; readonly to: string }[];
@@ -142,7 +150,10 @@ export interface SyncedSecret extends ObjectName {
    * so an annotation has to be set on the owner instead.
    */
   readonly owner?: ResourceName;
-  /** Why a sync can't be forced (CreatedOnce, Periodic with interval 0, or an owner); absent if it can. */
+  /**
+   * Why the bot can't force a sync: the refresh policy is CreatedOnce, or Periodic with an interval of 0, or a
+   * ClusterExternalSecret owns this ExternalSecret. Absent if the bot can force one.
+   */
   readonly unsyncable?: string;
   /** Why the Secret never receives a new value, and what to change in Git; absent if nothing blocks updates. */
   readonly updateBlocker?: UpdateBlocker;
@@ -161,7 +172,7 @@ export interface GeneratedValue {
   readonly name: string;
 }
 
-/** `generator Password/database, template function uuidv4` */
+/** Lists generated values for a message, for example: generator `Password/database`, template function `uuidv4`. */
 export function describeGenerated(values: readonly GeneratedValue[]): string {
   const labels = values.slice(0, 5).map(({ by, name }) => {
     if (by === 'hidden-template') return 'any that its templateFrom generates, which Chatelaine can’t check';
@@ -170,7 +181,7 @@ export function describeGenerated(values: readonly GeneratedValue[]): string {
   return [...labels, ...(values.length > labels.length ? ['and others'] : [])].join(', ');
 }
 
-/** Stands for every name in `decodedInTemplate`. */
+/** A wildcard in `decodedInTemplate`, which means that the template may decode any value. */
 export const anyName = '*';
 
 /** A `decodingStrategy` other than None. */
@@ -218,9 +229,12 @@ export interface UpdateBlocker {
 export interface SecretRead {
   readonly path: VaultPath;
   readonly how: 'data' | 'extract' | 'find';
-  /** data only: the property, absent when the whole secret is read. */
+  /**
+   * The Vault key that a `data` entry reads. Absent if the entry reads the whole secret, and for `extract` and
+   * `find`.
+   */
   readonly property?: PropertyName;
-  /** data only: the key in the Kubernetes Secret. */
+  /** The key in the Kubernetes Secret that a `data` entry fills. Absent for `extract` and `find`. */
   readonly secretKey?: string;
   /** A pinned version. The ExternalSecret ignores newer ones. */
   readonly version?: string;
@@ -266,7 +280,11 @@ export interface SyncFailure extends ObjectName {
 
 export interface StoreName {
   readonly kind: 'SecretStore' | 'ClusterSecretStore';
-  /** The cluster of a ClusterSecretStore, in a view in which that cluster's namespaces are qualified. */
+  /**
+   * The cluster that a ClusterSecretStore is in. With several clusters, other objects carry their cluster as a
+   * namespace prefix (`staging:media`), but a ClusterSecretStore has no namespace. Absent if that cluster's
+   * namespaces have no prefix.
+   */
   readonly cluster?: ClusterName | undefined;
   /** Absent for a ClusterSecretStore. */
   readonly namespace?: Namespace;
@@ -285,7 +303,10 @@ export interface Store extends StoreName {
 export interface SyncTarget extends ObjectName {
   /** The generated values that the user agreed to replace. */
   readonly regenerates?: readonly string[] | undefined;
-  /** The write that the sync delivers. Without it, any pinned version makes the sync unverifiable. */
+  /**
+   * The Vault write that the sync delivers. The bot uses it to ignore entries that pin a version of an unrelated path
+   * or key. Without it, any pinned version makes the sync unverifiable.
+   */
   readonly write?: VaultWrite | undefined;
 }
 
@@ -295,9 +316,15 @@ export interface SyncTicket {
   readonly mark: string;
   /** The `syncedResourceVersion` that the object will have once the bot's PATCH has been reconciled. */
   readonly expected: string;
-  /** The `syncedResourceVersion` in the response to the PATCH. Any other value is newer. */
+  /**
+   * The `syncedResourceVersion` in the response to the bot's PATCH. Any other value comes from a sync that started
+   * after the PATCH.
+   */
   readonly before: string;
-  /** The reason why the sync may read an older value, if it may. */
+  /**
+   * Set if the sync may read an older value than the one just written, for example from a standby node. The text says
+   * why.
+   */
   readonly doubt?: string | undefined;
   readonly write?: VaultWrite | undefined;
 }

@@ -17,7 +17,7 @@ export type ReplyTarget = Readonly<Record<string, string>>;
 /** What the surface needs to find a message again (Slack: channel and ts). Stored in journals. */
 export type MessageRef = Readonly<Record<string, string>>;
 
-/** Shows the cards of operations. */
+/** Posts and edits the cards (messages) that show the progress of operations. */
 export interface Surface {
   /**
    * Posts a new card that everyone in the target can see. If a message with this `name` was already posted (its
@@ -62,8 +62,9 @@ export interface OperationSurface extends ThreadedSurface {
 /** A surface with threads. */
 export interface ThreadedSurface extends Surface {
   /**
-   * Adds a card to a message's thread; a loud card is also posted to the channel. Safe to repeat with the same
-   * `name`. Throws slack-unreachable if the card may not have been shown, and slack-refused if it never will be.
+   * Adds a card to a message's thread. A card with `isLoud` (urgent bad news) is also posted to the channel. Safe to
+   * repeat with the same `name`. Throws slack-unreachable if the card may not have been shown, and slack-refused if
+   * it never will be.
    */
   reply(message: MessageRef, card: Card, call: Call, name: string): Promise<void>;
 }

@@ -21,7 +21,10 @@ export interface ClusterSurvey {
   readonly deployments?: Deployments;
   /** Absent if Argo CD is not installed. */
   readonly argoCd?: ArgoCdSurvey | undefined;
-  /** Whether a deployer's objects couldn't be listed, so that it may be installed although it is absent here. */
+  /**
+   * True if Flux's or Argo CD's objects couldn't be listed. That tool may then be installed even though `deployments`
+   * or `argoCd` is absent.
+   */
   readonly isDeployerUnknown?: boolean;
   /** The names of cert-manager's ClusterIssuers. */
   readonly issuers: readonly string[];
@@ -45,7 +48,10 @@ export interface VaultStore {
   readonly server: string;
   /** The OpenBao or Vault Enterprise namespace; empty if there is none. */
   readonly vaultNamespace: string;
-  /** Absent if the ExternalSecrets' keys start with the mount instead. */
+  /**
+   * The KV mount in the store's `path`. Absent if the store names none, in which case each ExternalSecret's remote
+   * keys start with the mount.
+   */
   readonly mount?: string;
   readonly version: 'v1' | 'v2';
   /** Set for the `openBao` provider, whose remote keys must not start with the mount. */
@@ -69,7 +75,7 @@ export interface ArgoCdSurvey {
   /** Only the Applications that deploy to this cluster. */
   readonly applications: readonly ArgoApplication[];
   readonly generators: readonly DirectoryGenerator[];
-  /** Empty if they can't be listed. */
+  /** The AppProjects. Empty if the user lacks permission to list them. */
   readonly projects: readonly ArgoProject[];
 }
 

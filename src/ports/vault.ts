@@ -14,7 +14,10 @@ export interface Vault {
    * server at another URL, and an installation only holds locks for one server.
    */
   readonly identity: string;
-  /** The `identity` of the Vault's first mount, if this is another one. Database roles are locked under it. */
+  /**
+   * Set if this is an additional mount of a Vault, to the `identity` of that Vault's first mount. Locks on database
+   * roles are named after it, so that all mounts of the Vault use the same lock for a role.
+   */
   readonly mainIdentity?: string;
 
   /**
@@ -70,7 +73,10 @@ export interface Vault {
    */
   accessTerms(role: AccessRole, person: RoleName, call: Call): Promise<AccessTerms>;
 
-  /** Returns when a registered ticket expires, or undefined if it was never registered or has been used. */
+  /**
+   * Returns when a ticket for temporary access (see `AccessRole`) expires. Returns undefined if the ticket was never
+   * registered, or has already been used to log in.
+   */
   accessTicket(role: AccessRole, person: RoleName, ticket: string, call: Call): Promise<string | undefined>;
 
   /** The IDs of all active logins to the role. The IDs are not credentials. Safe to repeat. */
@@ -103,21 +109,21 @@ export interface DynamicRole {
 
 export interface DynamicRoleStatus {
   /**
-   * A user's longest lifetime. The user expires earlier if the token that requested it does. Absent if the mount's
-   * default applies.
+   * The longest time that a database user created by this role stays valid. The user expires earlier if the token
+   * that requested it does. Absent if the mount's default applies.
    */
   readonly longestMs?: number;
 }
 
-/** `database/creds/paperless` */
+/** Returns the path whose every read creates a database user, such as `database/creds/paperless`. */
 export function newUserPath({ mount, name }: DynamicRole): string {
   return `${mount}/creds/${name}`;
 }
 
 /**
- * A role for which Vault issues credentials on every read of `MOUNT/creds/NAME`. People can get temporary access
- * through their own AppRole at `auth/lease/MOUNT/NAME`. Logging in takes the role ID, which only they can read, and a
- * ticket, which only other people can register.
+ * A role for which Vault issues credentials on every read of `MOUNT/creds/NAME`. A person can get temporary access
+ * through a personal AppRole at `auth/lease/MOUNT/NAME`. Logging in takes two things: the role ID, which only that
+ * person can read, and a ticket, which only other people can register.
  */
 export interface AccessRole {
   readonly mount: RoleName;
@@ -164,18 +170,25 @@ export interface WrittenVersion {
 export interface SecretMetadata {
   readonly currentVersion: number;
   readonly oldestVersion: number;
-  /** How many versions are kept. The mount's setting also applies, but the bot may lack permission to read it. */
+  /**
+   * An estimate of how many versions Vault keeps. The real limit also depends on the mount's setting, which the bot
+   * may lack permission to read.
+   */
   readonly maxVersions: number;
   /**
-   * exact: older versions are gone. minimum: the mount may keep more. default: the KV v2 default, unless the mount
-   * overrides it.
+   * How reliable `maxVersions` is. 'exact': Vault has already dropped older versions, which shows the real limit.
+   * 'minimum': the mount's setting may keep more versions. 'default': it is the KV v2 default, which the mount may
+   * override.
    */
   readonly maxVersionsIs: 'exact' | 'minimum' | 'default';
   readonly casRequired: boolean;
   readonly updatedTime: string;
   readonly versions: readonly SecretVersion[];
   readonly custom: Readonly<Record<string, string>>;
-  /** A version that was verified in only some of today's clusters. It doesn't come from Vault: see verified-clusters.ts. */
+  /**
+   * Set if the bot verified this version in only some of the clusters that are configured now. `covers` tells whether
+   * a namespace is in one of those clusters. Vault doesn't report this; secrets/verified-clusters.ts adds it.
+   */
   readonly partlyVerified?: { readonly version: number; readonly covers: (namespace: string) => boolean };
 }
 
@@ -184,7 +197,10 @@ export function undeleteCommand(where: string, version: number): string {
   return `bao kv undelete -versions=${version} ${where}`;
 }
 
-/** `10 versions`, `at least 20 versions`, `10 versions unless the mount sets a different limit` */
+/**
+ * Describes the version limit for a message: `10 versions`, `at least 20 versions`, or `10 versions unless the mount
+ * sets a different limit`.
+ */
 export function describeMaxVersions({
   maxVersions,
   maxVersionsIs,
@@ -240,7 +256,7 @@ export interface Replica {
   readonly address: string;
   readonly state: 'active' | 'standby' | 'sealed' | 'uninitialised' | 'unreachable';
   readonly version?: string;
-  /** Absent until the server has been identified. */
+  /** Whether the server is Vault or OpenBao. Absent until the bot has identified the server. */
   readonly product?: VaultProduct;
   readonly clusterName?: string;
   /**

@@ -10,8 +10,9 @@ export interface Workloads {
   /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
   workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
   /**
-   * The objects that may get a value by a route that the bot can't verify, such as a copy of a Secret. A kind that is
-   * installed but can't be listed is returned as a holder too. Safe to repeat. Throws cache-not-ready.
+   * Finds the objects that may get a value by a route that the bot can't verify, such as a copy of a Secret. If the
+   * bot can't list a kind that is installed, the result has an entry for that whole kind, because any of its objects
+   * may have the value. Safe to repeat. Throws cache-not-ready.
    */
   otherHolders(locations: ValueLocations, call: Call): Promise<readonly UnverifiableHolder[]>;
 
@@ -98,9 +99,15 @@ export function reconcilerOf(kind: WorkloadKind): Reconciler | undefined {
 
 export interface Workload extends WorkloadName {
   readonly uses: readonly SecretUse[];
-  /** Which keys each of the uses reads. If absent, every use reads every key. */
+  /**
+   * For each way in which the workload uses the Secret, the keys that it reads. If absent, it reads every key in each
+   * of those ways.
+   */
   readonly references?: readonly SecretReference[];
-  /** Set if it uses none of the keys that change. Reloader restarts it anyway, because it watches the whole Secret. */
+  /**
+   * Set if the workload uses none of the Secret keys that change. If it is set up for Reloader, Reloader restarts it
+   * anyway, because Reloader watches the whole Secret.
+   */
   readonly isUnaffected?: true;
   /**
    * reloader: Reloader restarts it automatically. flux: Flux reconciles it automatically. bot: the bot can restart or
@@ -163,15 +170,16 @@ export function isFixedAtStart({ use, isReadOnce }: SecretReference): boolean {
 export interface RolloutBaseline {
   readonly workload: WorkloadName;
   readonly uid: string;
-  /** The rollout has at least this generation. */
+  /** The awaited rollout can't have started until the workload has at least this `metadata.generation`. */
   readonly generation: number;
   /** For a Kustomization: the annotation value that identifies the reconcile request that Flux has to handle. */
   readonly mark?: string;
   /** For an Argo Rollout that the bot restarted: the time after which all pods must be created, in milliseconds. */
   readonly restartAt?: number;
   /**
-   * What must change for a rollout to count: the digest of a HelmRelease's values, or the revision of a pod template.
-   * The generation is not enough, because scaling a workload raises it too.
+   * The digest of a HelmRelease's values, or the revision of a pod template, before the rollout. The bot recognises
+   * the rollout by a change in this value. A higher generation is not enough, because scaling a workload raises the
+   * generation too.
    */
   readonly values?: string;
 }

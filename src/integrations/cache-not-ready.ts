@@ -5,7 +5,10 @@ import { resources } from '../clients/kubernetes/resources.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 
-/** Only the first failure is reported, because the other kinds usually fail for the same reason. */
+/**
+ * Builds the cache-not-ready error for the kinds that haven't been loaded. If several have failed, it reports only
+ * the first failure, because the others usually have the same cause.
+ */
 export function cacheNotReady(missing: readonly InformerState[]): ChatelaineError {
   const failure = missing.find(({ isStarting }) => !isStarting)?.problem;
   const kinds = missing.map(({ kind }) => resources[kind].plural).join(', ');

@@ -30,8 +30,8 @@ const podKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
 const secretKinds: readonly ResourceKind[] = ['ExternalSecret', 'SecretStore', 'ClusterSecretStore'];
 
 /**
- * Without these kinds an answer is less complete, but not wrong. So a cluster may lack them, or deny the bot
- * permission to list them.
+ * Kinds that a cluster may lack, or that the bot may have no permission to list. The cache works without them: its
+ * answers are then less complete, but not wrong.
  */
 const optionalKinds: readonly ResourceKind[] = ['CronJob', 'ServiceAccount'];
 
@@ -52,7 +52,9 @@ export interface CacheOptions {
   readonly mounts: readonly [VaultIdentity, ...VaultIdentity[]];
   readonly repository?: ReviewedRepository | undefined;
   readonly usability: ClusterUsability;
-  /** Sees each ServiceAccount as the API server sends it. */
+  /**
+   * Called with each raw ServiceAccount that the API server sends, so that the caller can detect duplicate clusters.
+   */
   readonly onAccount?: ((object: unknown) => void) | undefined;
 }
 
@@ -113,8 +115,8 @@ export class ClusterCache {
   }
 
   /**
-   * Resolves every ExternalSecret against its stores once the caches are filled. This otherwise happens on demand,
-   * which would delay the first request.
+   * Once the caches are filled, works out what every ExternalSecret reads through its stores. The indexes would
+   * otherwise do that at the first lookup, which would delay the first request.
    */
   #buildViews(): void {
     if (this.#viewsBuilt || !this.health().ready) return;
@@ -195,8 +197,8 @@ export class ClusterCache {
   }
 
   /**
-   * Throws cache-not-ready while the list of ExternalSecrets that read a database password would be incomplete. One
-   * that is missed would keep a password that no longer works.
+   * Throws cache-not-ready while the list of ExternalSecrets that read a database password would be incomplete. If a
+   * rotation missed one of them, its Secret would keep a password that no longer works.
    */
   requireLogins(): void {
     this.#require([...secretKinds, 'VaultDynamicSecret']);
@@ -216,7 +218,10 @@ export class ClusterCache {
     return this.#appliedFromGit;
   }
 
-  /** Whether any Flux Kustomization has been listed. Flux's CRDs often stay behind after it is uninstalled. */
+  /**
+   * Whether the cluster has at least one Flux Kustomization. Checking for Flux's CRDs wouldn't be enough, because
+   * they often stay behind after Flux is uninstalled.
+   */
   hasFlux(): boolean {
     return this.#kustomizations.size > 0;
   }

@@ -19,16 +19,22 @@ export interface ClusterInventory {
    * only if the call was aborted.
    */
   vaultReads(awaitingValues: ReadonlySet<string>, call: Call): Promise<VaultReads>;
-  /** Waits for a few seconds at most. Throws only if the call was aborted. */
+  /** Waits until the caches are filled, but for a few seconds at most. Throws only if the call was aborted. */
   waitForCaches(call: Call): Promise<void>;
 }
 
-/** The caches may never fill, which may be the very problem that the doctor is looking for. */
+/**
+ * How long to wait for the caches. The wait is limited because they may never fill, which may be the very problem
+ * that the doctor is looking for.
+ */
 const cacheTimeoutMs = 5_000;
 
 const Namespaced = z.object({ metadata: z.object({ namespace: z.string() }) });
 
-/** The bot has no permission to list namespaces. It lists ServiceAccounts instead, because every namespace has one. */
+/**
+ * Creates the inventory. The bot has no permission to list namespaces, so it finds them by listing ServiceAccounts:
+ * every namespace has one.
+ */
 export function createInventory(send: Send, cache: ClusterCache, secrets: SecretIndex): ClusterInventory {
   const waitForCaches = async ({ signal }: Call): Promise<void> => {
     await cache.ready(AbortSignal.any([signal, AbortSignal.timeout(cacheTimeoutMs)])).catch(() => undefined);
@@ -40,7 +46,7 @@ export function createInventory(send: Send, cache: ClusterCache, secrets: Secret
       const read = (object: unknown): string | undefined =>
         Namespaced.safeParse(object).data?.metadata.namespace;
       try {
-        // Done first, so that a failure doesn't have to wait for the caches.
+        // List before waiting for the caches, so that a failed request returns at once.
         const { items } = await listAll(send, 'ServiceAccount', read, call);
         await waitForCaches(call);
         const secretNamespaces = secrets.all().map(({ namespace }) => namespace);

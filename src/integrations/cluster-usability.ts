@@ -9,7 +9,10 @@ export interface ClusterProblem {
   readonly next: string;
 }
 
-/** A disabled cluster stays disabled until the bot restarts. Like an unreachable one, it has unknown readers. */
+/**
+ * Tracks whether a cluster is disabled. A disabled cluster stays disabled until the bot restarts. As with an
+ * unreachable cluster, the bot then doesn't know which of its ExternalSecrets and workloads use a secret.
+ */
 export class ClusterUsability {
   readonly #log: Log;
   readonly #listeners: (() => void)[] = [];
@@ -19,7 +22,7 @@ export class ClusterUsability {
     this.#log = log;
   }
 
-  /** Undefined unless the cluster is disabled. */
+  /** Why the cluster is disabled, or undefined if it isn't. */
   get problem(): ClusterProblem | undefined {
     return this.#problem;
   }

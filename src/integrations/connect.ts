@@ -64,9 +64,15 @@ export interface KubernetesOptions {
   readonly replica?: string;
   /** Identifies the stores that point at the bot's Vault. */
   readonly vault: VaultIdentity;
-  /** Without it, a sync doesn't wait for OpenBao's standbys. */
+  /**
+   * Lets the bot wait until OpenBao's standby nodes have a write before it forces a sync. If absent, the bot doesn't
+   * wait.
+   */
   readonly replication?: Replication | undefined;
-  /** Objects that Flux applies from this repository count as reviewed. Without it, no object does. */
+  /**
+   * The repository in which people review changes. The bot trusts objects that Flux applies from it as reviewed. If
+   * absent, it trusts no object as reviewed.
+   */
   readonly repository?: ReviewedRepository | undefined;
   readonly log: Log;
   readonly clock?: Clock;
@@ -77,7 +83,7 @@ export interface KubernetesOptions {
   readonly timing?: Partial<Timing>;
   /** The CronJob that takes Raft snapshots, if there is one. */
   readonly snapshots?: ObjectName;
-  /** Absent for the bot's own cluster. */
+  /** The name and cache limit of a cluster in which the bot doesn't run. Absent for the bot's own cluster. */
   readonly remote?: RemoteCluster | undefined;
   /** Lets the caller disable the cluster later. */
   readonly usability?: ClusterUsability;

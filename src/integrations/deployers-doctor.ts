@@ -11,7 +11,10 @@ import { inspectFlux } from './flux/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 
-/** A deployer that isn't in use gets no finding, so that nobody reads about a product that they don't run. */
+/**
+ * Creates the doctor check for Flux and Argo CD. A tool that isn't in use gets no finding, so that nobody reads about
+ * a product that they don't run.
+ */
 export function createDeployersCheck(options: FluxCheckOptions & ArgoCheckOptions): DoctorCheck {
   return {
     area: 'Kubernetes',

@@ -15,7 +15,10 @@ interface DeployerOptions extends ArgoWatchOptions {
 
 export function createDeployer(options: DeployerOptions): Deployer {
   const { flux, hasFlux } = options;
-  /** As of the last read. Applications aren't cached, because their status is large and changes constantly. */
+  /**
+   * The names of the deployers that the last call to `deployments` found. They can't come from the cache: Argo CD
+   * Applications aren't cached, because their status is large and changes constantly.
+   */
   let found: readonly string[] = [];
   return {
     get name() {
@@ -37,7 +40,8 @@ export function createDeployer(options: DeployerOptions): Deployer {
       found = all.deployers;
       return all;
     },
-    // Argo CD doesn't revert fields that Git never had, so `Synced` doesn't show that an object was reviewed.
+    // Only Flux is asked. Argo CD doesn't revert fields that someone adds by hand if Git never had them, so `Synced`
+    // doesn't show that the whole object was reviewed.
     reviewedSources: (objects) => flux.reviewedSources(objects),
     apply: (request, mark, call) =>
       request.unit.kind === undefined
@@ -64,7 +68,10 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
   };
 }
 
-/** The unit with the longer path wins, because one deployer often applies a parent directory of the other's. */
+/**
+ * Picks which deployer applies a path. If both Flux and Argo CD do, the one with the longer (more specific) directory
+ * wins, because one often applies a parent directory of the other's.
+ */
 function closestCoverage(coverages: readonly Coverage[]): Coverage {
   const [closest] = coverages
     .filter((each) => each.state === 'covered')

@@ -13,9 +13,10 @@ interface Entry {
 }
 
 /**
- * The usual cluster ID is the UID of the `kube-system` namespace, which the bot can't read. So this compares the UIDs
- * of ServiceAccounts there and in the bot's namespace. A cache isn't ready until it has listed them, so a duplicate is
- * disabled before both entries can be used.
+ * Disables a configured cluster that turns out to be the same as another one. The usual cluster ID is the UID of the
+ * `kube-system` namespace, which the bot can't read. So this compares the UIDs of the ServiceAccounts in
+ * `kube-system` and in the bot's namespace. A cluster's cache isn't ready until it has listed its ServiceAccounts, so
+ * a duplicate is disabled before both entries can be used.
  */
 export class DuplicateClusters {
   readonly #namespaces: readonly string[];
@@ -26,7 +27,10 @@ export class DuplicateClusters {
     this.#namespaces = ['kube-system', botNamespace];
   }
 
-  /** Returns the function that must see the cluster's ServiceAccounts. Of two equal entries, the first added is kept. */
+  /**
+   * Registers a cluster, and returns a function that the caller must call with each of that cluster's
+   * ServiceAccounts. If two entries are the same cluster, the one that was added later is disabled.
+   */
   add(name: ClusterName, usability: ClusterUsability): (account: unknown) => void {
     const entry = { name, usability, position: this.#count++ };
     return (account) => {

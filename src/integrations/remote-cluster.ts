@@ -10,7 +10,7 @@ import type { ClusterUsability } from './cluster-usability.ts';
 
 export interface RemoteCluster {
   readonly name: ClusterName;
-  /** The most cached objects of one kind. */
+  /** The most objects of one kind that the bot caches. If the cluster has more, the bot disables that cluster. */
   readonly maxObjects: number;
 }
 

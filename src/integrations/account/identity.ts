@@ -20,7 +20,7 @@ export function checkAccount(username: string, namespace: string): Finding {
   );
 }
 
-/** Undefined if the user isn't a ServiceAccount. */
+/** Returns the namespace in a ServiceAccount's username, or undefined if the user isn't a ServiceAccount. */
 export function namespaceOfAccount(username: string): string | undefined {
   return /^system:serviceaccount:([a-z0-9-]{1,63}):/.exec(username)?.[1];
 }

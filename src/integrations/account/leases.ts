@@ -50,7 +50,11 @@ export async function inspectLeases(
   }
 }
 
-/** Threat: anyone who can write a journal can make the bot resume work that nobody requested. */
+/**
+ * Asks the user to check who else can write the bot's Leases, which the bot can't find out itself. Threat: the Leases
+ * hold the journals from which the bot resumes operations, so anyone who can write one can make the bot resume work
+ * that nobody requested.
+ */
 function otherLeaseWriters(namespace: string): Finding {
   return findings.unknown(
     `who else can write Leases in ${namespace}`,

@@ -16,8 +16,8 @@ const storeKinds = ['ClusterSecretStore', 'SecretStore'] as const;
 const requiredKinds: readonly GuardedKind[] = ['ExternalSecret', 'Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
- * A cluster may have no objects of these kinds, which isn't reported. The RBAC audit reports kinds that can't be
- * read.
+ * Kinds of which a cluster may have no objects. The doctor doesn't report it if the policy can't be tested on one of
+ * them. If the cause is a missing read permission, the RBAC audit reports that.
  */
 const optionalKinds: readonly ProtectedKind[] = [
   'Rollout',
@@ -29,8 +29,8 @@ const optionalKinds: readonly ProtectedKind[] = [
 ];
 
 /**
- * Checks whether the admission policy is enforced for each kind. It uses a new guard, so that no cached result is
- * reused.
+ * Checks whether the admission policy is enforced for each kind. It creates a new `PolicyGuard`, so that no cached
+ * result is reused.
  */
 export async function inspectPolicy(
   options: GuardOptions,

@@ -13,7 +13,10 @@ import type { GuardedKind } from '../../ports/cluster.ts';
 export interface GuardOptions {
   readonly api: KubernetesApi;
   readonly probes: (kind: ProtectedKind, call: Call) => Promise<readonly Probe[]>;
-  /** Whether the caches are filled. Until then, finding no probe doesn't mean that there is no object of the kind. */
+  /**
+   * Whether the caches are filled. Until they are, `probes` may return nothing even though the cluster has objects of
+   * the kind.
+   */
   readonly isCacheReady: () => boolean;
   readonly clock: Clock;
   /** The ValidatingAdmissionPolicy that has to refuse the dry run, without its release name prefix. */
@@ -44,12 +47,18 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     this.#options = options;
   }
 
-  /** Cached for five minutes if enforced, otherwise for a second. Throws only if the call was aborted. */
+  /**
+   * Returns whether the policy is enforced for a kind. The result is cached for five minutes if it is, and otherwise
+   * for a second. Throws only if the call was aborted.
+   */
   async check(kind: ProtectedKind, call: Call): Promise<PolicyStatus> {
     return (await this.#cachedOrProbe(kind, call)).guard;
   }
 
-  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
+  /**
+   * Returns if the policy is enforced for this kind, and throws policy-not-enforced otherwise. If the dry run that
+   * tests the policy fails with a transient error, that error is thrown instead.
+   */
   async require(kind: ProtectedKind, doing: string, call: Call): Promise<void> {
     const { guard, transient } = await this.#cachedOrProbe(kind, call);
     if (guard.state === 'enforced') return;

@@ -29,7 +29,10 @@ export interface ArgoWatchOptions extends RefreshOptions, ArgoReader {
 
 type Unfinished = Exclude<SyncProgress, { state: 'applied' }>;
 
-/** Normal progress is reported as a delay after this many grace periods. */
+/**
+ * A sync that is merely slow, or whose result can't be confirmed, is reported only after this multiple of
+ * `failureGraceMs`.
+ */
 const slowFactor = 8;
 
 /** The pause between checks grows to this multiple of `pollMs`, because a person may take days to sync. */
@@ -41,7 +44,10 @@ export class ArgoApplyWatch {
   readonly #call: Call;
   readonly #contains: (commit: CommitId | undefined) => Promise<boolean>;
   readonly #refreshers: Readonly<Record<ArgoKind, Refresher>>;
-  /** Undefined until the ApplicationSet has generated the Application. */
+  /**
+   * The Application to watch. If the request names an ApplicationSet, this is undefined until the set has generated
+   * the Application.
+   */
   #name: ObjectName | undefined;
   #current: Unfinished & { readonly since: number };
   #reported: string | undefined;
@@ -74,13 +80,17 @@ export class ArgoApplyWatch {
     return outcome ?? { state: 'late', what: this.#current.what };
   }
 
-  /** Reports a state once it has lasted. Returns an outcome only if more waiting is useless. */
+  /**
+   * Records why the change hasn't been applied yet, and passes that reason to `onDelay` once the state has lasted
+   * long enough. Returns an outcome only if more waiting is useless.
+   */
   async #keepWaiting({ state, what }: Unfinished): Promise<ApplyOutcome | undefined> {
     const { clock, failureGraceMs } = this.#options;
     const now = clock.monotonic();
     const since = this.#current.state === state ? this.#current.since : now;
     this.#current = { state, what, since };
-    // An earlier report is out of date by now, so the next one doesn't wait for `slowFactor`.
+    // 'pending' gets the longer grace period only until a delay has been reported. After that, the user is looking at
+    // an outdated report, which should be replaced sooner.
     const isSlow = state === 'unconfirmed' || (state === 'pending' && this.#reported === undefined);
     if (now - since < failureGraceMs * (isSlow ? slowFactor : 1) || this.#call.signal.aborted)
       return undefined;
@@ -90,7 +100,11 @@ export class ArgoApplyWatch {
     return undefined;
   }
 
-  /** The wait survives an outage of the API server, and Argo CD writing the Application at the same time. */
+  /**
+   * Turns an error that shouldn't end the wait into an unfinished state, and rethrows any other. The wait continues
+   * through an outage of the API server, and through a conflict with Argo CD writing the Application at the same
+   * time.
+   */
   #tolerate(error: unknown): Unfinished {
     if (this.#call.signal.aborted || isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing'))
       return this.#current;
@@ -173,7 +187,10 @@ export class ArgoApplyWatch {
     return (await Promise.all([...new Set(commits)].map(this.#contains))).every(Boolean);
   }
 
-  /** An ApplicationSet with a rolling sync turns off automated syncs, and starts each sync itself. */
+  /**
+   * Whether the Application syncs without a person. That is also true if its ApplicationSet uses a rolling sync: such
+   * a set turns off the Application's automated sync, but starts each sync itself.
+   */
   async #isAutomated({ isAutomated, namespace, generatedBy }: Application): Promise<boolean> {
     if (isAutomated || generatedBy === undefined) return isAutomated;
     const set = await this.#read('ApplicationSet', { namespace, name: generatedBy }, readApplicationSet);

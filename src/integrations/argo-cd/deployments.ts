@@ -19,7 +19,10 @@ import type { Application } from './objects.ts';
 import type { ArgoObjects } from './status.ts';
 import { containsPath, tracksBranch, unitsOf } from './units.ts';
 
-/** Leaves out the Applications that deploy to other clusters, which list objects under the same names. */
+/**
+ * Keeps only the Applications that deploy to this cluster. Those for other clusters may list objects with the same
+ * names, which would be mistaken for objects in this cluster.
+ */
 export function localObjects(argo: ArgoObjects): LocalObjects {
   const isLocal = localDestinations(argo);
   const applications = argo.applications.filter(({ destination }) => isLocal(destination));
@@ -70,8 +73,9 @@ export function isSameObject(one: AppliedObject, other: AppliedObject): boolean 
 }
 
 /**
- * Uses each Application's list of resources, not the object's tracking annotation. The list works in every tracking
- * mode, and someone who can only write the object can't change it.
+ * Finds the Application that manages an object. It searches each Application's list of resources instead of reading
+ * the object's tracking annotation. The list works in every tracking mode, and someone who can only write the object
+ * can't change the list.
  */
 function findApplier(
   applications: readonly Application[],
@@ -80,7 +84,8 @@ function findApplier(
 ): Applier | undefined {
   const lists = (isPruned: boolean) => (application: Application) =>
     application.resources.some((each) => isSameObject(each, object) && each.requiresPruning === isPruned);
-  // While an object moves between Applications, the old one lists it until it is pruned.
+  // Prefer an Application that still has the object in Git. When an object moves to another Application, the old one
+  // keeps listing it until it is pruned.
   const found = applications.find(lists(false)) ?? applications.find(lists(true));
   if (found === undefined) return undefined;
   const { namespace, name, sources } = found;
@@ -96,7 +101,10 @@ function findApplier(
   };
 }
 
-/** Picks the unit with the longest path that contains the file. An existing Application wins over a predicted one. */
+/**
+ * Picks the Application source with the longest path that contains the file. On a tie, an existing Application wins
+ * over one that an ApplicationSet is predicted to generate.
+ */
 function findCoverage(units: readonly DeployUnit[], { path }: GitLocation): Coverage | undefined {
   const containing = units.filter((unit) => containsPath(unit.path, path));
   const longest = Math.max(...containing.map((unit) => unit.path.length));
@@ -126,7 +134,10 @@ function explainUncovered(argo: ArgoObjects, { isLocal }: LocalObjects, location
     : `${what} tracks ${near.source.revision}, not the branch ${location.branch}`;
 }
 
-/** A tag can't be told from a branch by its name, so the most common revision is used. It may be `HEAD`. */
+/**
+ * Guesses which branch of a repository Argo CD deploys. A target revision's name doesn't show whether it is a tag or
+ * a branch, so this picks the revision that the most sources use. The result may be `HEAD`.
+ */
 function mostFollowedBranch(applications: readonly Application[], url: string): GitBranch | undefined {
   const sources = applications
     .flatMap((each) => each.sources)

@@ -24,8 +24,10 @@ interface Evidence {
 }
 
 /**
- * Returns a test for whether a destination is this cluster. Other names for a cluster are defined in Secrets, which
- * the bot can't read. So such a name counts only if an Application that uses it has deployed an object that is here.
+ * Returns a function that tells whether an Application's destination is this cluster. Besides its built-in name and
+ * address, Argo CD may know this cluster under others. Those are defined in Secrets, which the bot can't read. So the
+ * bot accepts another name or address only if an Application with that destination has deployed an object that exists
+ * in this cluster.
  */
 export function localDestinations({
   applications,

@@ -25,7 +25,10 @@ export interface ArgoCheckOptions extends ArgoReader {
 
 const findings = findingsFor('Argo CD');
 
-/** Returns nothing if Argo CD has no Application. Throws kubernetes-denied, kubernetes-unreachable. */
+/**
+ * Checks Argo CD's Applications for problems that affect the bot. Returns no findings if there is no Application.
+ * Throws kubernetes-denied, kubernetes-unreachable.
+ */
 export async function inspectArgo(options: ArgoCheckOptions, call: Call): Promise<readonly Finding[]> {
   const argo = await readArgoObjects(options, call);
   if (argo === undefined || argo.applications.length === 0) return [];
@@ -54,12 +57,18 @@ export async function inspectArgo(options: ArgoCheckOptions, call: Call): Promis
   ];
 }
 
-/** Reports a setting that is usually deliberate, but explains what the bot does. */
+/**
+ * Returns an 'ok' finding that lists these Applications, if there are any. It is used for settings that are usually
+ * deliberate, but that users need to know about to understand the bot's behaviour.
+ */
 function note(what: string, applications: readonly Application[]): readonly Finding[] {
   return applications.length === 0 ? [] : [findings.ok(what, listSome(applications.map(formatObjectName)))];
 }
 
-/** A failed sync stays in the status until the next sync, so it only counts while the Application is out of sync. */
+/**
+ * Returns Argo CD's error message for a failing Application, or undefined. A failed sync stays in the status until
+ * the next sync, so it is ignored once the Application is Synced.
+ */
 function failureOf(application: Application): string | undefined {
   const { lastSync, syncStatus } = application;
   const hasFailed = syncStatus !== 'Synced' && (lastSync?.phase === 'Failed' || lastSync?.phase === 'Error');
@@ -122,7 +131,10 @@ const Annotated = z.object({
   }),
 });
 
-/** Finds ExternalSecrets that have the bot's annotation in Git. Self-heal would revert the bot's value. */
+/**
+ * Warns about ExternalSecrets whose manifest in Git contains the bot's `force-sync` annotation. When the bot changes
+ * that annotation to force a sync, Argo CD's self-heal would change it back.
+ */
 async function checkRevertedAnnotations({ send }: ArgoReader, call: Call): Promise<readonly Finding[]> {
   const read = (object: unknown): string | undefined => {
     const { metadata } = Annotated.safeParse(object).data ?? {};

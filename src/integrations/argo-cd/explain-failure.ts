@@ -4,8 +4,8 @@ import type { Application } from './objects.ts';
 
 /**
  * Describes a failure in the bot's own words, and names the command that shows the original text. Threat: Argo CD
- * quotes the manifest or the patch that failed, which can contain a Secret's data. Its text is matched here and goes
- * no further.
+ * quotes the manifest or the patch that failed, which can contain a Secret's data. So Argo CD's text is only matched
+ * against patterns here, and is never shown or stored.
  */
 export function explainArgoFailure({ namespace, name }: Application, message: string): string {
   const details = `run \`kubectl describe ${resource} -n ${namespace} ${name}\``;
@@ -14,10 +14,15 @@ export function explainArgoFailure({ namespace, name }: Application, message: st
   return `${known[1].replace('$1', known[0].exec(message)?.[1] ?? '')}. For details, ${details}`;
 }
 
-/** Other API groups also have a kind named Application. */
+/**
+ * The resource name for kubectl. It includes the API group, because other groups also have a kind named Application.
+ */
 const resource = 'applications.argoproj.io';
 
-/** The first match counts. `$1` is a Kubernetes name that the pattern captured. */
+/**
+ * Patterns for Argo CD's error text, each with the explanation to show. The first pattern that matches is used. `$1`
+ * is replaced with the Kubernetes name that the pattern captured.
+ */
 const knownFailures: readonly (readonly [RegExp, string])[] = [
   [/namespaces "([a-z0-9-]{1,63})" not found/, 'The namespace $1 does not exist'],
   [/could not find [a-z0-9.-]{0,253}\/([A-Za-z]{1,63}) for/, 'The cluster doesn’t have the resource type $1'],
@@ -42,7 +47,10 @@ const knownFailures: readonly (readonly [RegExp, string])[] = [
   [/ is invalid: |unknown field|strict decoding|failed to unmarshal/i, 'A manifest is not valid'],
 ];
 
-/** The conditions with which Argo CD reports that its comparison with Git can't be relied on. */
+/**
+ * Returns the message of the condition with which Argo CD reports that it couldn't reliably compare the Application
+ * with Git. Undefined if there is no such condition.
+ */
 export function comparisonError({ conditions }: Application): string | undefined {
   return conditions.find(({ type }) => ['ComparisonError', 'InvalidSpecError', 'UnknownError'].includes(type))
     ?.message;

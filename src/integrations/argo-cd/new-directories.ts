@@ -12,7 +12,10 @@ export interface LocalObjects {
   readonly isLocal: (destination: Destination) => boolean;
 }
 
-/** Returns the units that will build a path once its directory exists. A set whose result is unclear is left out. */
+/**
+ * Predicts the Application sources that will build a path once its directory exists in Git. An ApplicationSet is
+ * skipped if the bot can't predict what it generates.
+ */
 export function futureUnits(objects: LocalObjects, location: GitLocation): readonly DeployUnit[] {
   return objects.sets.flatMap((set) =>
     set.generators
@@ -27,22 +30,29 @@ export function futureUnits(objects: LocalObjects, location: GitLocation): reado
   );
 }
 
-/** Lists the directories on a path, outermost first. The last segment counts unless it looks like a file name. */
+/**
+ * Lists the directories on a path, outermost first. The last segment is treated as a directory unless it looks like a
+ * file name.
+ */
 function foldersOf(path: string): readonly string[] {
   const segments = path.split('/');
   const count = /^[A-Za-z0-9][\w-]*$/.test(segments.at(-1) ?? '') ? segments.length : segments.length - 1;
   return Array.from({ length: count }, (_, index) => segments.slice(0, index + 1).join('/'));
 }
 
-/** An exclusion wins, wherever it is in the list. */
+/**
+ * Whether a Git generator creates an Application for this directory. A matching `exclude` pattern always prevents
+ * that, wherever it is in the list.
+ */
 function isGenerated({ directories }: GitGenerator, folder: string): boolean {
   const matching = directories.filter(({ path }) => matchesSegments(path, folder));
   return matching.length > 0 && matching.every(({ exclude }) => !exclude);
 }
 
 /**
- * Whether the template alone says what is generated for this cluster. If other settings have a say, an existing
- * Application must confirm that the set deploys directories here the way that the template suggests.
+ * Whether the bot can predict the generated Application from the ApplicationSet's template. It can if the template
+ * targets this cluster and nothing else, such as another generator or a `templatePatch`, affects the result.
+ * Otherwise the set must already have generated an Application for this cluster whose path matches the template.
  */
 function isPredictable(
   { applications, isLocal }: LocalObjects,
@@ -63,7 +73,10 @@ function isPredictable(
     );
 }
 
-/** If two sources read from the generated directory, files for only one of them give an Application that fails to build. */
+/**
+ * Whether more than one of the template's sources has a templated path or value file. The bot makes no prediction for
+ * such a template: if it added files for only one of those sources, the generated Application would fail to build.
+ */
 function needsSeveralPaths({ sources }: ApplicationSpec): boolean {
   const varying = sources.filter(({ path = '', valueFiles }) =>
     [path, ...valueFiles].some((each) => each.includes('{{')),
@@ -71,7 +84,10 @@ function needsSeveralPaths({ sources }: ApplicationSpec): boolean {
   return varying.length > 1;
 }
 
-/** Fills in the generator's path parameters. Any other expression stays, which makes that field unusable. */
+/**
+ * Fills in the template's path parameters for one directory, as the Git generator would. Any other `{{…}}` expression
+ * is left in place, so the bot can't use a field that contains one.
+ */
 function render(template: ApplicationSpec, folder: string): ApplicationSpec {
   const fill = (text: string | undefined): string | undefined =>
     text?.replaceAll(/\{\{([^{}]*)\}\}/g, (whole, name: string) => parameter(name.trim(), folder) ?? whole);
@@ -88,7 +104,11 @@ function render(template: ApplicationSpec, folder: string): ApplicationSpec {
   };
 }
 
-/** Supports both syntaxes: `path.basename` and `path[1]`, or `.path.basename` and `index .path.segments 1`. */
+/**
+ * Returns the value of a Git generator's path parameter for a directory, or undefined for any other expression.
+ * Supports both of Argo CD's template syntaxes: `path.basename` and `path[1]`, or `.path.basename` and `index
+ * .path.segments 1`.
+ */
 function parameter(name: string, folder: string): string | undefined {
   const segments = folder.split('/');
   const [, plain, indexed] = /^(?:path\[(\d+)\]|index +\.path\.segments +(\d+))$/.exec(name) ?? [];

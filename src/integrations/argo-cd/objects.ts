@@ -13,7 +13,10 @@ import type { AppliedObject, BuildTool, DirectoryFilter } from '../../ports/depl
 /** The part of an Application that an ApplicationSet's template also has. */
 export interface ApplicationSpec {
   readonly project: string;
-  /** With a source hydrator, this is the source that people edit. */
+  /**
+   * The Application's sources. With a source hydrator, the only entry is the `drySource`, which people edit, not the
+   * rendered branch.
+   */
   readonly sources: readonly ApplicationSource[];
   /** Whether Argo CD applies rendered commits from another branch, instead of the source's own commits. */
   readonly isHydrated: boolean;
@@ -32,16 +35,22 @@ export interface Application extends ObjectName, ApplicationSpec {
   readonly trackedBy?: string;
   /** The name of the ApplicationSet in the same namespace that generated it. */
   readonly generatedBy?: string;
-  /** Argo CD removes the refresh annotation after it has written the refreshed status. */
+  /**
+   * Whether the refresh annotation is set, which means that a refresh is pending. Argo CD removes the annotation
+   * after it has written the refreshed status.
+   */
   readonly isRefreshing: boolean;
   /** Whether a sync has been requested or is running. */
   readonly isSyncing: boolean;
   /** `Synced`, `OutOfSync` or `Unknown`. */
   readonly syncStatus: string;
   readonly resources: readonly ManagedResource[];
-  /** The messages can quote a Secret, so they must not be shown or stored. */
+  /** The status conditions. Their messages can quote a Secret, so they must not be shown or stored. */
   readonly conditions: readonly { readonly type: string; readonly message: string }[];
-  /** Absent if the last sync was a dry run, or used someone's local files. */
+  /**
+   * The most recent sync. Absent if that sync was a dry run or used someone's local files, because such a sync
+   * applied nothing from Git.
+   */
   readonly lastSync?: LastSync;
 }
 
@@ -64,7 +73,7 @@ export interface ApplicationSource {
   readonly renames?: true;
   /** As written: relative to `path`. */
   readonly components: readonly string[];
-  /** The commit that the cluster was last compared with. That doesn't mean that it was applied. */
+  /** The commit that Argo CD last compared the cluster with. Argo CD hasn't necessarily applied it. */
   readonly compared?: CommitId;
   /** The commit of the last sync, whether or not it succeeded. */
   readonly attempted?: CommitId;
@@ -87,7 +96,7 @@ export interface ManagedResource extends AppliedObject {
 export interface LastSync {
   /** `Running`, `Terminating`, `Succeeded`, `Failed` or `Error`. */
   readonly phase: string;
-  /** It can quote a Secret, so it must not be shown or stored. */
+  /** Argo CD's message about the sync. It can quote a Secret, so it must not be shown or stored. */
   readonly message: string;
   readonly retries: number;
   /** The objects that the sync applied. */
@@ -105,7 +114,7 @@ export interface ApplicationSet extends ObjectName {
   readonly isRollingSync: boolean;
   /** Whether `templatePatch` may change what the template says. */
   readonly isPatched: boolean;
-  /** Its strings may contain `{{…}}` expressions. */
+  /** The template for the generated Applications. Its strings may contain `{{…}}` expressions. */
   readonly template: ApplicationSpec & { readonly name: string };
 }
 
@@ -115,7 +124,10 @@ export interface GitGenerator {
   readonly revision: string;
   readonly directories: readonly { readonly path: string; readonly exclude: boolean }[];
   readonly files: readonly string[];
-  /** Whether other generators, a selector or a template of its own also decide what it generates. */
+  /**
+   * Whether the generated Applications also depend on other settings: other generators (matrix or merge), a selector,
+   * a `pathParamPrefix`, or a template on the generator itself.
+   */
   readonly isCombined: boolean;
 }
 
@@ -128,7 +140,10 @@ function shortList<Item extends z.ZodType>(item: Item) {
   return listOf(item).transform((items) => items.slice(0, maxItems));
 }
 
-/** Go omits an empty string, so absent and empty mean the same. */
+/**
+ * Parses an empty string as undefined. Argo CD is written in Go, which omits empty strings from JSON, so absent and
+ * empty mean the same.
+ */
 const OptionalText = boundedText()
   .nullish()
   .transform((text) => text || undefined);
@@ -234,7 +249,10 @@ const ApplicationManifest = z.object({
   status: Status.prefault({}),
 });
 
-/** Undefined for anything but an Application. It also reads a manifest from Git, if that names its namespace. */
+/**
+ * Parses an Application, or returns undefined for any other object. It also accepts a manifest from Git, provided
+ * that the manifest sets its namespace.
+ */
 export function readApplication(object: unknown): Application | undefined {
   const read = ApplicationManifest.safeParse(object).data;
   if (read === undefined) return undefined;
@@ -285,7 +303,10 @@ function specOf(spec: Spec): ApplicationSpec {
   };
 }
 
-/** Argo CD ignores `source` if `sources` or a hydrator is set. */
+/**
+ * Returns the sources that Argo CD uses. A source hydrator takes precedence over `sources`, and `sources` over
+ * `source`.
+ */
 function sourcesOf({ source, sources, sourceHydrator }: Spec): readonly Source[] {
   if (sourceHydrator != null) return [sourceHydrator.drySource];
   if (sources.length > 0) return sources;
@@ -340,7 +361,10 @@ const reportedTools: ReadonlyMap<string | undefined, BuildTool> = new Map([
   ['Plugin', 'plugin'],
 ]);
 
-/** Adds what the status reports about a source. A status that still describes another source is ignored. */
+/**
+ * Parses a source, and adds the build tool and the commits that the Application's status reports for it. After the
+ * spec is edited, the status may still describe the previous source, and is then ignored.
+ */
 function observedSource(
   source: Source,
   index: number,
@@ -365,7 +389,10 @@ function isSameSource(one: Source, other: Source | undefined): boolean {
   return (['repoURL', 'path', 'targetRevision'] as const).every((field) => one[field] === other?.[field]);
 }
 
-/** Translates the rendered commit in the status back to the commit that it was rendered from. */
+/**
+ * With a source hydrator, the status names commits of the rendered branch. This maps the last compared and the last
+ * synced commit back to the source commit that they were rendered from.
+ */
 function hydratedCommits({ sourceHydrator, sync, operationState }: Status) {
   const last = sourceHydrator?.lastSuccessfulOperation;
   const original = (rendered: string | undefined): CommitId | undefined =>
@@ -380,7 +407,8 @@ function lastSyncOf({ operationState }: Status): LastSync | undefined {
   const withStatus = (wanted: string) => syncResult.resources.filter(({ status }) => status === wanted);
   return {
     phase,
-    // The overall message may only say that a task failed.
+    // Append the message of the first object that failed, because the overall message may only say that a task
+    // failed.
     message: `${message} ${withStatus('SyncFailed')[0]?.message ?? ''}`,
     retries: retryCount,
     applied: withStatus('Synced'),
@@ -394,7 +422,8 @@ const GitGeneratorSpec = z.object({
   directories: shortList(z.object({ path: Text, exclude: Flag })),
   files: shortList(z.object({ path: Text })),
   pathParamPrefix: OptionalText,
-  // Go writes an unset template as an object with empty fields, so only its source and destination count.
+  // Argo CD writes an unset template as an object with empty fields. So `toGenerator` treats the template as set only
+  // if it has a source or a destination.
   template: z.object({ spec: Spec.nullish().catch(undefined) }).nullish(),
 });
 

@@ -17,7 +17,7 @@ export interface RefreshOptions {
   readonly refetchAfterMs: number;
 }
 
-/** After this many requests, Argo CD's own polling is enough. */
+/** The most refresh requests to send for one object. After that, the bot relies on Argo CD's own polling of Git. */
 const maxRequests = 4;
 
 const annotations = {
@@ -25,13 +25,19 @@ const annotations = {
   ApplicationSet: { what: 'refreshSet', mark: 'true' },
 } as const;
 
-/** Sends the refresh requests for one object, with growing pauses. A refresh never starts a manual sync. */
+/**
+ * Sends the refresh requests for one object, with growing pauses between them. A refresh only makes Argo CD read Git:
+ * it never syncs an Application that is set to manual sync.
+ */
 export class Refresher {
   readonly #options: RefreshOptions;
   readonly #kind: ArgoKind;
   #requests = 0;
   #nextAt = 0;
-  /** Why the last request was refused. Argo CD still finds the commit at its next poll. */
+  /**
+   * Why the bot wasn't allowed to request the last refresh. That doesn't end the wait, because Argo CD still finds
+   * the commit at its next poll.
+   */
   refusal: string | undefined;
 
   constructor(options: RefreshOptions, kind: ArgoKind) {
@@ -39,7 +45,10 @@ export class Refresher {
     this.#kind = kind;
   }
 
-  /** Does nothing if a refresh is under way or the next request isn't due. A refusal is not thrown. */
+  /**
+   * Annotates the object to request a refresh, unless one is under way or the next request isn't due. If RBAC or the
+   * admission policy check prevents the request, the reason is stored in `refusal` instead of being thrown.
+   */
   async request(object: Application | ApplicationSet, call: Call): Promise<void> {
     const { api, guard, clock, refetchAfterMs } = this.#options;
     if (object.isRefreshing || this.#requests >= maxRequests || clock.monotonic() < this.#nextAt) return;

@@ -16,7 +16,10 @@ export interface ArgoObjects {
   /** Includes the Applications that deploy to other clusters. */
   readonly applications: readonly Application[];
   readonly sets: readonly ApplicationSet[];
-  /** The bot's own Deployment, which shows by which name Argo CD knows this cluster. */
+  /**
+   * The bot's own Deployment. If an Application deployed it, that Application's destination shows under which name
+   * Argo CD knows this cluster.
+   */
   readonly own?: TrackedObject | undefined;
 }
 
@@ -27,7 +30,10 @@ export interface ArgoReader {
   readonly namespace?: string | undefined;
 }
 
-/** Undefined if Argo CD is not installed. Throws kubernetes-denied, kubernetes-unreachable. */
+/**
+ * Lists all Applications and ApplicationSets. Returns undefined if Argo CD is not installed. Throws
+ * kubernetes-denied, kubernetes-unreachable.
+ */
 export async function readArgoObjects(reader: ArgoReader, call: Call): Promise<ArgoObjects | undefined> {
   const applications = await listApplications(reader, call);
   if (applications === undefined) return undefined;
@@ -41,7 +47,11 @@ export async function readArgoObjects(reader: ArgoReader, call: Call): Promise<A
 
 const Served = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
-/** The API server checks permissions first, so a denial doesn't show that the kind exists. */
+/**
+ * Lists the Applications, or returns undefined if Argo CD is not installed. The API server checks permissions first,
+ * so it also denies a request for a kind that doesn't exist. After a denial, this uses API discovery to tell the two
+ * cases apart.
+ */
 async function listApplications(
   { send, api }: ArgoReader,
   call: Call,

@@ -12,7 +12,10 @@ import type { ApplicationSet } from './objects.ts';
 import type { ArgoReader } from './status.ts';
 import { readArgoObjects } from './status.ts';
 
-/** Undefined if Argo CD is not installed. Throws kubernetes-denied, kubernetes-unreachable. */
+/**
+ * Summarizes the Applications, directory generators and AppProjects. Returns undefined if Argo CD is not installed.
+ * Throws kubernetes-denied, kubernetes-unreachable.
+ */
 export async function surveyArgoCd(reader: ArgoReader, call: Call): Promise<ArgoCdSurvey | undefined> {
   const argo = await readArgoObjects(reader, call);
   if (argo === undefined) return undefined;

@@ -9,11 +9,17 @@ import type { Application, LastSync, ManagedResource } from './objects.ts';
 /** `what` is one or more sentences, without the last full stop. */
 export type SyncProgress =
   | { readonly state: 'applied' }
-  /** 'pending' needs only time, 'blocked' needs a person, and 'unconfirmed' won't change. */
+  /**
+   * 'pending' needs only more time, and 'blocked' needs a person to act. 'unconfirmed' means that Argo CD synced the
+   * object but still reports it as OutOfSync, which waiting won't change.
+   */
   | { readonly state: 'pending' | 'blocked' | 'unconfirmed'; readonly what: string };
 
 export interface ComparedApplication {
-  /** Its status must be from a comparison with a commit that contains the change. */
+  /**
+   * The Application. The caller must have checked that Argo CD has compared it with a commit that contains the
+   * change.
+   */
   readonly application: Application;
   /** The last sync, if it was for a commit that contains the change. */
   readonly sync: LastSync | undefined;
@@ -21,7 +27,10 @@ export interface ComparedApplication {
   readonly isAutomated: boolean;
 }
 
-/** Only the changed objects count, because the Application as a whole may be OutOfSync for other reasons. */
+/**
+ * Tells how far Argo CD has got with applying a change. It looks only at the status of the changed objects, because
+ * the Application as a whole may be OutOfSync for unrelated reasons.
+ */
 export function syncProgress(compared: ComparedApplication, change: ObjectChange): SyncProgress {
   const { database } = change;
   const own = objectProgress(compared, change);
@@ -74,7 +83,10 @@ function runningSync(application: Application): SyncProgress {
     : { state: 'pending', what: `${what} is still syncing` };
 }
 
-/** Argo CD keeps a sync running between its retries. */
+/**
+ * Whether the sync has failed or is being retried. Argo CD keeps the phase at `Running` between retries, so a running
+ * sync with retries has failed at least once.
+ */
 function isFailing({ isSyncing }: Application, { phase, retries }: LastSync): boolean {
   return phase === 'Running' ? retries > 0 : phase !== 'Succeeded' && !isSyncing;
 }
@@ -89,7 +101,10 @@ function failedSync(application: Application, { message }: LastSync): SyncProgre
   );
 }
 
-/** Automatic pruning also leaves an object that opts out of it, and the last object of an Application. */
+/**
+ * Whether a person has to prune this object. That is the case if automatic pruning is off. Even if it is on, Argo CD
+ * doesn't prune an object that opts out of pruning, or the last object of an Application.
+ */
 function needsManualPrune({ application, sync }: ComparedApplication, entry: ManagedResource): boolean {
   return (
     !application.prunes ||

@@ -1,4 +1,7 @@
-/** Describes the sources of an Application as deploy units. */
+/**
+ * Converts the sources of an Argo CD Application into `DeployUnit`s, each of which describes how one directory is
+ * built.
+ */
 
 import { Namespace } from '../../core/names.ts';
 import { isSameRepository } from '../../core/repository-url.ts';
@@ -7,8 +10,8 @@ import type { ApplicationSource, ApplicationSpec } from './objects.ts';
 import { repositoryPath } from './objects.ts';
 
 /**
- * Whether a source or generator tracks a branch. `HEAD` is the repository's default branch, and is assumed to be this
- * one unless the caller knows better.
+ * Whether a source or generator tracks the given branch. The revision `HEAD` means the repository's default branch,
+ * and matches unless the caller passes `isDefault: false`.
  */
 export function tracksBranch(
   { url, revision }: Pick<ApplicationSource, 'url' | 'revision'>,
@@ -18,7 +21,7 @@ export function tracksBranch(
   return isBranch && isSameRepository(url, repository.url);
 }
 
-/** Returns one unit for each directory of the branch that the Application builds. */
+/** Returns one `DeployUnit` for each directory of the branch that the Application builds. */
 export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch): readonly DeployUnit[] {
   return spec.sources.flatMap((source) => {
     const { path, tool, directory, releaseName, components } = source;
@@ -35,7 +38,8 @@ export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch):
       renames: source.renames,
       defaultNamespace: Namespace.safeParse(spec.destination.namespace).data,
       createsNamespace: spec.createsNamespace,
-      // Argo CD needs a plugin for SOPS, and the bot can't tell whether one is set up or which files it decrypts.
+      // Assume that SOPS files aren't decrypted. Argo CD needs a plugin for that, and the bot can't tell whether one
+      // is set up or which files it decrypts.
       decrypts: false,
     };
   });

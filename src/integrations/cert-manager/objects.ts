@@ -138,7 +138,8 @@ export async function fetchLastRequest(
   const conditions = newest.status?.conditions ?? [];
   const messages = ['InvalidRequest', 'Denied', 'Ready'].flatMap((type) => {
     const found = conditions.find((each) => each.type === type);
-    // The message of a request that was approved and issued explains nothing.
+    // Use only the messages of conditions that report a problem. The message of a request that was approved and
+    // issued explains nothing.
     const isBad = type === 'Ready' ? found?.status === 'False' : found?.status === 'True';
     return found === undefined || !isBad ? [] : [oneLine(found.message)];
   });

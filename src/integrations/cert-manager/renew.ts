@@ -29,8 +29,9 @@ const RawCertificate = z.object({
 const maxAttempts = 3;
 
 /**
- * A merge patch replaces the whole list of conditions. It therefore sends the resourceVersion that was read, so that
- * nobody else's change is lost.
+ * Asks cert-manager to renew a Certificate by adding the `Issuing` condition to its status. A merge patch replaces
+ * the whole list of conditions, so the patch carries the resourceVersion that was read. If someone else changed the
+ * object in between, the patch is rejected and retried instead of overwriting their change.
  */
 export async function renew(
   { api, guard, clock }: CertificatesContext,
@@ -79,7 +80,10 @@ export async function awaitRenewed(
   return outcome ?? { state: 'late', what: describeWait(latest) };
 }
 
-/** A brief outage of the API server doesn't end the wait. */
+/**
+ * Reads the Certificate again. Returns 'unreachable' instead of throwing on a transient error, so that a brief outage
+ * of the API server doesn't end the wait.
+ */
 async function refetch(
   api: KubernetesApi,
   name: ObjectName,

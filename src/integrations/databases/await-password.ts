@@ -10,7 +10,10 @@ import type { DatabasesContext } from './objects.ts';
 import { operators, readUsers } from './objects.ts';
 import type { DatabaseOperator, Progress } from './operators.ts';
 
-/** Undefined if there is no such object, or it no longer declares the user. */
+/**
+ * Reads how far the operator has got with setting a user's password. Returns undefined if the object that declared
+ * the user is gone, or no longer declares the user.
+ */
 export async function readProgress(
   { api }: DatabasesContext,
   { kind, namespace, name, user }: DatabaseUserName,
@@ -23,7 +26,7 @@ export async function readProgress(
     : readUsers(kind, object).find((each) => each.user === user)?.progress;
 }
 
-/** The operator usually needs less than a second. */
+/** The first pause between polls. It is short because the operator usually needs less than a second. */
 const firstPauseMs = 50;
 
 /**

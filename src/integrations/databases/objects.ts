@@ -33,8 +33,8 @@ export function isPostgresKind(kind: DatabaseKind): kind is keyof typeof cloudNa
 const Named = z.object({ metadata: z.object({ namespace: Namespace, name: ResourceName }) });
 
 /**
- * Returns undefined if the cluster doesn't have the kind, or if the bot lacks permission to read it, which the doctor
- * reports.
+ * Lists the objects of a database kind. Returns undefined if the cluster doesn't have the kind, or if the bot lacks
+ * permission to read it. The doctor reports a missing permission.
  */
 export async function listObjects(
   api: KubernetesApi,
@@ -59,7 +59,10 @@ export async function listObjects(
   });
 }
 
-/** Returns no users for an object that can't be parsed. Threat: overlong names, which would be stored in journals. */
+/**
+ * Returns the users that an object declares, or none if it can't be parsed. Users with an overlong name or an invalid
+ * Secret name are dropped. Threat: such names would be stored in the bot's operation journals.
+ */
 export function readUsers(kind: DatabaseKind, object: unknown): readonly DeclaredUser[] {
   try {
     return operators[kind]
@@ -70,5 +73,5 @@ export function readUsers(kind: DatabaseKind, object: unknown): readonly Declare
   }
 }
 
-/** PostgreSQL's own limit is 63 bytes. */
+/** The longest accepted user name. It is generous: PostgreSQL's own limit is 63 bytes. */
 const maxUserLength = 128;

@@ -24,7 +24,10 @@ export interface DatabaseOperator {
 export interface DeclaredUser {
   readonly user: string;
   readonly secret: string;
-  /** The keys in the Secret. Without a `username` key, the object itself holds the name. */
+  /**
+   * The Secret keys that hold the password and the user name. If `username` is absent, the name comes from the
+   * operator's object instead of the Secret.
+   */
   readonly keys: { readonly password: string; readonly username?: string };
   readonly progress: Progress;
   /** Why this user never gets a new password, whatever the Secret's labels. */
@@ -85,8 +88,8 @@ const DatabaseRole = z.object({
 const postgres = { operator: 'CloudNativePG', server: 'PostgreSQL', label: 'cnpg.io/reload' };
 
 /**
- * Based on the status that CloudNativePG 1.30 was observed to write, and in which order. `byStatus` is ignored
- * because it says `reconciled` too early.
+ * Reads users from CloudNativePG's two kinds. It is based on the status fields that CloudNativePG 1.30 was observed
+ * to write, and on their order. The field `byStatus` is ignored because it says `reconciled` too early.
  */
 export const cloudNativePg = {
   Cluster: {
@@ -135,7 +138,8 @@ function declaredPostgresUser(
   if (passwordSecret == null) return [];
   const { seen, set, refusal } = report(passwordSecret);
   const secret = passwordSecret.name;
-  // Any other error is temporary, such as a database that is down.
+  // Only a username that doesn't match is reported as a problem. Any other error is temporary, such as a database
+  // that is down.
   const problem = /does not match/.test(refusal ?? '')
     ? `the username in Secret ${secret} is not ${user}`
     : undefined;
@@ -143,7 +147,10 @@ function declaredPostgresUser(
   return [{ user, secret, keys, progress: { seen: parseVersion(seen), set: parseVersion(set), problem } }];
 }
 
-/** Threat: anyone who can write the object puts a long string there, which would be stored in journals. */
+/**
+ * Accepts a resourceVersion from the status only if it is short and well-formed. Threat: anyone who can write the
+ * object could put a long string there, which would be stored in the bot's operation journals.
+ */
 function parseVersion(text: string | null | undefined): string | undefined {
   return text != null && /^[\w.-]{1,64}$/.test(text) ? text : undefined;
 }
@@ -172,7 +179,8 @@ export const mariadb = {
     read(object) {
       const { metadata, spec, status } = MariaDbUser.parse(object);
       const { passwordSecretKeyRef: ref, passwordHashSecretKeyRef: hash, passwordPlugin: plugin } = spec;
-      // The operator uses a hash or a plugin instead of the password.
+      // Skip a user who has no password Secret, or for whom the operator uses a hash or a plugin instead of the
+      // password.
       if (ref == null || hash != null || plugin?.pluginNameSecretKeyRef != null) return [];
       const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
       const problem =
@@ -195,9 +203,9 @@ const RabbitMqUser = z.object({
 });
 
 /**
- * Based on the source of messaging-topology-operator. Version 1.20 and later watch the Secret, and their condition
- * `PasswordSynced` keeps the time of the first password. Earlier versions copied the Secret and watched only the
- * copy.
+ * Reads RabbitMQ users, based on the source of messaging-topology-operator. Version 1.20 and later watch the Secret,
+ * but the status doesn't show a new password: the condition `PasswordSynced` keeps the time of the first one. Earlier
+ * versions copied the Secret and watched only the copy, so they never see a new password.
  */
 export const rabbitmq = {
   'RabbitMQ User': {

@@ -56,7 +56,8 @@ export function propertiesIn(
   { reads }: SyncedSecret,
   { path, properties }: ValueChange,
 ): readonly PropertyName[] {
-  // Threat: someone with write access to one namespace names a key `constructor`.
+  // Look only at own properties. Threat: someone with write access to one namespace names a key `constructor`, which
+  // a plain lookup would find on `Object.prototype`.
   const text = Object.hasOwn(data, key) ? data[key] : undefined;
   if (text === undefined && !isCopied) return [];
   const used = text === undefined ? [key] : propertiesInTemplate({ data: { [key]: text }, templateFrom: [] });

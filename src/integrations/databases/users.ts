@@ -73,8 +73,8 @@ export async function findUsers(
       });
     }),
   );
-  // Users that block a rotation come first. Threat: someone declares so many users that the list hides one whom a
-  // rotation would lock out.
+  // The list is cut to `maxUsers`, so put the users that block a rotation first. Threat: someone declares so many
+  // users that the cut drops one whom a rotation would lock out.
   const rank = ({ updateBlocker, username }: DatabaseUser): number =>
     updateBlocker !== undefined || username.length > 0 ? 0 : 1;
   return fed
@@ -83,7 +83,7 @@ export async function findUsers(
     .slice(0, maxUsers);
 }
 
-/** More users than ever share one password in practice. */
+/** The most users to return. In practice, fewer than this share one password. */
 const maxUsers = 20;
 
 interface SecretSource {

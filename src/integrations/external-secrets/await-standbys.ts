@@ -7,16 +7,22 @@ import type { SyncContext } from './context.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { isActiveService, standbyServesReads } from './standby-reads.ts';
 
-/** A healthy standby is a few milliseconds behind. */
+/** How often to poll the standbys, and for how long at most. A healthy standby is only a few milliseconds behind. */
 const catchUp = { intervalMs: 200, timeoutMs: 5_000 };
 
 /** `unconfirmed` names the nodes that may still serve an older value. */
 type Standbys = { readonly unconfirmed: readonly string[] } | 'no-standby-reads';
 
-/** All syncs of one delivery use the same call, and start after its write, so they share one check. */
+/**
+ * Caches the standby check for each `Call`. All syncs that deliver one Vault write use the same `Call` and start
+ * after that write, so one check is enough for all of them.
+ */
 const checks = new WeakMap<Call, Promise<Standbys>>();
 
-/** Returns why the sync may read an older value, or undefined if it can't. Throws only the call's abort reason. */
+/**
+ * Waits until the standbys have the latest write. Returns why the sync may still read an older value, or undefined if
+ * it can't. Throws only the call's abort reason.
+ */
 export async function awaitStandbys(
   context: SyncContext,
   secret: SecretSummary | undefined,
@@ -31,7 +37,8 @@ export async function awaitStandbys(
   const standbys = await check;
   if (standbys === 'no-standby-reads') return undefined;
   const fix = 'To avoid this, point its store at the active Service, such as `openbao-active`';
-  // If the annotation is already set, the sync started before this check.
+  // If `force-sync` already has this request's value, the sync started before this check, when a standby may still
+  // have been behind.
   if (secret.mark === mark) return `it may have read the old value from an OpenBao standby. ${fix}`;
   if (standbys.unconfirmed.length === 0) return undefined;
   return `it may have read the old value from an OpenBao standby, because Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
@@ -43,7 +50,8 @@ async function checkStandbys(
   call: Call,
 ): Promise<Standbys> {
   const replicas = await replication.replicas(call);
-  // A node that the bot can't reach may still serve External Secrets. A sealed node serves nothing.
+  // Wait for unreachable nodes too, because External Secrets may reach a node that the bot can't. A sealed node
+  // serves no reads, so it is ignored.
   let behind = replicas.filter(({ state }) => state === 'standby' || state === 'unreachable');
   if (behind.length === 0 || !mayServeReads(replicas)) return 'no-standby-reads';
   const active = replicas.find(({ state }) => state === 'active');
@@ -58,7 +66,7 @@ async function checkStandbys(
   return { unconfirmed: behind.map(({ name }) => name) };
 }
 
-/** If no node reports its version, the server may be a release whose standbys serve reads. */
+/** Whether the standbys may answer reads themselves. If no node reports its version, this assumes that they do. */
 function mayServeReads(replicas: readonly Replica[]): boolean {
   const known = replicas.filter(({ version, product }) => version !== undefined || product === 'hashicorp');
   return known.length === 0 || known.some((each) => standbyServesReads(each));

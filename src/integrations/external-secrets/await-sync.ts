@@ -51,8 +51,8 @@ class SyncWatch {
   }
 
   /**
-   * The cache may be older than the bot's annotation. Only a cached object that has the annotation is certainly
-   * recent enough.
+   * Looks for the outcome in the cached ExternalSecret. The cached copy may be older than the bot's request, so it is
+   * used only if it has the bot's `force-sync` value.
    */
   #checkCache(): SyncOutcome | undefined {
     const secret = this.#context.index.summary(this.#ticket.name);
@@ -71,7 +71,10 @@ class SyncWatch {
     return evaluateStatus(secret, this.#ticket, unprovable.concat(this.#ticket.doubt ?? []));
   }
 
-  /** Polls occasionally, and sooner after a failure, because the watch doesn't report a repeated failure. */
+  /**
+   * Reads the ExternalSecret from the API server if the next poll is due. Polls are more frequent while it is
+   * failing, because the watch doesn't report a repeated failure.
+   */
   async #checkServer(): Promise<SyncOutcome | undefined> {
     if (this.#msUntilRead() > 0) return undefined;
     const object = await this.#read();

@@ -28,7 +28,10 @@ export interface ExternalSecretsCheckOptions {
   readonly failures: (call: Call) => Promise<readonly SyncFailure[]>;
   /** ExternalSecrets from merged pull requests whose values aren't in Vault yet. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
-  /** References into the mount whose path Chatelaine doesn't accept. */
+  /**
+   * Returns the references to paths in the bot's mount whose names Chatelaine doesn't support: how many there are,
+   * and which ExternalSecrets have them.
+   */
   readonly unsupportedReferences: () => { readonly references: number; readonly names: readonly string[] };
 }
 
@@ -79,7 +82,10 @@ async function inspectFailures(
   }
 }
 
-/** One finding per reason, because a broken store can make a thousand ExternalSecrets fail. */
+/**
+ * Reports the failing ExternalSecrets with one finding for each reason, not for each object, because a broken store
+ * can make a thousand of them fail.
+ */
 function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
   if (failures.length === 0) return [findings.ok('no ExternalSecrets are failing', 'based on their status')];
   const byReason = Map.groupBy(failures, ({ says }) => says);

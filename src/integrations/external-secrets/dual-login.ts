@@ -33,7 +33,10 @@ export function findDualLogin(
   return { path, logins: one === undefined || other === undefined ? [] : [one, other] };
 }
 
-/** The `openBao` provider can't read metadata. */
+/**
+ * Returns the Vault path whose metadata a reference reads. Returns undefined for a store with the `openBao` provider,
+ * which can't read metadata.
+ */
 function metadataPath(
   reference: Reference,
   layout: VaultLayout | undefined,

@@ -9,14 +9,17 @@ import type { VaultLayout } from './key-paths.ts';
 /** Credentials issued by a Vault secrets engine. */
 export interface EngineLogin {
   /**
-   * static: one user, whose password Vault rotates. dynamic: a new user on every read, which lasts until the reader's
-   * token expires.
+   * 'static': one user, whose password Vault rotates. 'dynamic': a new user on every read, which lasts until the
+   * Vault token that made the read expires.
    */
   readonly kind: 'static' | 'dynamic';
   readonly role: StaticRole;
 }
 
-/** A store with version v1 reads any path verbatim, so it can read database engine credentials too. */
+/**
+ * Returns the database role whose credentials a reference reads, if any. Only a store with `version: v1` can read
+ * them, because it requests each path as written, without inserting `data/`.
+ */
 export function readLogin(
   reference: Reference,
   { path, version, isOpenBao }: VaultLayout,

@@ -15,7 +15,7 @@ export interface Warning {
   readonly count: number;
 }
 
-/** Enough pages of Events to group the failures. */
+/** The most pages of Events to read. That is enough to group the failures by cause. */
 const maxPages = 10;
 
 export async function fetchWarnings(api: KubernetesApi, call: Call): Promise<ReadonlyMap<string, Warning>> {

@@ -42,13 +42,13 @@ export interface SecretSummary {
   readonly mark?: string;
   readonly store: StoreRef;
   readonly references: readonly Reference[];
-  /** Also has the entries with `metadataPolicy: Fetch`. Absent if there are none. */
+  /** Like `references`, but includes the entries with `metadataPolicy: Fetch`. Absent if there are no such entries. */
   readonly referencesWithMetadata?: readonly Reference[];
   /** The VaultDynamicSecrets in its namespace that it takes values from. Absent if there are none. */
   readonly generators?: readonly string[];
   /** The generators in `dataFrom`, of any kind. Absent if there are none. */
   readonly generatorSources?: readonly GeneratorSource[];
-  /** Set if it has more entries than are cached. */
+  /** Set if the ExternalSecret has more entries than the bot caches, so that this summary is incomplete. */
   readonly isTruncated?: true;
   /** The fields of its spec that the bot doesn't know. Absent if there are none. */
   readonly unknownFields?: readonly string[];
@@ -119,7 +119,9 @@ export type Reference = Renaming &
         readonly path?: string;
         readonly regexp?: string;
         readonly tags?: Readonly<Record<string, string>>;
-        /** Set if it stands for entries that are too large to cache. */
+        /**
+         * Set if the `find` has tags that are too large to cache, so that the bot can't tell which paths it matches.
+         */
         readonly isPlaceholder?: true;
       }
   );
@@ -300,9 +302,9 @@ function valueTransformsOf(
 }
 
 /**
- * Returns all entries that read from a store, which excludes generators. If there are too many, the rest count as one
- * `find` of everything in each store. Threat: a few objects with tens of thousands of entries, cached in every bot
- * pod.
+ * Returns all entries that read from a store, which excludes generators. Entries beyond `maxReferences` are replaced
+ * with one `find` for each of their stores, as if they read everything in that store. Threat: a few objects with tens
+ * of thousands of entries fill the cache of every bot pod.
  */
 function referencesOf(spec: ReadingSpec): readonly Reference[] {
   const all = allReferences(spec);
@@ -332,7 +334,10 @@ function allReferences(spec: ReadingSpec): readonly Reference[] {
   return all;
 }
 
-/** `metadataPolicy: Fetch` reads custom_metadata instead of values, so a rotation doesn't affect it. */
+/**
+ * Whether an entry reads a secret's values. With `metadataPolicy: Fetch` it reads custom_metadata instead, so a
+ * rotation doesn't affect it.
+ */
 function readsValues({ metadataPolicy }: z.infer<typeof Remote>): boolean {
   return metadataPolicy !== 'Fetch';
 }

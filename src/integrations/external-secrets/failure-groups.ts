@@ -1,8 +1,10 @@
 /** Maps the description of a sync failure to the key under which its incident is stored. */
 
 /**
- * Released versions used the description itself as the key. If a description is reworded, its original text must be
- * listed here. Otherwise an upgrade would close the open incident and post a duplicate.
+ * Maps the current description of a failure to its original wording, which is still used as the incident's key.
+ * Released versions stored incidents under the description itself, so when you reword a description, add its original
+ * text here. Otherwise the key would change with an upgrade, and the bot would close the open incident and post a
+ * duplicate.
  */
 const originalTexts: ReadonlyMap<string, string> = new Map([
   [

@@ -21,8 +21,8 @@ export interface FindSearch {
 }
 
 /**
- * The folders of the mount that a `find` may search. There are two if its path starts with the mount, which External
- * Secrets 2.14 and later remove, and earlier versions take as a folder name.
+ * Returns the folders of the mount that a `find` may search. There are two candidates if its path starts with the
+ * mount's name: External Secrets 2.14 and later remove that prefix, while earlier versions treat it as a folder name.
  */
 export function searchesOf(
   reference: Reference & { readonly how: 'find' },
@@ -57,8 +57,9 @@ function toFindSearch(
 }
 
 /**
- * Whether a `find` may read a path. Tags live in Vault's metadata and change, so a search by tags counts as one that
- * may read everything in its folder. A pattern that does not compile reads nothing: External Secrets fails on it.
+ * Whether a `find` may read a path. Tags are stored in Vault's metadata and can change, so a search by tags is
+ * assumed to match everything in its folder. A pattern that doesn't compile matches nothing, because External Secrets
+ * fails on it.
  */
 export function findMayMatch(find: FindSearch, path: string): boolean {
   const root = find.folder === '' ? '' : `${find.folder}/`;
@@ -76,7 +77,7 @@ export function findMayMatch(find: FindSearch, path: string): boolean {
  */
 const patterns = new LRUCache<string, RE2JS | 'invalid'>({ max: 500 });
 
-/** A longer pattern is too expensive to compile, so it may match anything. */
+/** A pattern longer than this is too expensive to compile, so the bot assumes that it matches anything. */
 const maxPatternLength = 1_000;
 
 export function isExact({ regexp = '' }: FindSearch): boolean {

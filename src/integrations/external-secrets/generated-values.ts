@@ -23,14 +23,16 @@ interface GeneratingSpec {
 }
 
 /**
- * Threat: an object with thousands of generators, cached in every bot pod. A single listed generator is enough to
- * block a sync.
+ * The most generated values to list for one ExternalSecret. Threat: an object with thousands of generators fills the
+ * cache of every bot pod. Cutting the list is safe, because one listed generator is enough to make the bot refuse a
+ * forced sync.
  */
 const maxListed = 20;
 
 /**
- * External Secrets runs every generator on every sync, and stores the result only in the Secret. Any kind counts,
- * including kinds that were added after this code was written.
+ * Lists the values that a sync would replace with new ones. External Secrets runs every generator on every sync, and
+ * stores the result only in the Secret. Generators of every kind are listed, including kinds that this code doesn't
+ * know.
  */
 export function generatedValuesOf(spec: GeneratingSpec): readonly GeneratedValue[] {
   const generators = spec.dataFrom.flatMap(({ sourceRef }): readonly GeneratedValue[] => {

@@ -16,7 +16,8 @@ export interface VaultLayout {
 }
 
 export function rawPath(reference: Reference, layout: VaultLayout, mount: string): string | undefined {
-  // The `openBao` provider lists `find.path`, but then reads each name from the root of the mount.
+  // The `openBao` provider lists the names in `find.path`, but then reads each name from the root of the mount. So
+  // for that provider, `find.path` is ignored here.
   if (reference.how === 'find')
     return normaliseFolder(layout, layout.isOpenBao ? undefined : reference.path, mount);
   return reference.isMetadata === true && layout.isOpenBao !== true
@@ -34,7 +35,7 @@ export function normaliseFolder(
   mount: string,
 ): string | undefined {
   const search = folder === undefined ? '' : `${folder}/`;
-  // Like External Secrets' buildMetadataPath, which strips nothing from a key.
+  // Build the path like External Secrets' buildMetadataPath, which doesn't remove a leading mount name from a key.
   if (layout.path !== undefined) {
     const metadata = layout.version === 'v2' ? '/metadata/' : '/';
     return relativeTo(`${layout.path}${metadata}${search}`, `${mount}/metadata`);

@@ -1,4 +1,7 @@
-/** Decides which pinned versions keep a write from being verified. */
+/**
+ * Decides whether an ExternalSecret that pins a Vault version (`remoteRef.version`) keeps the bot from verifying that
+ * a write reached its Secret.
+ */
 
 import type { SecretRead, SyncedSecret, VaultWrite } from '../../ports/secret-sync.ts';
 
@@ -11,7 +14,10 @@ export function keysOverlap(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
-/** The reasons why a sync doesn't verify this write. Entries that pin other paths or keys aren't among them. */
+/**
+ * Returns the reasons why a successful sync doesn't prove that this write reached the Secret. A pinned version is not
+ * such a reason if it pins a path or key that the write doesn't change.
+ */
 export function unprovableFor(
   { reads, unprovable }: SyncedSecret,
   write: VaultWrite | undefined,
@@ -24,7 +30,10 @@ export function unprovableFor(
   return unprovable.filter((reason) => !all.has(reason) || relevant.includes(reason));
 }
 
-/** Vault takes version 0 to mean the current version, so such an entry isn't really pinned. */
+/**
+ * Whether a pinned entry reads a key that the write changes. Returns false for version 0, which Vault takes to mean
+ * the current version, so that the entry isn't really pinned.
+ */
 function readsWrite({ path, property, version }: SecretRead, write: VaultWrite): boolean {
   if (path !== write.path || version === '0') return false;
   return property === undefined || (write.keys?.some((key) => keysOverlap(key, property)) ?? true);

@@ -46,7 +46,10 @@ function traceWrite(tree: KeyTree | undefined, keys: VaultWrite['keys']): Traced
   return tree.size === 0 ? { ...secret, isNew: true } : secret;
 }
 
-/** A top-level key with the exact name comes before a nested one. */
+/**
+ * Splits a name such as `smtp.password` into the path of a nested key, unless the secret has a top-level key with
+ * exactly that name.
+ */
 function resolveKey(tree: KeyTree, name: string): KeyPath {
   const segments = name.split('.');
   return !tree.has(name) && tree.get(segments[0] ?? '') instanceof Map ? segments : [name];
@@ -133,8 +136,9 @@ function layoutOf({ index, summary }: Subject, { store }: Reference): VaultLayou
 }
 
 /**
- * Traces the entries in order of precedence: `dataFrom`, then `data`. Entries before the first one that reads the
- * path can't replace the value, so Vault isn't asked about them.
+ * Works out how the write affects each entry, in the order in which External Secrets merges them: `dataFrom`, then
+ * `data`. Entries before the first one that reads the written path can't override the new value, so they are skipped,
+ * which saves requests to Vault.
  */
 async function traceEntries(subject: Subject, write: TracedWrite): Promise<readonly Entry[]> {
   const { summary, index } = subject;
@@ -152,7 +156,7 @@ async function traceEntries(subject: Subject, write: TracedWrite): Promise<reado
   return Promise.all(relevant.map(async (source) => ({ source, value: await trace(source) })));
 }
 
-/** Only the keys of each entry that change. */
+/** Reduces each entry to the keys that the write may change. */
 function changedEntries(entries: readonly Entry[]): readonly TracedValue[] {
   return entries.map(({ value }) =>
     objectOf(new Map([...(value.fields ?? [])].filter(([, { change }]) => change !== 'no'))),

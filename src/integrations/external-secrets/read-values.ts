@@ -44,7 +44,10 @@ function readsMetadata({ isMetadata }: KeyReference, { isOpenBao }: VaultLayout)
   return isMetadata === true && isOpenBao !== true;
 }
 
-/** Vault takes version 0 to mean the current version. */
+/**
+ * Returns the Vault version that a reference pins, or undefined if it pins none. Version 0 is not a pin, because
+ * Vault takes it to mean the current version.
+ */
 export function pinOf(reference: Reference): string | undefined {
   return reference.how === 'find' || reference.version === '0' ? undefined : reference.version;
 }
@@ -76,7 +79,8 @@ export async function traceDataFrom(
     reference.how === 'find'
       ? await traceFind(reference, layout, write)
       : selectProperty(await traceExtracted(reference, layout, write), reference.property);
-  // The bot can't see the keys of a JSON string.
+  // If the selected property is a string of JSON, the bot can't see the keys inside it, so the entry's keys are
+  // unknown.
   return found.fields === undefined ? derivedFrom([found]) : applyRenaming(found, reference);
 }
 
@@ -136,7 +140,8 @@ async function traceFind(
   if (reference.isPlaceholder === true || !isExact(search)) return unknown;
   const paths = await findPaths(reference, search, write);
   if (paths === undefined) {
-    // Without a rewrite, the other secrets can't replace this one: a name collision makes the sync fail.
+    // The bot couldn't list the other secrets that the search finds. Without a rewrite, they can't override the
+    // written one, because a name collision makes the sync fail.
     const isAlone =
       reference.rewrite === undefined && reference.tags === undefined && unknown.change !== 'no';
     return isAlone ? objectOf(new Map([[foundName(search, write.path), write.secret]]), 'no') : unknown;
@@ -161,10 +166,10 @@ async function findPaths(
 ): Promise<readonly VaultPath[] | undefined> {
   const listed = await outline.paths(search.folder);
   if (listed === undefined) return undefined;
-  // The write may create its path.
+  // Add the written path, which isn't listed yet if the write creates it.
   const paths = [...new Set([...listed, written])].filter((path) => findMayMatch(search, path));
   const wanted = Object.entries(tags);
-  // External Secrets ignores the tags if there is a name.
+  // External Secrets ignores the tags if the `find` also has a name pattern.
   if (regexp !== undefined || wanted.length === 0) return paths;
   const found = await Promise.all(paths.map((path) => outline.tags(path)));
   if (found.includes(undefined)) return undefined;

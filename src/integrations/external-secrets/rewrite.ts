@@ -72,7 +72,10 @@ function applyStep(
   );
 }
 
-/** Threat: a chain of rewrites grows a name exponentially. */
+/**
+ * The longest key name that the bot follows through a rewrite. Threat: a chain of rewrites grows a name
+ * exponentially.
+ */
 const maxNameLength = 1_024;
 
 function renameKeys(source: TracedValue, rename: (name: string) => string | undefined): TracedValue {

@@ -44,7 +44,7 @@ interface OwnSource {
 export class SecretIndex {
   readonly #identity: VaultIdentity;
   readonly #stores = new Map<string, StoreSummary>();
-  /** The layouts of the stores that point at the bot's Vault. */
+  /** For each store that points at the bot's Vault, the settings that decide which path a remote key means. */
   readonly #layouts = new Map<string, VaultLayout | undefined>();
   readonly #generators = new Map<string, KnownGenerator>();
   readonly #summaries = new Map<string, SecretSummary>();
@@ -163,7 +163,10 @@ export class SecretIndex {
     });
   }
 
-  /** Builds the view from this summary, which may be newer than the cached one. */
+  /**
+   * Works out what an ExternalSecret reads from the bot's Vault. It uses the given summary, which may be newer than
+   * the cached one.
+   */
   view(summary: SecretSummary): SecretView | undefined {
     const layoutOf: LayoutLookup = (store, namespace) => this.layoutOf(store, namespace);
     const logins = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
@@ -175,7 +178,7 @@ export class SecretIndex {
     return { ...view, secret: { ...view.secret, ...(generated.length > 0 && { generated }), unprovable } };
   }
 
-  /** Undefined unless the store points at the bot's Vault. */
+  /** Returns the store's mount and KV version, or undefined if the store doesn't point at the bot's Vault. */
   layoutOf(store: StoreRef, namespace: string): VaultLayout | undefined {
     return this.#layouts.get(storeKey(store, namespace));
   }
@@ -212,7 +215,7 @@ export class SecretIndex {
     const kinds = new Map(known.map(({ name, login }) => [`VaultDynamicSecret/${name}`, login?.kind]));
     return summary.generated.flatMap((each) => {
       const kind = kinds.get(each.name);
-      // Reading a static role changes nothing.
+      // A generator that reads a static role gets the same password again, so a sync loses nothing.
       if (kind === 'static') return [];
       return kind === 'dynamic' ? { ...each, by: 'dynamic-role' as const } : each;
     });
@@ -280,7 +283,10 @@ export class SecretIndex {
     return [...readers.values()].flatMap((reader) => reader ?? []).toSorted(byName);
   }
 
-  /** Implements `SecretSync.foreignReadersOf`. Looks only at the users of missing stores and of other Vault URLs. */
+  /**
+   * Implements `SecretSync.foreignReadersOf`. It checks only the ExternalSecrets whose store is missing, or has an
+   * unknown URL or Vault namespace that may still lead to the bot's Vault.
+   */
   foreignReadersOf(write: VaultWrite): readonly ForeignReader[] {
     const found = new Map<string, ForeignReader>();
     const target = { mount: this.#identity.mount, path: write.path };
@@ -296,7 +302,7 @@ export class SecretIndex {
             mayTakeKeys(each, write.keys) &&
             mayReferTo(each, store, target),
         );
-        // An ExternalSecret that has never had a store has no value.
+        // If the store is missing and the ExternalSecret has never synced, its Secret can't hold the value.
         if (reference === undefined || (store === undefined && !summary.syncedResourceVersion)) continue;
         found.set(user, {
           ...summary.name,

@@ -18,7 +18,10 @@ import { keysOverlap } from './pins.ts';
 import type { StoreSummary } from './stores.ts';
 import { findUpdateBlocker, unprovableReasons, unsyncableReason } from './sync-rules.ts';
 
-/** An ExternalSecret as the port returns it, plus the data that is needed to find the readers of a path. */
+/**
+ * An ExternalSecret as the `SecretSync` port returns it, plus its `dataFrom.find` searches, which are needed to tell
+ * whether it reads a given path.
+ */
 export interface SecretView {
   readonly secret: SyncedSecret;
   readonly finds: readonly FindSearch[];
@@ -89,7 +92,10 @@ function passwordDecoding(
   return isDecoded ? { decodesPassword: true } : {};
 }
 
-/** Ignores dynamic roles: a store revokes its token after each read, which immediately drops a dynamic user. */
+/**
+ * Returns the static database role that a reference reads, if any. Dynamic roles are ignored: a store revokes its
+ * token after each read, which immediately drops the dynamic user.
+ */
 function staticLogin(reference: Reference, layout: VaultLayout | undefined): readonly EngineLogin[] {
   const login = layout && readLogin(reference, layout);
   return login?.kind === 'static' ? [login] : [];
@@ -142,7 +148,11 @@ export function mayTakeKeys(reference: Reference, keys: readonly string[] | unde
   return keys.some((key) => keysOverlap(key, property));
 }
 
-/** Lists a path that a `find` matches among the reads, unless its folder is listed. The mount's root never is. */
+/**
+ * Returns the ExternalSecret with `path`, which one of its `find` searches matches, added to `reads`. Nothing is
+ * added if `reads` already has a `find` of a folder above the path. A `find` of the whole mount never appears in
+ * `reads`.
+ */
 export function withFound(secret: SyncedSecret, path: VaultPath): SyncedSecret {
   const isListed = secret.reads.some((read) => read.how === 'find' && path.startsWith(`${read.path}/`));
   return isListed ? secret : { ...secret, reads: [...secret.reads, { path, how: 'find' }] };

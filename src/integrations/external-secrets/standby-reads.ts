@@ -66,7 +66,10 @@ function checkPinned({ what }: VaultClient, { name, state, address }: Replica): 
     : findings.error(`${what} points at a Vault node that is not active`, evidence, fix);
 }
 
-/** HashiCorp Vault serves reads from standbys only in its Enterprise edition, which isn't detected. */
+/**
+ * Whether a node answers reads itself while it is a standby, as OpenBao 2.5 and later do. HashiCorp Vault does so
+ * only in its Enterprise edition, which the bot doesn't detect, so the result is always false for Vault.
+ */
 export function standbyServesReads({ product, version = '' }: Replica): boolean {
   if (product === 'hashicorp') return false;
   const [major = 0, minor = 0] = version.split('.').map(Number);

@@ -45,9 +45,9 @@ export interface StoreExpectations {
 export interface FleetExpectations {
   /** All the mounts that this cluster uses. */
   readonly used: readonly VaultIdentity[];
-  /** The configured Vaults that this cluster doesn't list. */
+  /** The configured Vaults that are missing from this cluster's `vaults` setting. */
   readonly unlisted: readonly { readonly name: string; readonly identity: VaultIdentity }[];
-  /** The mounts of this cluster's Vaults that it doesn't list. */
+  /** The configured mounts that belong to this cluster's Vaults, but are missing from its `mounts` setting. */
   readonly unlistedMounts: readonly VaultIdentity[];
   /** Whether this is a remote cluster that shares the Vault with another cluster. */
   readonly isSharedRemotely: boolean;
@@ -100,7 +100,10 @@ export function checkStores(
   ];
 }
 
-/** The bot doesn't see the readers of such a store, so it would report a rotation as verified without them. */
+/**
+ * Reports stores that point at a configured Vault that is missing from this cluster's `vaults`. The bot doesn't look
+ * for ExternalSecrets that use such a store, so it would report a rotation as verified without having synced them.
+ */
 function checkUnlistedVaults(
   stores: readonly InspectedStore[],
   unlisted: FleetExpectations['unlisted'],
@@ -116,7 +119,11 @@ function checkUnlistedVaults(
   });
 }
 
-/** While this cluster is unreachable, a change in such a mount would be reported as verified without it. */
+/**
+ * Warns about stores that can read a mount that is missing from this cluster's `mounts`. The bot doesn't expect this
+ * cluster to use that mount. So while the cluster is unreachable, the bot would report a change in the mount as
+ * verified without having checked the cluster.
+ */
 function checkUnlistedMounts(
   stores: readonly InspectedStore[],
   fleet: FleetExpectations | undefined,
@@ -132,7 +139,10 @@ function checkUnlistedMounts(
   });
 }
 
-/** The same Service URL usually leads to a different Vault in each cluster. */
+/**
+ * Reports stores that reach a shared Vault through an in-cluster Service URL. The same Service URL usually leads to a
+ * different Vault in each cluster, and the bot can't check which.
+ */
 function checkServiceUrls(stores: readonly InspectedStore[]): readonly Finding[] {
   const internal = stores.filter(({ vault }) => /\.svc(?:[.:/]|$)/.test(vault?.server ?? ''));
   if (internal.length === 0) return [];

@@ -23,7 +23,10 @@ const Restricted = z.object({ spec: z.object({ conditions: z.array(Condition).mi
 /** Kubernetes sets this label on every namespace. The bot can't read a namespace's other labels. */
 const nameLabel = 'kubernetes.io/metadata.name';
 
-/** Undefined if the store has no conditions. One matching condition is enough. */
+/**
+ * Returns a function that tells whether a namespace may use the store, which it may if at least one condition
+ * matches. Returns undefined if the store has no conditions.
+ */
 export function readStoreConditions(store: unknown): Pick<Store, 'allows'> | undefined {
   const conditions = Restricted.safeParse(store).data?.spec.conditions;
   if (conditions === undefined) return undefined;

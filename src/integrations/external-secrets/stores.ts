@@ -70,7 +70,10 @@ const Headers = z.object({
   provider: z.object({ vault: z.object({ headers: z.record(z.string(), z.unknown()) }) }),
 });
 
-/** A namespace header counts as unknown, because it may redirect reads to another Vault namespace. */
+/**
+ * Returns the fields of a store's spec that the bot doesn't know. An `X-Vault-Namespace` header is reported as such a
+ * field, because it may redirect reads to another Vault namespace.
+ */
 function unknownStoreFields(object: unknown): readonly string[] | undefined {
   const { spec } = object as { readonly spec: unknown };
   const headers = Object.keys(Headers.safeParse(spec).data?.provider.vault.headers ?? {});
@@ -142,7 +145,10 @@ export function pointsAtMount(store: StoreSummary, identity: VaultIdentity): boo
   return layout.path === undefined || trimSlashes(layout.path) === identity.mount;
 }
 
-/** The layout of a store with the bot's Vault server and Vault namespace. Its mount may be another one. */
+/**
+ * Returns the store's mount and KV version if the store uses the bot's Vault server and Vault namespace, and
+ * undefined otherwise. The store's mount may differ from the bot's.
+ */
 export function layoutInOwnVault(
   store: Pick<StoreSummary, 'vault'> | undefined,
   identity: VaultIdentity,

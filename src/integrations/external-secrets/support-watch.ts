@@ -21,12 +21,18 @@ export class SupportWatch {
     this.#states = states;
   }
 
-  /** Undefined if External Secrets is usable, or if the reason why it isn't has not been found yet. */
+  /**
+   * Returns why External Secrets can't be used in this cluster. Returns undefined if it can be used, or if `check`
+   * hasn't found the reason yet.
+   */
   unsupported(): UnsupportedSync | undefined {
     return this.#isRefused() ? this.#found : undefined;
   }
 
-  /** Call this when an informer's state changes. If discovery fails, the informer's next attempt repeats it. */
+  /**
+   * If the API server refuses to list ExternalSecrets or stores, uses API discovery to find out why. Call this
+   * whenever an informer's state changes. A failed discovery is then repeated after the informer's next attempt.
+   */
   async check(): Promise<void> {
     if (this.#isChecking || !this.#isRefused()) return;
     this.#isChecking = true;
@@ -35,7 +41,10 @@ export class SupportWatch {
     this.#isChecking = false;
   }
 
-  /** Throws kubernetes-unexpected. Callers would take kubernetes-missing to mean that an object was deleted. */
+  /**
+   * Throws kubernetes-unexpected if External Secrets can't be used. It doesn't use the code kubernetes-missing, which
+   * callers would take to mean that an object was deleted.
+   */
   assertSupported(): void {
     const found = this.unsupported();
     if (found === undefined) return;

@@ -10,7 +10,10 @@ import type { SecretSummary } from './external-secret.ts';
 import { failureGroup } from './failure-groups.ts';
 import { noNewValueReason } from './sync-rules.ts';
 
-/** The status only says that a sync failed. The Events say why. */
+/**
+ * Implements `SecretSync.failures`. It also reads the Warning Events, because an ExternalSecret's status only says
+ * that a sync failed, not why.
+ */
 export async function listFailures(
   { api, index }: Pick<SyncContext, 'api' | 'index'>,
   call: Call,

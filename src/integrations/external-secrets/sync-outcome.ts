@@ -66,9 +66,10 @@ export function evaluateStatus(
 }
 
 /**
- * Returns the failure if it happened after the annotation, judged by its timestamp or by its absence from the first
- * observation. Timestamps are in whole seconds, so a failure in the same second as the annotation counts. The caller
- * gives External Secrets time to recover from it.
+ * Returns the ExternalSecret's failure if it happened after the bot set `force-sync` (at `markedAt`), and undefined
+ * for an older one. A failure is new if its timestamp says so, or if it wasn't there when the bot first looked
+ * (`first`). Timestamps are in whole seconds, so a failure in the same second as the annotation is treated as new.
+ * The caller gives External Secrets time to recover before it reports the failure.
  */
 export function newerFailure(
   { secret, warning }: Observation,

@@ -8,13 +8,16 @@ import { combine, derivedFrom, fieldOf, unchanged } from './traced-value.ts';
 interface Scope {
   /** The variables by name, including `.` and `$`. */
   readonly variables: Map<string, TracedValue>;
-  /** Threat: nested `range` blocks take exponential time. */
+  /** How many evaluation steps are left. Threat: without a limit, nested `range` blocks take exponential time. */
   readonly budget: { steps: number };
 }
 
 const maxSteps = 20_000;
 
-/** The result has `text` only if the output is made of known text, as in a template that renames a key. */
+/**
+ * Works out whether a template's output changes with the given input. The result also has the output itself (`text`)
+ * if all of it is known, as in a template that renames a key.
+ */
 export function traceTemplate(source: string, input: TracedValue): TracedValue {
   const nodes = parseTemplate(source);
   if (nodes === undefined) return derivedFrom([input]);
@@ -72,7 +75,8 @@ function traceRange(block: TemplateBlock, collection: TracedValue, scope: Scope)
     const key = { change: 'no', text } as const;
     const bound = [['.', value] as const, [valueName, value] as const, [keyName, key] as const];
     const output = traceNodes(block.body, withVariables(scope, bound));
-    // An unknown collection may be empty, or may get another length.
+    // If the collection's keys are unknown, it may be empty or may change its length, so the most that can be said is
+    // that the output may change.
     if (fields === undefined) return derivedFrom([output, value]);
     // A new key adds an iteration, which may print something even if it doesn't use the value.
     const mayBeNew = value.isNew === true || text === undefined;
@@ -131,7 +135,10 @@ const textFunctions = new Map<string, (...args: string[]) => string>([
   ],
 ]);
 
-/** Threat: a chain of `replace` calls grows a text exponentially. */
+/**
+ * The longest argument for which a text function is evaluated. Threat: a chain of `replace` calls grows a text
+ * exponentially.
+ */
 const maxTextLength = 1_024;
 
 function traceCall(name: string, args: readonly TracedValue[]): TracedValue {
@@ -155,7 +162,10 @@ function evaluateCall(name: string, args: readonly TracedValue[]): string | unde
   return args.length > 0 && texts.length === args.length ? textFunctions.get(name)?.(...texts) : undefined;
 }
 
-/** In a format, a precision such as `%.4s` and an index such as `%[1]s` leave out a part of the arguments. */
+/**
+ * Whether a function's output contains all of its arguments in full. For `printf` that depends on the format: a
+ * precision such as `%.4s` or an index such as `%[1]s` leaves out part of the arguments.
+ */
 function printsEverything(name: string, { text: format }: TracedValue): boolean {
   if (name !== 'printf') return formatters.has(name);
   return format !== undefined && !/%[^a-z%]*[.[]|%[Tp]/.test(format);

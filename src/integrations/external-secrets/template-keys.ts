@@ -22,10 +22,16 @@ export interface TemplateTexts {
 
 const TemplateFrom = z.object({ literal: z.string().optional(), target: z.string().default('Data') });
 
-/** Threat: many objects with a megabyte of templates each, cached in every bot pod. */
+/**
+ * The most template text to cache for one ExternalSecret. Threat: many objects with a megabyte of templates each fill
+ * the cache of every bot pod.
+ */
 const maxCachedLength = 32_768;
 
-/** Longer texts are usually configuration files, of which only the actions matter. */
+/**
+ * Of a longer template, only the `{{…}}` actions are cached. Such a template is usually a configuration file, whose
+ * literal text doesn't matter here.
+ */
 const maxVerbatimLength = 512;
 
 /** Returns undefined if the template has no effect on where the values go. */
@@ -83,7 +89,11 @@ function traceEntries(entries: readonly (readonly [string, string])[], values: T
   return objectOf(new Map(entries.map(([key, text]) => [key, traceTemplate(text, values)])));
 }
 
-/** The keys are known only if each unindented line starts with one, and no block or variable spans several. */
+/**
+ * Works out which Secret keys a `templateFrom` template produces, and whether they change. The template yields a YAML
+ * map. The bot can name its keys only if each unindented line starts with a key, and no block or variable spans
+ * several keys.
+ */
 function traceMap(text: string, values: TracedValue): TracedValue {
   const withoutComments = text.replace(/^#.*$/gm, '').trimEnd();
   const entries = withoutComments

@@ -25,7 +25,10 @@ export type SecretTemplate = z.infer<typeof SecretTemplate>;
 /** More references than any realistic object has. */
 export const maxReferences = 500;
 
-/** If a rewrite or a variable hides which value is decoded, every value counts as decoded. */
+/**
+ * Returns the names of the values that the template passes through `b64dec`. If a rewrite or a variable hides which
+ * value is decoded, it returns `anyName`, which stands for every value.
+ */
 export function namesDecodedIn(
   template: SecretTemplate | undefined,
   isRewritten: boolean,
@@ -59,8 +62,9 @@ export function definesKeys(template: SecretTemplate | undefined): boolean {
 }
 
 /**
- * The properties that a template uses. String literals count, because they may be names. Undefined if there is no
- * template or it may use everything; any value that is read may then end up in the Secret.
+ * Returns the properties that a template uses. String literals are included, because they may be property names, as
+ * in `index . "api-key"`. Returns undefined if there is no template or it may use everything; any value that is read
+ * may then end up in the Secret.
  */
 export function propertiesInTemplate(template: SecretTemplate | undefined): readonly string[] | undefined {
   if (template === undefined || template.templateFrom.length > 0 || template.mergePolicy === 'Merge') {

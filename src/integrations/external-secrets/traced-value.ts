@@ -56,7 +56,10 @@ export function mergeObjects(objects: readonly TracedValue[]): TracedValue {
   return objectOf(fields, otherFields);
 }
 
-/** Traces a secret in which `written` get new values. Those keys need not exist yet. */
+/**
+ * Describes a Vault secret after a write: the keys in `written` change, and the others don't. The written keys need
+ * not exist in `tree` yet.
+ */
 export function traceSecret(tree: KeyTree, written: readonly KeyPath[]): TracedValue {
   const isReplaced = written.some(({ length }) => length === 0);
   const names = new Set([...tree.keys(), ...written.flatMap((key) => key.slice(0, 1))]);

@@ -10,7 +10,10 @@ import { parsePath } from './names.ts';
 
 const maxConcurrentRequests = 8;
 
-/** Threat: a `find` over a huge mount makes every rotation send thousands of requests. */
+/**
+ * The most requests to Vault for one prediction. Threat: a `find` over a huge mount makes every rotation send
+ * thousands of requests.
+ */
 const maxRequests = 2_000;
 
 /** Each method returns undefined if Vault refuses the request, or if too many requests were needed. */
@@ -25,7 +28,7 @@ export class VaultOutline {
     this.#call = call;
   }
 
-  /** A missing or deleted secret has no keys. */
+  /** Returns the key names of one version of a secret. A missing or deleted secret has no keys. */
   keys(path: VaultPath, version: number | 'current'): Promise<KeyTree | undefined> {
     return this.#once(`keys ${path} ${version}`, new Map(), async () =>
       treeOf(await this.#vault.versionKeys(path, version, this.#call)),

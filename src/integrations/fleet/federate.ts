@@ -1,4 +1,7 @@
-/** Presents the clusters that read one KV mount as one cluster with qualified namespaces (core/cluster-names.ts). */
+/**
+ * Presents all the clusters that read one KV mount as if they were one cluster. To keep their namespaces apart, each
+ * namespace is prefixed with its cluster's name, as in `staging:media` (see core/cluster-names.ts).
+ */
 
 import type { ClusterName } from '../../core/names.ts';
 import type { Cluster } from '../../ports/cluster.ts';
@@ -12,8 +15,9 @@ import { Member, unqualify } from './member.ts';
 import { askReachable, Members } from './members.ts';
 
 /**
- * `clusters` has every cluster of the Vault in rollout order, and `listed` names those that use the mount. Neither may
- * be empty. The namespaces of `focus` stay unqualified.
+ * Combines the ports of several clusters into one set of ports. `clusters` has every cluster that uses the Vault, in
+ * rollout order, and `listed` names those that use this mount. Neither may be empty. `focus` is the one cluster, if
+ * any, whose namespaces get no cluster prefix.
  */
 export function federate(
   clusters: ReadonlyMap<ClusterName, ClusterPorts>,
@@ -68,7 +72,8 @@ function federateCluster(members: Members, primary: Member): Cluster {
     async policyStatus(kind, call, namespace) {
       const member = namespace === undefined ? primary : members.of(namespace);
       const [problem] = member.problems();
-      // The policy is tested again before each change, so a plan needn't wait for a cluster that is unreachable.
+      // Don't send the dry run to a cluster that seems unreachable, which would only delay planning. Returning
+      // 'unknown' is safe, because the policy is tested again before each change.
       if (problem !== undefined) return { state: 'unknown', why: problem, isTransient: true };
       const status = await member.request(({ cluster }) => cluster.policyStatus(kind, call));
       return status.state === 'enforced'
@@ -78,7 +83,11 @@ function federateCluster(members: Members, primary: Member): Cluster {
   };
 }
 
-/** Only the review of objects spans clusters. Pull requests use a view with a focus, and get that cluster's deployer. */
+/**
+ * Returns the deployer of the `primary` cluster, except that `reviewedSources` asks the cluster that the objects are
+ * in. The other methods needn't span clusters: they serve pull requests, which are always about one cluster (the
+ * `focus`), and that cluster is then `primary`.
+ */
 function federateDeployer(members: Members, primary: Member): Deployer {
   const own = primary.read(({ deployer }) => deployer);
   const reviewedSources: Deployer['reviewedSources'] = (objects) => {

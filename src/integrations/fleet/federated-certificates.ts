@@ -50,7 +50,10 @@ export function federateCertificates(members: Members): Certificates {
   };
 }
 
-/** Each cluster issues its own certificate, so a name that several clusters have is ambiguous. */
+/**
+ * Returns the one certificate that was found, if any. Throws ambiguous-secret if several clusters have one with that
+ * name, because each cluster issues its own and the user has to choose.
+ */
 function onlyCertificate(found: readonly Certificate[]): Certificate | undefined {
   if (found.length < 2) return found[0];
   const candidates = found.map(formatObjectName);

@@ -8,8 +8,9 @@ import type { Members } from './members.ts';
 
 export function federateDatabases(members: Members): Databases {
   /**
-   * Asks each cluster about its own ExternalSecrets. A cluster that is known to be unreachable is left out. A password
-   * that only its database uses then counts as one that nothing sets, and such a password is not rotated.
+   * Calls `ask` for each cluster, with only that cluster's ExternalSecrets. A cluster that is known to be unreachable
+   * is skipped. If a password is used only by a database in the skipped cluster, the bot then finds nothing that
+   * would set it in the database, and so doesn't rotate it.
    */
   function askOwners<T>(
     change: ValueChange,

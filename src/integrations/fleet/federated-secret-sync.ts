@@ -64,7 +64,8 @@ export function federateSecretSync(members: Members): SecretSync {
         .of(ticket.name.namespace)
         .request(({ secretSync }) => secretSync.awaitSync({ ...ticket, name: unqualify(ticket.name) }, call)),
     async revalidateStore(store, mark, call) {
-      // If a ClusterSecretStore's cluster is unknown, it is validated in all that have it, which is harmless.
+      // If the caller doesn't say which cluster a ClusterSecretStore is in, revalidate it in every cluster that has a
+      // store of that name. An unnecessary validation is harmless.
       const isHere = (member: Member): boolean =>
         (store.cluster ?? member.name) === member.name &&
         listIn([member], (port) => port.stores()).some(

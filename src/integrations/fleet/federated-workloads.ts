@@ -50,7 +50,10 @@ export function federateWorkloads(members: Members): Workloads {
   };
 }
 
-/** A cluster that can't be searched counts as a holder itself, because anything in it may have the value. */
+/**
+ * Finds the objects in one cluster that may have the value, but that the bot can't verify. If the bot can't search
+ * the cluster, it returns one entry for the whole cluster, because anything in it may have the value.
+ */
 async function holdersIn(
   member: Member,
   locations: ValueLocations,

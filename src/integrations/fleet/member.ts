@@ -1,4 +1,7 @@
-/** One cluster of a view: its ports, and the translation between its own namespaces and the view's. */
+/**
+ * Wraps one of several clusters that are presented as one (see federate.ts). It holds the cluster's ports, and
+ * translates between the cluster's own namespaces (`media`) and the prefixed ones that callers use (`staging:media`).
+ */
 
 import { inCluster, withoutCluster } from '../../core/cluster-names.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
@@ -28,7 +31,10 @@ export class Member {
   readonly name: ClusterName;
   readonly isFocus: boolean;
   readonly #ports: ClusterPorts;
-  /** Callers compare cached objects by identity, so each one is translated only once. */
+  /**
+   * Remembers the result of `qualify` for each object. Callers compare cached objects by identity, so the same object
+   * must always give the same result.
+   */
   readonly #translated = new WeakMap<object, object>();
 
   constructor(name: ClusterName, ports: ClusterPorts, isFocus: boolean) {
@@ -37,12 +43,15 @@ export class Member {
     this.isFocus = isFocus;
   }
 
-  /** Returns the view's name for one of this cluster's namespaces. */
+  /**
+   * Prefixes a namespace with this cluster's name, unless this is the focus: the one cluster whose namespaces get no
+   * prefix.
+   */
   qualifyName<Name extends string>(namespace: Name): Name {
     return this.isFocus ? namespace : inCluster(this.name, namespace);
   }
 
-  /** Returns an object of this cluster with the view's name for its namespace. */
+  /** Returns the object with `qualifyName` applied to its namespace. */
   readonly qualify = <T extends Namespaced>(object: T): T => {
     if (this.isFocus || object.namespace === undefined) return object;
     const known = this.#translated.get(object) as T | undefined;
@@ -60,7 +69,10 @@ export class Member {
     return ready || problems.length > 0 ? problems : ['its objects are still loading'];
   }
 
-  /** Reads from the cluster's caches. Errors name the cluster. */
+  /**
+   * Runs a synchronous read of the cluster's caches, and adds the cluster's name to the cluster errors that it
+   * throws.
+   */
   read<T>(work: (ports: ClusterPorts) => T): T {
     try {
       return work(this.#ports);
@@ -69,7 +81,7 @@ export class Member {
     }
   }
 
-  /** Sends requests to the cluster. Errors name the cluster. */
+  /** Runs work that sends requests to the cluster, and adds the cluster's name to the cluster errors that it throws. */
   async request<T>(work: (ports: ClusterPorts) => Promise<T>): Promise<T> {
     try {
       return await work(this.#ports);
@@ -78,14 +90,20 @@ export class Member {
     }
   }
 
-  /** Errors that don't come from the cluster, such as the reason for an abort, stay as they are. */
+  /**
+   * Adds the cluster's name to an error's message. Errors that don't come from the cluster, such as the reason for an
+   * abort, are returned unchanged.
+   */
   #named(error: unknown): unknown {
     if (!isKnownError(error) || !/^(?:kubernetes-|policy-|cache-)/.test(error.code)) return error;
     return amendError(error, { wrong: `in cluster ${this.name}, ${error.wrong}` });
   }
 }
 
-/** Returns an object of the view with the namespace that its own cluster knows. */
+/**
+ * Removes the cluster prefix from an object's namespace (`staging:media` becomes `media`), so that the object can be
+ * passed to that cluster's own ports.
+ */
 export function unqualify<T extends Namespaced>(object: T): T {
   return object.namespace?.includes(':')
     ? { ...object, namespace: withoutCluster(object.namespace) }

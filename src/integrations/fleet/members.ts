@@ -1,4 +1,4 @@
-/** Finds the cluster that a name belongs to, and combines the answers of all the clusters in a view. */
+/** Finds the cluster that a name belongs to, and combines the answers of all the clusters that use one KV mount. */
 
 import { clusterOf } from '../../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -18,8 +18,9 @@ export class Members {
   }
 
   /**
-   * The clusters that use the mount, and the Vault's other clusters whose caches are filled. Looking for readers there
-   * takes no request, and finds those of a cluster whose `mounts` is incomplete.
+   * Returns the clusters to search for ExternalSecrets that read a secret: those that use the mount, plus the Vault's
+   * other clusters whose caches are filled. Searching those others takes no request, and finds the ExternalSecrets of
+   * a cluster that reads the mount although its `mounts` setting doesn't list it.
    */
   searchable(): readonly Member[] {
     const isLoaded = (member: Member): boolean => member.read(({ cluster }) => cluster.health().ready);
@@ -27,14 +28,20 @@ export class Members {
     return this.ofVault.filter((member) => this.all.includes(member) || isLoaded(member));
   }
 
-  /** The clusters that a namespace may be in. Without a focus, an unqualified namespace may be in any of them. */
+  /**
+   * Returns the clusters that a namespace may be in. A namespace without a cluster prefix is in the `focus` cluster
+   * if there is one, and may otherwise be in any cluster that uses the mount.
+   */
   candidates(namespace: string): readonly Member[] {
     const cluster = clusterOf(namespace);
     if (cluster !== undefined) return this.ofVault.filter(({ name }) => name === cluster);
     return this.focus === undefined ? this.all : [this.focus];
   }
 
-  /** The one cluster that a namespace is in. A change never goes to a guessed cluster. Throws config-invalid. */
+  /**
+   * Returns the one cluster that a namespace is in. Throws config-invalid if there is no such cluster or more than
+   * one candidate, so that a change never goes to a guessed cluster.
+   */
   of(namespace: string): Member {
     const [member, ...more] = this.candidates(namespace);
     if (member !== undefined && more.length === 0) return member;
@@ -59,7 +66,10 @@ export class Members {
     return this.all.filter((member) => member.problems().length > 0);
   }
 
-  /** Throws cache-not-ready unless every cluster can be seen. For answers that must not miss anything. */
+  /**
+   * Throws cache-not-ready if the caches of any of these clusters may be incomplete or outdated. Call it before
+   * giving an answer that must not miss anything.
+   */
   requireAll(doing: string, clusters: readonly Member[] = this.all): void {
     const member = clusters.find((each) => each.problems().length > 0);
     if (member === undefined) return;
@@ -74,8 +84,9 @@ export class Members {
 }
 
 /**
- * Collects the cached answers of these clusters. One whose caches aren't filled is left out, and `Cluster.health`
- * reports that. Throws cache-not-ready if that leaves out the focus, or every cluster.
+ * Calls `read` for each cluster, and collects the results. A cluster whose caches aren't filled is skipped; callers
+ * learn about it from `Cluster.health`. Throws cache-not-ready instead if that cluster is the focus (the one cluster
+ * that the work is about), or if every cluster would be skipped.
  */
 export function collect<T>(members: readonly Member[], read: (member: Member) => T): readonly T[] {
   const errors: unknown[] = [];
@@ -93,8 +104,9 @@ export function collect<T>(members: readonly Member[], read: (member: Member) =>
 }
 
 /**
- * Asks all of these clusters at once, except those that are known to be unreachable, which would only delay the answer.
- * `Cluster.health` reports those. If all of them are, they are asked anyway, so that the caller gets their error.
+ * Calls `ask` for these clusters in parallel. Clusters that are known to be unreachable are skipped, because they
+ * would only delay the answer; callers learn about them from `Cluster.health`. If all clusters are unreachable, they
+ * are asked anyway, so that the caller gets an error instead of an empty result.
  */
 export async function askReachable<T>(
   members: readonly Member[],

@@ -1,13 +1,15 @@
 /**
- * Assigns each ExternalSecret that reads a database role to one KV mount. A role belongs to the whole Vault, so every
- * mount's index has its readers. Only the mount that holds a dual login's metadata can tell which password is in use.
+ * Assigns each ExternalSecret that reads a database role to one KV mount. A role belongs to the whole Vault, so such
+ * an ExternalSecret appears in the index of every mount. The choice matters if it alternates between two database
+ * logins: only the mount whose metadata names the active login can tell which password is in use.
  */
 
 import type { SecretSync, SyncedSecret } from '../../ports/secret-sync.ts';
 
 /**
- * Leaves the readers that belong to another mount out of `externalSecrets`. Lookups by name or role still find them.
- * `mounts` has one cluster's ports for all mounts of the Vault, including `port`. The first is the default.
+ * Wraps `port` so that `externalSecrets` leaves out the ExternalSecrets that read a database role but are assigned to
+ * another mount. Lookups by name or role still find them. `mounts` has one cluster's ports for all mounts of the
+ * Vault, including `port`. An ExternalSecret that reads none of these mounts is assigned to the first.
  */
 export function withoutForeignRoleReaders(port: SecretSync, mounts: readonly SecretSync[]): SecretSync {
   if (mounts.length < 2) return port;

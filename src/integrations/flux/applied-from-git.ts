@@ -98,7 +98,10 @@ export class AppliedFromGit {
     return applied;
   }
 
-  /** A suspended Kustomization doesn't count, because anyone can change its objects without Flux reverting them. */
+  /**
+   * Whether a Kustomization applies the reviewed branch of the reviewed repository. Returns false while it is
+   * suspended, because anyone can then change its objects without Flux reverting them.
+   */
   #isReviewed({ source, suspended }: Kustomization): boolean {
     const found = source.kind === 'GitRepository' ? this.#sources.get(formatObjectName(source)) : undefined;
     return (

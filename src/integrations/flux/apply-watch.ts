@@ -63,7 +63,10 @@ export class ApplyWatch {
     return outcome ?? { state: 'late', what: this.#waitingFor };
   }
 
-  /** The wait survives a brief outage of the API server, and someone else requesting a reconcile at the same time. */
+  /**
+   * Keeps the wait going after a brief outage of the API server, or a conflict with someone else who requests a
+   * reconcile at the same time. Rethrows any other error.
+   */
   #tolerate(error: unknown): 'waiting' {
     if (this.#call.signal.aborted) return 'waiting';
     if (!isTransient(error) && !isKnownError(error, 'kubernetes-conflict')) throw error;
@@ -81,8 +84,8 @@ export class ApplyWatch {
     if (applied !== undefined && (await this.#contains(applied)))
       return { state: 'applied', commit: applied };
     if (suspended) return { state: 'suspended', what };
-    // The bot has no permission to reconcile an OCIRepository. It fetches at its own interval, once the commit's
-    // artifact has been published.
+    // The bot has no permission to reconcile an OCIRepository, so it only waits for the Kustomization. Flux fetches
+    // the commit's artifact at its own interval, once the artifact has been published.
     if (source.kind === 'OCIRepository') return this.#checkKustomization(kustomization, what);
     if (source.kind !== 'GitRepository') {
       const message = `the bot can’t track which commit Flux applies from ${source.kind} ${source.name}`;
@@ -119,7 +122,10 @@ export class ApplyWatch {
     return false;
   }
 
-  /** A Git host may take a moment to serve a merge that it has already reported. */
+  /**
+   * Arranges another reconcile request once `refetchAfterMs` has passed. The last one may have missed the commit,
+   * because a Git host may take a moment to serve a merge that it has already reported.
+   */
   #refetchLater(): void {
     const now = this.#options.clock.monotonic();
     this.#handledAt ??= now;

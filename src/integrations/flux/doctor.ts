@@ -56,8 +56,8 @@ const Managed = z.object({
 });
 
 /**
- * Finds ExternalSecrets that have the bot's annotation in Git. Flux and the bot would keep overwriting each other's
- * value.
+ * Warns about ExternalSecrets whose manifest in Git contains the bot's `force-sync` annotation. Flux and the bot
+ * would keep overwriting each other's value for it.
  */
 async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonly Finding[]> {
   const read = (object: unknown): string | undefined => {

@@ -28,10 +28,16 @@ export function safeReadyCondition(
   return { ...ready, message };
 }
 
-/** `ExternalSecret/media/jellyfin dry-run failed`: only the names are kept. */
+/**
+ * Captures the kind and name of the failed object from a message such as `ExternalSecret/media/jellyfin dry-run
+ * failed`.
+ */
 const failedObject = /^([A-Z][A-Za-z]{1,62}(?:\/[a-z0-9][a-z0-9.-]{0,252}){1,2}) (?:dry-run|apply) failed/;
 
-/** The first match counts. `$1` is a Kubernetes name that the pattern captured. */
+/**
+ * Patterns for Flux's error text, each with the explanation to show. The first pattern that matches is used. `$1` is
+ * replaced with the Kubernetes name that the pattern captured.
+ */
 const knownFailures: readonly (readonly [RegExp, string])[] = [
   [/namespaces "([a-z0-9-]{1,63})" not found/, 'the namespace $1 does not exist'],
   [/no matches for kind "([A-Za-z]{1,63})"/, 'the cluster doesn’t have the resource type $1'],

@@ -14,11 +14,12 @@ const harmlessPath =
   /^\/(?:metadata|status|data|webhooks|spec\/(?:replicas|template|suspend|refreshInterval))(?:\/|$)/;
 
 /**
- * Whether the Kustomization may keep a manual edit to the spec of an object of this kind. Only a rule's `kind` is
- * considered, so a rule for one object counts for all objects of that kind.
+ * Returns a function that tells whether the Kustomization may keep a manual edit to the spec of an object of a given
+ * kind. Only the `kind` in a rule's target is checked, so a rule for one object is treated as applying to all objects
+ * of that kind.
  *
- * Threat: someone points an ExternalSecret at another team's path by hand. Flux adopts the ignored field under its own
- * field manager, so the edit looks as if it came from Git.
+ * Threat: someone points an ExternalSecret at another team's path by hand. Flux adopts the ignored field under its
+ * own field manager, so the edit looks as if it came from Git.
  */
 export function mayKeepManualEdits(kustomization: unknown): (kind: string) => boolean {
   const { data } = WithRules.safeParse(kustomization);
@@ -29,7 +30,10 @@ export function mayKeepManualEdits(kustomization: unknown): (kind: string) => bo
   return (kind) => rules.some(({ target }) => mayMatchKind(target?.kind, kind));
 }
 
-/** The pattern is a regular expression. Anything more complex than `A|B` is assumed to match. */
+/**
+ * Whether an ignore rule's `target.kind`, which is a regular expression, may match a kind. Any pattern more complex
+ * than `A|B` is assumed to match.
+ */
 function mayMatchKind(pattern: string | undefined, kind: string): boolean {
   return pattern === undefined || !/^[A-Za-z0-9|]+$/.test(pattern) || pattern.split('|').includes(kind);
 }

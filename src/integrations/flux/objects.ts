@@ -15,7 +15,7 @@ export interface Kustomization extends ObjectName {
   readonly source: SourceName;
   /** Relative to the repository root, without `./` and without leading or trailing slashes. Empty for the root. */
   readonly path: string;
-  /** Flux sets this namespace on every object that it applies, so the covered files name no namespace themselves. */
+  /** Flux sets this namespace on every object that it applies, so the Kustomization's files don't need to name one. */
   readonly targetNamespace?: Namespace;
   /** The directories of the kustomize components that it adds, relative to the repository root. */
   readonly components: readonly string[];
@@ -245,7 +245,10 @@ export function readGitSource(object: unknown): GitSource | undefined {
   };
 }
 
-/** Flux uses the first of these that is set: name, commit, semver, tag, branch. */
+/**
+ * Returns the branch that a GitRepository's `spec.ref` follows, or undefined if it follows something else. Flux uses
+ * the first of these fields that is set: name, commit, semver, tag, branch.
+ */
 function branchOf(ref: Readonly<Record<string, string>>): string | undefined {
   const { name, commit, semver, tag, branch } = ref;
   if (name !== undefined && name !== '') return /^refs\/heads\/(.+)$/.exec(name)?.[1];

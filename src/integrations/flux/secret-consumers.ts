@@ -27,7 +27,7 @@ export interface FluxConsumer {
    * key.
    */
   readonly secrets: ReadonlyMap<string, readonly string[]>;
-  /** The last reconcile request, no matter who made it. */
+  /** The value of the annotation that requests a reconcile, no matter who set it. */
   readonly mark?: string;
   readonly progress: FluxProgress;
 }
@@ -40,8 +40,8 @@ export interface FluxProgress {
   /** The digest of the values that a HelmRelease was last installed with, successfully or not. */
   readonly values?: string;
   /**
-   * Unknown while Flux is reconciling. The message is in the bot's own words, because Flux's message can quote a
-   * Secret.
+   * The Ready condition, with the status Unknown while Flux is reconciling. The message is in the bot's own words,
+   * because Flux's message can quote a Secret.
    */
   readonly ready: ReadyCondition;
   /** When the last successful reconcile happened, ISO 8601. */
@@ -132,7 +132,8 @@ function progressOf(
     metadata,
     conditions,
   );
-  // Flux also reports Reconciling between a failure and its retry, so the condition counts only while Ready is True.
+  // Use the Reconciling condition only while Ready is True. Flux also sets it between a failure and its retry, where
+  // it would hide the failure.
   const isReconciling =
     ready.status === 'True' &&
     conditions.some((each) => each.type === 'Reconciling' && each.status === 'True');

@@ -1,4 +1,7 @@
-/** The dependencies for finding the other holders of a value. */
+/**
+ * The dependencies for finding the objects that may have a secret value, but that the bot can neither update nor
+ * verify.
+ */
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import type { Clock } from '../../core/clock.ts';

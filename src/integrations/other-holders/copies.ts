@@ -46,9 +46,10 @@ const copiers: readonly Copier[] = [
 ];
 
 /**
- * The bot can't read Secrets, so it can't list the copies. It reports the source, and also the workloads that use a
- * Secret of the same name in a namespace that the annotations name. Namespace patterns are never evaluated, because
- * a tenant could write one that takes minutes to match.
+ * Reports a Secret whose annotations let a tool copy it to other namespaces. The bot can't read Secrets, so it can't
+ * list the copies. Instead it reports the original Secret, and the workloads that use a Secret of the same name in a
+ * namespace that the annotations name. Namespace patterns are never evaluated, because a tenant could write one that
+ * takes minutes to match.
  */
 export function secretCopies(
   { secrets, workloads }: HoldersContext,
@@ -73,7 +74,10 @@ export function secretCopies(
     });
 }
 
-/** Flagger runs `NAME-primary` with a copy of each Secret, which has the same suffix. */
+/**
+ * Finds the workloads that use Flagger's copy of a Secret. Flagger runs a workload `NAME-primary`, and gives it a
+ * copy of each Secret under the name `SECRET-primary`.
+ */
 export function flaggerPrimaries(
   { workloads }: HoldersContext,
   { namespace, name, keys }: SecretLocation,

@@ -12,7 +12,10 @@ import type { AgentReads } from '../workloads/vault-agent.ts';
 import type { HoldersContext } from './context.ts';
 import type { HolderSource } from './list-holders.ts';
 
-/** Whether a request path reads one of the locations. It may start with a Vault namespace, and may omit `data/`. */
+/**
+ * Whether a Vault request path reads one of the given KV paths or database roles. The request path may start with a
+ * Vault namespace, and may omit `data/`.
+ */
 function readsLocation(request: string, mount: string, { paths = [], roles = [] }: ValueLocations): boolean {
   const [withoutQuery = ''] = request.trim().split('?', 1);
   const read = posix.resolve('/', withoutQuery);
@@ -23,8 +26,9 @@ function readsLocation(request: string, mount: string, { paths = [], roles = [] 
 }
 
 /**
- * Explains why a pod with an injected agent may have the value. An agent whose paths are unknown counts only in the
- * namespaces that have the value in a Secret. Otherwise a single such pod would make every rotation unverifiable.
+ * Explains why a pod with an injected Vault agent may have the value, or returns undefined. If the bot can't tell
+ * which paths the agent reads, it reports the pod only if a Secret in the same namespace has the value. Otherwise a
+ * single such pod anywhere would make every rotation unverifiable.
  */
 export function explainAgent(
   { mount }: HoldersContext,

@@ -1,4 +1,7 @@
-/** Lists one kind of object in search of holders, and reports it if the kind can't be read. */
+/**
+ * Lists the objects of one kind to find those that may have a secret value. If the bot can't list the kind, it
+ * reports that instead.
+ */
 
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
@@ -25,7 +28,10 @@ export interface HolderSource {
   ) => (Pick<UnverifiableHolder, 'why'> & Partial<UnverifiableHolder>) | undefined;
 }
 
-/** Returns undefined if the kind isn't installed. Objects are dropped page by page. */
+/**
+ * Returns the objects that may have the value, or undefined if the kind isn't installed. It inspects one page at a
+ * time and keeps only the matches.
+ */
 export async function listHolders(
   api: KubernetesApi,
   source: HolderSource,
@@ -73,7 +79,10 @@ function holderIn({ kind, inspect }: HolderSource, object: unknown): Unverifiabl
 
 const ResourceList = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
-/** The API server checks permissions first, so it also denies requests for a kind that doesn't exist. */
+/**
+ * Uses API discovery to tell whether a kind isn't installed. A denied request doesn't show that: the API server
+ * checks permissions first, so it also denies requests for a kind that doesn't exist.
+ */
 async function isNotInstalled(api: KubernetesApi, kind: ResourceKind, call: Call): Promise<boolean> {
   const { base, plural } = resources[kind];
   if (!base.startsWith('/apis/')) return false;

@@ -15,12 +15,15 @@ import { pushSecretSource } from './push-secrets.ts';
 import { podSource } from './unwatched-pods.ts';
 
 /**
- * How long a kind that isn't installed is skipped. It is too short for an operator to be installed, start, and deliver
- * a value.
+ * How long searches skip a kind after finding that it isn't installed. Nothing is missed, because an operator can't
+ * be installed, start, and deliver a value in so short a time.
  */
 const notInstalledMs = 5_000;
 
-/** The kinds that aren't cached are listed for each search, so they add no watch and don't delay startup. */
+/**
+ * Implements `Workloads.otherHolders`. Kinds that aren't in the cache are listed again for each search, so that they
+ * need no watch and don't delay startup.
+ */
 export function createHolderSearch(context: HoldersContext): Workloads['otherHolders'] {
   const skippedUntil = new Map<ResourceKind, number>();
   async function list(source: HolderSource, call: Call): Promise<readonly UnverifiableHolder[]> {

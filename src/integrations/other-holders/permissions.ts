@@ -1,4 +1,7 @@
-/** The Kubernetes permissions for finding the other holders of a value. */
+/**
+ * The Kubernetes permissions for finding the objects that may have a secret value, but that the bot can neither
+ * update nor verify.
+ */
 
 import type { DeclaredPermissions } from '../../ports/rbac.ts';
 

@@ -22,7 +22,7 @@ export function pushSecretSource(namespace: Namespace, { secrets }: ValueLocatio
     namespace,
     inspect(object) {
       const { selector, data, dataTo, template } = PushSecret.parse(object).spec;
-      // Without a Secret, it pushes the output of a generator.
+      // A PushSecret that selects no Secret pushes the output of a generator, so it can't copy the value.
       if (selector.secret === undefined) return undefined;
       const { name } = selector.secret;
       const keys = data.map(({ match }) => match.secretKey);

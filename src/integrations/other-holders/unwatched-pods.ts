@@ -44,7 +44,10 @@ interface PodFacts {
   readonly rollout: WorkloadSummary | undefined;
 }
 
-/** A pod that only mounts the Secret as a volume doesn't count, because the kubelet updates its files. */
+/**
+ * Describes how to search a namespace for pods that keep the old value and belong to no watched workload. A pod that
+ * only mounts the Secret as a volume isn't reported, because the kubelet updates its files.
+ */
 export function podSource(
   context: HoldersContext,
   namespace: Namespace,
@@ -65,7 +68,8 @@ export function podSource(
       const { metadata } = Pod.parse(object);
       const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } = metadata;
       const owner = ownerReferences.find(({ controller }) => controller);
-      // An Argo Rollout often has the same name as the Deployment from which it takes its pod template.
+      // Don't match a Rollout's pod to a Deployment by name, because an Argo Rollout often has the same name as the
+      // Deployment from which it takes its pod template.
       const isRollout = isRolloutPod(labels);
       if (deletionTimestamp != null || (owner && !isRollout && isWatched(context, namespace, owner)))
         return undefined;
@@ -99,8 +103,9 @@ function rolloutOf(
 }
 
 /**
- * Whether a Rollout's own entry accounts for its pod. It doesn't if the pod has an earlier template that uses another
- * Secret, or if the pod survived a restart that the status reports as finished.
+ * Whether the bot already reports this pod's use of the Secret through its Argo Rollout, so that the pod needn't be
+ * listed separately. That isn't so if only the pod's earlier template uses the Secret, or if the pod survived a
+ * restart that the Rollout's status reports as finished.
  */
 function isCoveredBy(rollout: WorkloadSummary | undefined, secret: string, podCreatedAt: number): boolean {
   if (rollout?.argo === undefined) return false;

@@ -56,7 +56,7 @@ function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {
 
 async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): Promise<Finding> {
   const { policy } = context;
-  // A new guard has no cached result from `/vault snapshot`.
+  // Create a new `SnapshotGuard`, so that the doctor doesn't reuse a result that `/vault snapshot` has cached.
   const guard = await new SnapshotGuard(context).check(call);
   if (guard.state === 'enforced') {
     return findings.ok(

@@ -21,7 +21,10 @@ export interface SnapshotContext {
   readonly pollMs: number;
 }
 
-/** The jobTemplate is copied unchanged. */
+/**
+ * The fields that the bot reads from the CronJob. The `jobTemplate`'s spec is kept whole, because the bot copies it
+ * unchanged into a Job.
+ */
 export const SnapshotCronJob = z.object({
   metadata: z.object({ name: z.string(), uid: z.string(), creationTimestamp: z.string() }),
   spec: z.object({
@@ -102,7 +105,10 @@ export const SnapshotJob = z.object({
 
 export type SnapshotJob = z.infer<typeof SnapshotJob>;
 
-/** Ignores Jobs that the CronJob doesn't control, because others created them. */
+/**
+ * Summarizes the CronJob and its runs. Jobs that the CronJob doesn't control are ignored, because someone else
+ * created them.
+ */
 export function summariseSnapshots(cronJob: SnapshotCronJob, jobs: readonly SnapshotJob[]): SnapshotStatus {
   const { metadata, spec, status } = cronJob;
   const runs = jobs
@@ -150,7 +156,7 @@ function findCondition({ status }: SnapshotJob, type: string): Conditions[number
 
 const JobList = z.object({ items: z.array(SnapshotJob) });
 
-/** The namespace's quota allows fewer Jobs than this. */
+/** The page size for listing Jobs. One page is enough, because the namespace's quota allows fewer Jobs than this. */
 const maxJobs = '100';
 
 /** All Jobs in the CronJob's namespace. */

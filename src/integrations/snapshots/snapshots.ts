@@ -78,7 +78,10 @@ async function createJob(
   throw unexpectedResponse({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'creating a Job' });
 }
 
-/** The API server returns 403 both for a missing permission and for an exhausted quota. */
+/**
+ * Rewords a denied request to create a Job so that it names both possible causes. The API server returns 403 both for
+ * a missing permission and for an exhausted quota.
+ */
 function deniedOrQuotaError({ doing, wrong }: ChatelaineError, namespace: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-denied',

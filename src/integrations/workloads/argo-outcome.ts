@@ -14,7 +14,10 @@ export interface ArgoObservation {
   readonly pods: readonly RolloutPod[];
 }
 
-/** Returns the state `late` for as long as waiting may still help. */
+/**
+ * Decides whether a Rollout's restart or update has succeeded or failed. Returns the state `late` while it is still
+ * in progress, so that the caller keeps waiting.
+ */
 export function evaluateArgoRollout(baseline: RolloutBaseline, seen: ArgoObservation): RolloutOutcome {
   const { argo } = seen;
   if (argo.message.startsWith('InvalidSpec')) return failed('InvalidSpec', argo);
@@ -27,15 +30,17 @@ export function evaluateArgoRollout(baseline: RolloutBaseline, seen: ArgoObserva
   const before = parseArgoRevision(baseline.values ?? '');
   if (argo.restartAt !== undefined && argo.restartAt > before.restartAt)
     return evaluateRestart(argo.restartAt, seen);
-  // A rollback to the stable template keeps its pods, so it doesn't count.
+  // Keep waiting if the current template is one that the Rollout already had. That includes a rollback to the stable
+  // template, which keeps the old pods running.
   return before.hashes.includes(argo.currentHash)
     ? waiting(seen, 'the rollout hasn’t started')
     : evaluateUpdate(seen);
 }
 
 /**
- * `status.restartedAt` isn't enough. The controller sets it when it evicts the last pod, before the replacement is
- * ready. It also sets it without evicting anything when the template or the canary steps change.
+ * Decides whether a restart is complete, by checking that no pod is older than `restartAt` and that the new pods are
+ * ready. `status.restartedAt` alone doesn't show that. The controller sets it when it evicts the last pod, before the
+ * replacement is ready. It also sets it without evicting anything when the template or the canary steps change.
  */
 function evaluateRestart(restartAt: number, seen: ArgoObservation): RolloutOutcome {
   const { argo, rollout, pods } = seen;
@@ -57,7 +62,8 @@ function evaluateRestart(restartAt: number, seen: ArgoObservation): RolloutOutco
 }
 
 function evaluateNewPods(seen: ArgoObservation, ready: number): RolloutOutcome {
-  // An aborted Rollout is always Degraded, and its stable pods can still be restarted.
+  // Degraded means failure, unless an update was aborted. An aborted Rollout is always Degraded, but its stable pods
+  // can still be restarted.
   if (seen.argo.phase === 'Degraded' && !seen.argo.isAborted) return failed('Degraded', seen.argo);
   return waiting(seen, 'its new pods aren’t ready', ready);
 }
@@ -71,7 +77,7 @@ function evaluateUpdate(seen: ArgoObservation): RolloutOutcome {
   if (argo.phase === 'Degraded') return failed('Degraded', argo);
   if (argo.phase === 'Paused')
     return waiting(seen, 'its update is paused, and the stable pods keep the old value until it is promoted');
-  // After a promotion, the previous pods keep running for `scaleDownDelaySeconds`.
+  // Also wait until the previous pods are gone. After a promotion, they keep running for `scaleDownDelaySeconds`.
   const isReplaced = rollout.total <= rollout.updated && rollout.available >= rollout.desired;
   return argo.phase === 'Healthy' && isReplaced
     ? { state: 'ready', replicas: rollout.desired }
@@ -86,7 +92,10 @@ function waiting({ rollout }: ArgoObservation, message: string, ready = 0): Roll
   return { state: 'late', ready, wanted: rollout.desired, message };
 }
 
-/** Whether the status shows a finished restart. It is used where listing the pods would be too slow. */
+/**
+ * Whether the Rollout's status shows a finished restart. Unlike `evaluateArgoRollout`, this doesn't need the pods, so
+ * it suits callers for which listing them would be too slow.
+ */
 export function isArgoRestartComplete(argo: ArgoRollout, { available, desired }: RolloutStatus): boolean {
   const isSettled = argo.phase === 'Healthy' || argo.phase === 'Paused' || argo.isAborted;
   return (

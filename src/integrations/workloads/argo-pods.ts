@@ -35,7 +35,7 @@ export function rolloutOfReplicaSet(name: string): string {
   return name.replace(/-[^-]+$/, '');
 }
 
-/** Leaves out pods that have ended or are terminating. */
+/** Lists a Rollout's pods, except those that have ended or are terminating. */
 export async function listRolloutPods(
   api: KubernetesApi,
   rollout: ObjectName,

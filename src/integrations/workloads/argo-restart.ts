@@ -5,13 +5,19 @@ import type { RolloutBaseline, WorkloadName } from '../../ports/workloads.ts';
 import type { RolloutContext } from './context.ts';
 import { fetchWorkload, parseWorkload } from './fetch-workload.ts';
 
-/** Used only in a dry run, which has to change the field for the API server to report its time. */
+/**
+ * An arbitrary `restartAt` for the dry run that reads the API server's clock. The server records its current time in
+ * `managedFields` only if the request changes the field.
+ */
 const placeholderTime = 1_000;
 
-/** If the API server doesn't report its time, this allows for a local clock that is slightly behind. */
+/** Added to the local time if the API server doesn't report its own, in case the local clock is slightly behind. */
 const clockMarginMs = 5_000;
 
-/** Does nothing if the last restart was requested with the same `mark`. Throws kubernetes-conflict. */
+/**
+ * Sets `spec.restartAt`, so that the controller replaces all current pods. `mark` identifies this request: if the
+ * last restart was requested with the same `mark`, nothing is changed. Throws kubernetes-conflict.
+ */
 export async function restartArgoRollout(
   { api, clock }: RolloutContext,
   workload: WorkloadName,

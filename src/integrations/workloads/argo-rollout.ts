@@ -6,18 +6,30 @@ import { boundedText, listOf, StringMap } from '../../clients/kubernetes/fields.
 import { ResourceName } from '../../core/names.ts';
 
 export interface ArgoRollout {
-  /** Includes the generation of the `workloadRef`, because a change to that template starts an update too. */
+  /**
+   * The Rollout's generation plus that of the workload that `workloadRef` names, because a change to that workload's
+   * template starts an update too.
+   */
   readonly generation: number;
   readonly observedGeneration: number;
-  /** The Deployment that has the pod template. The other kinds that `workloadRef` can name aren't cached. */
+  /**
+   * The Deployment that `workloadRef` names, from which the Rollout takes its pod template. Absent if `workloadRef`
+   * names another kind, because the bot doesn't cache those kinds.
+   */
   readonly templateFrom?: ResourceName | undefined;
   /** The time in `spec.restartAt`, in milliseconds. The controller evicts every pod that was created earlier. */
   readonly restartAt?: number | undefined;
   /** Whether the controller has finished the requested restart, or has canceled it because of an update. */
   readonly isRestartHandled: boolean;
-  /** The request for which the bot set `restartAt`, and the API server's time of that change. */
+  /**
+   * Set if the bot was the last to set `restartAt`. `mark` identifies the bot's restart request, and `at` is the API
+   * server's time of that change.
+   */
   readonly requested?: { readonly mark: string; readonly at: number } | undefined;
-  /** A time after which all pods were created, unless the Rollout has been updated since. ISO 8601. */
+  /**
+   * The time of the last restart in ISO 8601, after which all pods were created. Absent if the Rollout has been
+   * updated since that restart.
+   */
   readonly restartedAt?: string | undefined;
   readonly phase: string;
   readonly message: string;
@@ -100,7 +112,11 @@ function generationsOf({
   };
 }
 
-/** The API server transfers the ownership of `restartAt` when someone else changes it, so this is never out of date. */
+/**
+ * Finds the bot's last restart request in `managedFields`. The bot puts the request's ID (`mark`) into the field
+ * manager name with which it sets `restartAt`. If someone else changes the field, the API server makes them its
+ * owner, so an outdated request is never returned.
+ */
 function requestOf({ metadata }: Manifest): ArgoRollout['requested'] {
   const owner = metadata.managedFields.find(
     ({ manager, fieldsV1 }) =>
@@ -110,7 +126,11 @@ function requestOf({ metadata }: Manifest): ArgoRollout['requested'] {
   return { mark: owner.manager.slice(restartManagerPrefix.length), at: owner.time };
 }
 
-/** The `Completed` condition changes when an update starts and when it ends, but not during a restart. */
+/**
+ * Returns the time of the last restart, or undefined if the Rollout has been updated since. The time of the last
+ * update comes from the `Completed` condition, which changes when an update starts and when it ends, but not during a
+ * restart.
+ */
 function lastRestart({ status: { restartedAt, conditions } }: Manifest): string | undefined {
   const updatedAt = conditions.find(({ type }) => type === 'Completed')?.lastTransitionTime ?? 0;
   return restartedAt === undefined || updatedAt > restartedAt
@@ -118,7 +138,7 @@ function lastRestart({ status: { restartedAt, conditions } }: Manifest): string 
     : new Date(restartedAt).toISOString();
 }
 
-/** Changes when the Rollout gets another pod template, and when a restart is requested. */
+/** Returns a string that changes when the Rollout gets another pod template, and when a restart is requested. */
 export function argoRevision({ currentHash, stableHash, restartAt }: ArgoRollout): string {
   return [currentHash, stableHash, restartAt ?? 0].join('/');
 }

@@ -29,7 +29,11 @@ export async function awaitArgoRollout(
   return outcome;
 }
 
-/** Reads the status before the pods. Otherwise a pod that is evicted in between would look like a canceled restart. */
+/**
+ * Reads the Rollout and then its pods, and evaluates them. In the opposite order, the last old pod could be evicted
+ * between the two reads. The list would still have that pod while the status reports the restart as done, which looks
+ * like a canceled restart.
+ */
 async function observe(
   { api }: RolloutContext,
   baseline: RolloutBaseline,

@@ -12,7 +12,8 @@ export interface OwnPassword {
 }
 
 /**
- * Variables that only servers have, so the image name doesn't matter. The Dragonfly operator sets `DFLY_requirepass`.
+ * Password variables that only database servers have, so they identify a server whatever its image is called. The
+ * Dragonfly operator sets `DFLY_requirepass`.
  */
 const ownVariables = new Map<string, OwnPassword['taken']>([
   ['DFLY_requirepass', 'start'],
@@ -22,8 +23,8 @@ const ownVariables = new Map<string, OwnPassword['taken']>([
 ]);
 
 /**
- * The password variables that count in a known database image. Clients also use names like `POSTGRES_PASSWORD` for
- * their own login, so in any other image only `ownVariables` count.
+ * The variables that hold a server's own password in a known database image. Clients also use names like
+ * `POSTGRES_PASSWORD` for their login, so in any other image the bot looks only for `ownVariables`.
  */
 const serverVariables = new Map<string, OwnPassword['taken']>([
   ...ownVariables,

@@ -30,8 +30,9 @@ const reloaderAnnotations = {
 } as const;
 
 /**
- * As in Reloader, the pod template's annotations count only if the workload itself has none, and exclusions count only
- * on the workload.
+ * Reads a workload's Reloader settings, or returns undefined if it has none. As in Reloader, the pod template's
+ * annotations are used only if the workload itself has no Reloader annotations, and exclusions are read only from the
+ * workload.
  */
 export function reloaderSettings(own: Annotations, template: Annotations): ReloaderSettings | undefined {
   const annotations = [own, template].find((each) =>
@@ -57,7 +58,10 @@ function isTrue(text: string | undefined): boolean {
   return text !== undefined && ['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text);
 }
 
-/** Threat: each entry is compiled as a pattern, and an annotation has room for a hundred thousand entries. */
+/**
+ * The most entries to read from a list annotation. Threat: each entry is compiled as a pattern, and an annotation has
+ * room for a hundred thousand entries.
+ */
 const maxListed = 200;
 
 function splitList(text: string | undefined): readonly string[] {

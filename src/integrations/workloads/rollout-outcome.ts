@@ -20,7 +20,8 @@ export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneratio
       message: 'the controller hasn’t picked up the change',
     };
   }
-  // The ready count includes old pods. Assume that all old pods are ready, so that the rest are certainly new.
+  // Work out how many new pods are ready. The status's ready count includes old pods, so subtract all old pods to get
+  // a number that is never too high.
   const readyOfNew = Math.max(0, Math.min(ready - oldPodCount(rollout), updated));
   return { state: 'late', ready: readyOfNew, wanted: desired, message: describeProgress(rollout) };
 }

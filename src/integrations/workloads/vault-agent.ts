@@ -17,7 +17,10 @@ const secretCall = /\bsecret\s{1,80}(?:["`]([^"`\n]{0,512})["`]|[($.])|\|\s{0,80
 /** Limits the size of the cache. */
 const maxPaths = 100;
 
-/** Keeps only paths, because a template may contain literal secrets. Undefined if no agent is injected. */
+/**
+ * Returns the Vault paths that a pod's injector annotations name, or undefined if no agent is injected. It keeps only
+ * the paths and not the templates, because a template may contain literal secrets.
+ */
 export function agentReadsOf(annotations: Readonly<Record<string, string>> = {}): AgentReads | undefined {
   const settings = Object.entries(annotations).flatMap(([name, value]) => {
     const setting = agentAnnotation.exec(name)?.[1];

@@ -58,7 +58,10 @@ export class WorkloadIndex {
     this.#replace(keyOf(workload), undefined);
   }
 
-  /** Also indexes the workloads again that are linked to this one by a `workloadRef`. */
+  /**
+   * Stores or removes a workload. A Rollout and the Deployment that its `workloadRef` names depend on each other, so
+   * a change to one also indexes the other again.
+   */
   #replace(key: string, summary: WorkloadSummary | undefined): void {
     const [before, after] = [this.#unresolved.get(key), summary].map(templateKeyOf);
     if (before !== undefined) this.#rolloutsByTemplate.delete(before, key);
@@ -193,17 +196,24 @@ export class WorkloadIndex {
   }
 }
 
-/** Argo Rollouts evicts a pod before its replacement starts. */
+/**
+ * The warning for restarting an Argo Rollout with one replica. Argo Rollouts evicts a pod before its replacement
+ * starts, which causes downtime.
+ */
 const singleReplicaWarning = 'it has one replica, so it is unavailable during the restart';
 
-/** Includes the Secrets that the workload only lists for Reloader, as an app does that reads them through the API. */
+/**
+ * Returns the names of the Secrets that a workload uses. That includes Secrets that are named only in its Reloader
+ * annotation, because an app may read them through the Kubernetes API instead of its pod spec.
+ */
 function secretNamesOf({ references, reloader }: WorkloadSummary): readonly string[] {
   return [...references.map(({ secret }) => secret), ...(reloader?.listed ?? [])];
 }
 
 /**
- * A HelmRelease doesn't record when Flux last reconciled it without finding a change. But Flux reconciles it at every
- * interval, so a Ready release has at least the values that its Secrets held one interval ago.
+ * Returns when a workload last picked up its Secrets' values. For a HelmRelease this is an estimate, because it
+ * doesn't record when Flux last reconciled it without finding a change. Flux reconciles it at every interval, so a
+ * Ready release has at least the values that its Secrets held one interval ago.
  */
 function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: number): string | undefined {
   const intervalMs = parseDuration(flux?.interval ?? '');

@@ -191,7 +191,7 @@ function traitsOf(
   };
 }
 
-/** Only kept for the kinds that don't report their rollouts. */
+/** Returns the creation time, but only for the kinds whose status doesn't say when they were last rolled out. */
 function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSummary, 'createdAt'> {
   return ['StatefulSet', 'DaemonSet', 'Rollout'].includes(kind)
     ? { createdAt: metadata.creationTimestamp }

@@ -36,8 +36,8 @@ export interface DatabasesCheckOptions {
 export const findings = findingsFor('Databases');
 
 /**
- * Returns the fallback on a known error. Other checks already report the cause: the API server, Vault or a missing
- * permission.
+ * Awaits `seen`, and returns `otherwise` if it fails with a known error. The error isn't reported here, because other
+ * doctor checks already report its cause: the API server, Vault or a missing permission.
  */
 export async function withFallback<Seen>(
   seen: Promise<Seen>,
@@ -52,5 +52,5 @@ export async function withFallback<Seen>(
   }
 }
 
-/** Each role costs one request to Vault. */
+/** The most roles that a check looks up. It is limited because each role costs one request to Vault. */
 export const maxRoles = 50;

@@ -78,7 +78,11 @@ export function checkLifetimes(shortLived: readonly ShortLived[]): readonly Find
   ];
 }
 
-/** A dynamic user expires with the token that created it, and only Vault knows that token's lifetime. */
+/**
+ * Reports dynamic database users that may expire while in use. Such a user expires with the Vault token that created
+ * it. That is an error if its ExternalSecret never refreshes. Otherwise the result is 'unknown', because the bot
+ * can't see the token's lifetime.
+ */
 export function checkTokens(logins: readonly Login[]): readonly Finding[] {
   const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
   const once = made.filter(({ reader }) => refreshMs(reader) === undefined);

@@ -55,7 +55,7 @@ export async function findLogins(
       try {
         return readLogins(object, { identity, stores, generators });
       } catch {
-        // The cache also skips objects that can't be parsed, and logs them.
+        // Skip an object that can't be parsed. The cache skips it too, and already logs it.
         return undefined;
       }
     };
@@ -142,7 +142,10 @@ function loginFromGenerator(
   ];
 }
 
-/** The usual names of KV mounts. Such a mount may have a folder named `creds`, but its values don't expire. */
+/**
+ * Matches the usual names of KV mounts, which the checks skip. A KV mount may have a folder named `creds` that looks
+ * like a database engine path, but its values don't expire.
+ */
 const kvMount = /^(?:kv|secret)/;
 
 function loginFromStore(

@@ -75,7 +75,10 @@ export function checkStaleAfterRotation(
   ];
 }
 
-/** Threat: a database username that runs code in the shell of the person who pastes the command. */
+/**
+ * Quotes a database username for a suggested shell command. Threat: a crafted username runs code in the shell of the
+ * person who pastes the command.
+ */
 function shellQuote(text: string): string {
   return /^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -70,7 +70,10 @@ async function sendWithRetries(
 
 const retryBackoff: Backoff = { initialMs: 100, factor: 3, jitter: [0.75, 1.25] };
 
-/** If the server asks for a longer wait than this, the response is returned and the caller decides. */
+/**
+ * The longest Retry-After wait that this client honours itself. If the server asks for more, its response is returned
+ * to the caller without a retry.
+ */
 const maxRetryAfterMs = 3_000;
 
 /** Returns the milliseconds to wait before the next attempt, or undefined if the request must not be retried. */
@@ -118,8 +121,8 @@ export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineE
 }
 
 /**
- * Shared by all calls, because creating an exception captures a stack trace, which costs more than the rest of
- * `withTimeout`.
+ * The abort reason that `withTimeout` uses. All calls share one exception, because creating one captures a stack
+ * trace, which costs more than the rest of `withTimeout`.
  */
 const finishedReason = new DOMException('it is over', 'AbortError');
 
@@ -156,8 +159,8 @@ export class Transport {
 
   #open(): Agent {
     return new Agent({
-      // Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and used gigabytes of
-      // memory.
+      // Turn off HTTP/2: Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and
+      // used gigabytes of memory.
       allowH2: false,
       connections: 8,
       pipelining: 1,
@@ -173,7 +176,7 @@ export class Transport {
 
   /**
    * Makes later requests use new connections. A Kubernetes Service picks a pod when a connection opens, so a
-   * keep-alive connection to a sealed Vault node would be refused forever.
+   * keep-alive connection to a sealed Vault node would keep sending every request to that node.
    */
   reconnect(): void {
     const old = this.#agent;
@@ -218,8 +221,8 @@ export async function sendOnce(
   const { origin, pathname, search } = new URL(url);
   const collector = new ResponseCollector(signal);
   try {
-    // By default, undici closes the connection after a DELETE with a body, which would cost a handshake for every
-    // released lock.
+    // `reset: false` keeps the connection open. By default, undici closes it after a DELETE with a body. The bot
+    // sends one to release each lock (a Lease), so every release would cost a new handshake.
     dispatcher.dispatch({ origin, path: pathname + search, method, headers, body, reset: false }, collector);
     const { status, headers: received, text } = await collector.response;
     return { status, ...parseJson(text), header: (name) => firstOf(received[name]) };
@@ -230,7 +233,7 @@ export async function sendOnce(
   }
 }
 
-/** Never throws, because a parser's message would quote what it read. */
+/** Parses a response body as JSON. Never throws, because the parser's error message would quote the body. */
 function parseJson(text: string | undefined): Pick<HttpResponse, 'body' | 'isJson'> {
   if (text === '') return { body: undefined, isJson: true };
   try {

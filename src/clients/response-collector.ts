@@ -11,7 +11,10 @@ interface CollectedResponse {
   readonly text: string | undefined;
 }
 
-/** A hundred GitHub pull requests take about 2 MB, and so do 500 ExternalSecrets. */
+/**
+ * The size limit for a response body. For comparison, a hundred GitHub pull requests take about 2 MB, and so do 500
+ * ExternalSecrets.
+ */
 const maxBytes = 16 * 1024 * 1024;
 
 export class ResponseCollector implements Dispatcher.DispatchHandler {

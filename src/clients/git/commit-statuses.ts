@@ -16,7 +16,10 @@ interface CommitStatus extends NewStatus {
   readonly by: string;
 }
 
-/** Hosts keep every status ever set on a commit, by anyone. Only the latest status of each context counts. */
+/**
+ * Implements `setStatus`, which does nothing if the bot has already set the same status. Git hosts keep every status
+ * ever set on a commit, by anyone, so it compares only with the latest status of the same context.
+ */
 export function createStatuses(
   host: HostClient,
   { pageSize }: Dialect,

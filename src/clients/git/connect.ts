@@ -80,8 +80,8 @@ export function connectGit(options: GitOptions): GitAdapter {
 type ApiAccess = Pick<HostClientOptions, 'api' | 'transport'>;
 
 /**
- * On github.com and GHE.com, the API has its own hostname. On GitHub Enterprise Server and Gitea, it is a path under
- * the web URL.
+ * Derives the API's URL from the configured address. On github.com and GHE.com, the API has its own hostname. On
+ * GitHub Enterprise Server and Gitea, it is a path under the web URL.
  */
 function apiAddress({ host, address }: GitOptions): string {
   const plain = trimEndSlashes(address);

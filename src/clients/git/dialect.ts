@@ -47,7 +47,10 @@ export interface Dialect {
    * deleted.
    */
   readonly mergedHead: (pull: Pull, call: Call) => Promise<CommitId>;
-  /** Returns the reviews. An approval loses its `commit` if it may have been given for different changes. */
+  /**
+   * Returns the reviews, with `commit` removed from each approval whose reviewer may have seen different changes than
+   * that commit contains.
+   */
   readonly confirmApprovals: (
     reviews: readonly Review[],
     readPull: () => Promise<Pull>,

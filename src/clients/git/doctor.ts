@@ -56,7 +56,8 @@ async function errorToFinding(
 ): Promise<Finding> {
   const { code, status } = error;
   if (code === 'forge-rate-limited') return findings.fromError('unknown', error);
-  // GitHub returns 404 for resources that the token can't access.
+  // Look for a problem with the token after a 404 too, because GitHub returns 404 for resources that the token can't
+  // access.
   const problem = status === 403 || status === 404 ? await dialect.tokenProblem(call) : undefined;
   return findings.fromError('error', problem ?? error);
 }
@@ -114,7 +115,7 @@ async function inspectPermissions(
   ];
 }
 
-/** Nothing depends on the label, so a missing label is only a warning. */
+/** Warns if the bot can't add its label to pull requests. This isn't an error, because nothing depends on the label. */
 async function inspectLabel(
   { dialect, label }: GitDoctorOptions,
   url: string,
@@ -136,7 +137,8 @@ function checkAdministration(
   approval: GitDoctorOptions['approval'],
 ): readonly Finding[] {
   if (administer === 'no') return [findings.ok('the bot is not a repository admin', bot)];
-  // A sole admin may have just one account, which necessarily administers the repository.
+  // If no second approver is required, accept an admin account whose token isn't known to have admin access. A sole
+  // admin may have just one account, which necessarily administers the repository.
   if (administer !== 'yes' && approval === 'anybody')
     return [findings.ok('the bot’s token has no admin access to the repository', bot)];
   const fix = 'Give the bot write access only. Admins can bypass branch protection.';

@@ -92,8 +92,8 @@ export function rateLimitResetTime(response: HttpResponse, now: number): number 
 }
 
 /**
- * GitHub's secondary rate limit can be a 403 that is recognisable only by its message (hub4j/github-api#1805). It
- * doesn't mean that a permission is missing.
+ * Whether a response reports GitHub's secondary rate limit. That limit can arrive as a 403, which only its message
+ * distinguishes from a missing permission (hub4j/github-api#1805).
  */
 function isSecondaryRateLimit({ body }: HttpResponse): boolean {
   const { message } = (body ?? {}) as { readonly message?: unknown };

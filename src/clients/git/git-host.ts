@@ -30,8 +30,8 @@ export function createGitHost(
   const info = cacheRepositoryInfo(host, dialect, base);
   const bot = async (call: Call): Promise<string> => (await info(call)).bot;
   /**
-   * The host returns 404 for both a missing branch and a missing repository. `info` throws if the repository is
-   * missing.
+   * Returns a branch's latest commit, or undefined if the branch doesn't exist. The host returns the same 404 for a
+   * missing repository, so this then calls `info`, which throws in that case.
    */
   const head = async (branch: BranchName, call: Call) => {
     const found = await dialect.head(branch, call);
@@ -87,7 +87,8 @@ async function readRepositoryInfo(
   const request = { path: '', doing: 'reading the repository' };
   const repository = await host.read(Repository, request, call);
   const bot = await dialect.bot(call);
-  // The account's role is only an upper bound: its token may have fewer permissions.
+  // The account's role can only rule a permission out. Even if the role has it, the token may not, so the result is
+  // then 'unknown'.
   const role = (has: boolean | undefined): Tristate => (has === false ? 'no' : 'unknown');
   const push = role(repository.permissions?.push);
   return {

@@ -73,8 +73,9 @@ export function giteaDialect(host: HostClient): Dialect {
     // After the branch is deleted, `ref` becomes the pull request's own ref, but `label` keeps the branch name.
     branchName: (pull) => pull.head.label ?? pull.head.ref,
     /**
-     * Threat: on Gitea, `head.sha` keeps following the branch after the merge. Someone could merge an unapproved
-     * commit and then reset the branch to the approved one. `refs/pull/N/head` doesn't move after the merge.
+     * Reads the merged commit from `refs/pull/N/head`, which doesn't move after the merge. Threat: on Gitea, the pull
+     * request's `head.sha` keeps following the branch after the merge. Someone could merge an unapproved commit and
+     * then reset the branch to the approved one.
      */
     async mergedHead({ number }, call) {
       const ref = `refs/pull/${number}/head`;
@@ -110,7 +111,7 @@ export function giteaDialect(host: HostClient): Dialect {
   };
 }
 
-/** Looks for commits that only `ancestor` has. There are none if `of` contains it. */
+/** Whether the commit `of` has `ancestor` in its history. It does if `ancestor` has no commits that `of` lacks. */
 async function isDescendant(host: HostClient, { ancestor, of }: Ancestry, call: Call): Promise<boolean> {
   if (ancestor === of) return true;
   const doing = `checking whether ${of.slice(0, 8)} contains ${ancestor.slice(0, 8)}`;
@@ -152,8 +153,8 @@ export async function createGiteaCommit(
   const response = await host.send(request, call);
   if (response.status >= 400) throw branchMoved(host, change);
   const { commit } = host.parse(CreatedCommit, request, response);
-  // Someone pushed to the branch in the meantime. It now has their commits as well as ours, so no pull request is
-  // opened for it.
+  // A different parent means that someone pushed to the branch in the meantime. Throw, so that no pull request is
+  // opened with their commits in it.
   if (commit.parents.length !== 1 || commit.parents[0]?.sha !== parent) throw branchMoved(host, change);
   return { commit: commit.sha, created: true };
 }

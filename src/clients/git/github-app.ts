@@ -79,8 +79,8 @@ export class InstallationToken implements Credential {
   }
 
   /**
-   * Only the client's timeout can abort a renewal. If the first caller cancels, the other callers still need the
-   * token.
+   * Requests a new token for all waiting callers. It ignores the first caller's abort signal, because the others
+   * still need the token if that caller cancels. The HTTP client's own timeout still applies.
    */
   #startRenewal(call: Call): Promise<Token> {
     const renewal = this.#renew({ ...call, signal: new AbortController().signal }).finally(() => {

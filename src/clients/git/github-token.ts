@@ -17,7 +17,7 @@ import { Account } from './schemas.ts';
 export function tokenIdentity(host: HostClient): Identity {
   const request = { path: '/user', of: 'api', doing: 'looking up the bot’s account' } as const;
   const bot = async (call: Call): Promise<string> => (await host.read(Account, request, call)).login;
-  /** Returns undefined for a fine-grained token. */
+  /** Returns the scopes of a classic token, or undefined for a fine-grained token. */
   const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
     (await host.send(request, call)).header('x-oauth-scopes')?.split(/,\s*/);
   return {
@@ -48,8 +48,8 @@ export function tokenIdentity(host: HostClient): Identity {
 export const Owner = z.object({ login: z.string(), type: z.string() });
 
 /**
- * A fine-grained token can access repositories owned by its own account or by an organisation, but not those shared
- * by another user.
+ * Whether the repository belongs to a personal account other than the bot's. A fine-grained token can't access such a
+ * repository, only those owned by its own account or by an organisation.
  */
 async function isOwnedByAnotherUser(host: HostClient, bot: string, call: Call): Promise<boolean> {
   const [name = ''] = host.repository.split('/');

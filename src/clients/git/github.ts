@@ -133,7 +133,10 @@ async function readHead(host: HostClient, branch: BranchName, call: Call): Promi
   return (await host.find(Ref, request, call))?.object.sha;
 }
 
-/** Returns undefined on GitHub Enterprise Server versions that don't support rulesets. */
+/**
+ * Lists the ruleset rules for a branch. Returns undefined on GitHub Enterprise Server versions that don't support
+ * rulesets.
+ */
 async function readRules(
   host: HostClient,
   request: Request,

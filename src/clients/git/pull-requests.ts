@@ -42,9 +42,10 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
   const { base, label } = context;
 
   /**
-   * Reads a closed pull request twice. Gitea loads the pull request before its issue, so a merge between the two
-   * loads is reported as closed without merging. Only the second response is reliable, and a proposal mistaken for
-   * closed would never get its value.
+   * Reads a pull request, and reads it again if it appears to be closed without a merge. Gitea builds its response
+   * from two database reads (the pull request, then its issue), so a merge between them looks like a plain close. The
+   * second response is reliable. If the bot mistook a merged pull request for a closed one, it would never write the
+   * secret's value.
    */
   const getPull = async (number: number, call: Call): Promise<Pull> => {
     const request = {
@@ -57,7 +58,10 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     return isClosed ? host.read(Pull, request, call) : pull;
   };
 
-  /** Excludes pull requests from a fork's branch with the same name. */
+  /**
+   * Whether a pull request goes from this branch to the base branch. A fork's branch with the same name doesn't
+   * match.
+   */
   const isFromBranch = (branch: BranchName, pull: Pull): boolean =>
     dialect.branchName(pull) === branch &&
     pull.base.ref === base &&
@@ -125,7 +129,8 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
 
   /**
    * Requests reviews one at a time, because the hosts reject the whole list if one reviewer can't read the
-   * repository. A reviewer who is skipped still sees the Slack message.
+   * repository. A reviewer that the host rejects is skipped, and can still learn of the pull request from the Slack
+   * message.
    */
   const requestReviews = async (number: number, reviewers: readonly string[], call: Call): Promise<void> => {
     for (const reviewer of reviewers) {
@@ -169,8 +174,8 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       try {
         await dialect.addLabels(pull.number, missing, call);
       } catch (error) {
-        // Creating a label needs a separate permission (Issues, on GitHub). The pull request is already open, and
-        // nothing depends on its labels.
+        // Ignore a failure to add labels: the pull request is already open, and nothing depends on them. Creating a
+        // label needs a separate permission (Issues, on GitHub), which the token may lack.
         if (!isKnownError(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
         return requireProposal(pull);
       }
@@ -197,7 +202,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         doing: `reading the reviews on pull request ${number}`,
       };
       const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
-      // A review on an unread page could withdraw an approval.
+      // Fail unless every page was read, because a review on an unread page could withdraw an approval.
       const all = await listPages(host, RawReview, { ...pages, mustBeComplete: true }, call);
       const reviews = all
         .toSorted((a, b) => a.id - b.id)

@@ -42,8 +42,8 @@ export interface Credential {
 }
 
 /**
- * Tokens are opaque, and hosts change their format: a GitHub installation token has over 500 characters. So this only
- * checks that a token fits in an HTTP header. Threat: header injection through a line break.
+ * Matches any token that fits in an HTTP header. It checks nothing more, because hosts change their token formats: a
+ * GitHub installation token has over 500 characters. Threat: header injection through a line break.
  */
 export const tokenPattern = /^[\x21-\x7e]{1,8192}$/;
 

@@ -18,8 +18,8 @@ const maxFileBytes = 1024 * 1024;
 const kinds: Readonly<Record<string, FolderEntry['kind']>> = { file: 'file', dir: 'folder' };
 
 /**
- * Both hosts use the same API for files and directories. The file list is read once per commit. File contents are not
- * cached.
+ * Implements reading files and directories, with the API that GitHub and Gitea share. A commit's file list is fetched
+ * once and cached. File contents are not cached.
  */
 export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFolder'> {
   const trees = new TreeCache(host);
@@ -94,7 +94,7 @@ export class TreeCache {
     return typeof outcome === 'string' ? undefined : outcome;
   }
 
-  /** Concurrent callers share one request. */
+  /** Returns the commit's tree, and fetches it only if it isn't cached. Concurrent callers share one request. */
   async #fetchOnce(commit: CommitId, call: Call): Promise<Outcome> {
     const cached = this.#cache.get(commit);
     if (cached === undefined) return this.#fetch(commit, call);
@@ -126,14 +126,15 @@ interface CachedTree {
   outcome?: Outcome;
 }
 
-/** Gitea's pages have a thousand entries by default. */
+/** The most pages of one tree to read. Gitea's pages have a thousand entries by default. */
 const maxPages = 10;
 
 async function readAllPages(host: HostClient, commit: CommitId, call: Call): Promise<Outcome> {
   const first = await readPage(host, commit, 1, call);
   if (first === undefined) return 'missing';
   if (!first.truncated) return groupByFolder(first.tree);
-  // GitHub neither paginates trees nor returns a total count.
+  // Only Gitea paginates trees and returns a total count. So a truncated tree from GitHub is always treated as too
+  // large.
   const total = first.total_count ?? Number.POSITIVE_INFINITY;
   const pages = Math.ceil(total / first.tree.length);
   if (!(pages <= maxPages)) return 'too-large';
@@ -192,7 +193,8 @@ function contentsRequest(path: string, at: string): Request {
     path: `/contents${path === '' ? '' : `/${encodePath(path)}`}?ref=${at}`,
     doing: `reading ${path === '' ? 'the root directory' : path}`,
     permission: 'Contents: read',
-    // Threat: a secret that someone committed in plaintext would stay in the cache for the life of the process.
+    // Don't cache file contents. Threat: a secret that someone committed in plaintext would stay in the cache for the
+    // life of the process.
     skipCache: true,
   };
 }
@@ -203,7 +205,10 @@ function hasFile(folders: Folders, path: string): boolean {
   return children?.some(({ name }) => name === path.slice(end + 1)) ?? false;
 }
 
-/** Returns undefined if the content isn't valid UTF-8, so that truncated or replaced bytes are never committed back. */
+/**
+ * Decodes a file's base64 content. Returns undefined if it isn't valid UTF-8, because the bot would otherwise commit
+ * the file back with the invalid bytes replaced or dropped.
+ */
 function decode(content: string): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.from(content, 'base64'));

@@ -114,7 +114,8 @@ function deliversTo(hook: Hook, path: string): boolean {
 }
 
 /**
- * Threat: webhook URLs often contain secrets. Other webhooks' URLs are never shown, and only the hostname of ours is.
+ * Parses a webhook's URL. Threat: webhook URLs often contain secrets. So findings may show only the hostname of the
+ * bot's own webhook, and nothing of other webhooks' URLs.
  */
 function urlOf({ config }: Hook): URL | undefined {
   return URL.canParse(config.url ?? '') ? new URL(config.url ?? '') : undefined;

@@ -8,8 +8,9 @@ import type { ResourceRef } from './resources.ts';
 import { describeResource, pathOf, resources } from './resources.ts';
 
 /**
- * The only real patches are a few annotations, a Rollout's `restartAt`, and the condition that makes cert-manager renew
- * a certificate. Specs can otherwise be changed only in dry runs, and Secret is not among the kinds.
+ * Apart from the bot's own Leases and the snapshot Job, these requests can change only a few annotations, a Rollout's
+ * `restartAt`, and the condition that makes cert-manager renew a certificate. Any other change to a spec is a dry
+ * run. No request can access a Secret.
  */
 export interface KubernetesApi {
   /** An object, or the whole response for a collection. Safe to repeat. */
@@ -32,7 +33,10 @@ export interface KubernetesApi {
   tryLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
   replaceLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
   removeLease(where: LeaseRef, only: LeaseState, call: Call): Promise<void>;
-  /** The admission policy accepts only a copy of the snapshot CronJob's Job. Throws kubernetes-conflict. */
+  /**
+   * Creates a snapshot Job. The admission policy lets the bot create only a copy of the snapshot CronJob's Job.
+   * Throws kubernetes-conflict.
+   */
   createJob(where: JobRef, body: unknown, call: Call): Promise<unknown>;
   /** Dry run of `createJob`. */
   tryJob(where: JobRef, body: unknown, doing: string, call: Call): Promise<void>;
@@ -88,8 +92,8 @@ export type ReviewKind = 'SelfSubjectReview' | 'SelfSubjectAccessReview' | 'Self
 const fieldManager = 'chatelaine';
 
 /**
- * The bot can't annotate a Rollout, so the value that identifies a restart goes into the name of the field manager,
- * after this prefix.
+ * The prefix of the field manager with which the bot restarts an Argo Rollout. The bot can't annotate a Rollout, so
+ * it appends the ID of the restart to this prefix, and the API server records that name in `managedFields`.
  */
 export const restartManagerPrefix = `${fieldManager}/`;
 
@@ -231,7 +235,10 @@ export function createApi(send: Send): KubernetesApi {
   };
 }
 
-/** The annotations that the bot sets on objects. The Flux and Argo CD ones are those that their own tools set. */
+/**
+ * The annotations that the bot sets on objects. For Flux and Argo CD, it uses the same annotations as those projects'
+ * own tools.
+ */
 export const ownAnnotations = {
   sync: 'force-sync',
   revalidate: 'chatelaine.dev/look-again',

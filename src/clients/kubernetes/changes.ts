@@ -70,7 +70,10 @@ export class ChangeWaiter {
   }
 }
 
-/** A brief outage of the API server doesn't end the wait. */
+/**
+ * Handles an error from reading an object while waiting for it to change. Returns 'gone' if the object no longer
+ * exists. Returns undefined for any other known error, so that a brief outage of the API server doesn't end the wait.
+ */
 export function ignoreUnreachable(error: unknown): 'gone' | undefined {
   if (isKnownError(error, 'kubernetes-missing')) return 'gone';
   if (isKnownError(error)) return undefined;

@@ -25,8 +25,9 @@ export interface Connection {
 }
 
 /**
- * Makes client-node reuse connections. By default it creates an undici Agent for every request that has a CA,
- * so a hundred GETs took a hundred TLS handshakes. Our `createDispatcher` has a cache instead.
+ * Opens the connection, and makes client-node reuse it. By default, client-node creates an undici Agent for every
+ * request that has a CA, so each request needs its own TLS handshake. This replaces its `createDispatcher` with one
+ * that caches the Agent.
  */
 export function openConnection(config: KubeConfig, clock: Clock, userAgent: string): Connection {
   const pools = new Pools(config);
@@ -58,9 +59,10 @@ export function openConnection(config: KubeConfig, clock: Clock, userAgent: stri
 type CreateDispatcher = (cluster: Cluster | null, options: AgentOptions) => Dispatcher | undefined;
 
 /**
- * The API server closes idle connections after 90 s. With undici's default of 4 s, every rotation would need a new
- * handshake. HTTP/2 is off because Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the
- * bot.
+ * Keeps idle connections open for longer than undici's default of 4 s, with which every rotation would need a new
+ * handshake. The limits stay below the 90 s after which the API server closes idle connections.
+ *
+ * HTTP/2 is off because Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the bot.
  */
 const keepAlive = { keepAliveTimeout: 30_000, keepAliveMaxTimeout: 60_000, allowH2: false };
 

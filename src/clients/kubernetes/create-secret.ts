@@ -52,7 +52,8 @@ interface SecretRequest extends ObjectName {
 }
 
 async function postSecret(send: Send, { namespace, name, data, isDryRun }: SecretRequest, call: Call) {
-  // Secret is deliberately not among the client's kinds, so errors and logs name the namespace.
+  // Describe the request as one for the namespace, which is what errors and logs will name. The client's list of
+  // kinds (resources.ts) deliberately has no Secret.
   const where = { kind: 'Namespace', name: namespace } as const;
   const body = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, type: 'Opaque', data };
   const path = `${pathOf(where)}/secrets`;
@@ -82,7 +83,10 @@ const reasons: Readonly<Record<string, string>> = {
   'kubernetes-denied': 'this kubeconfig doesn’t have permission',
 };
 
-/** The client's own errors are worded for the bot's ServiceAccount. */
+/**
+ * Rewords an error for the person who runs `init`. The original text assumes that the request came from the bot's
+ * ServiceAccount.
+ */
 function rewordForUser({ code, doing, wrong, state }: ChatelaineError): ChatelaineError {
   return new ChatelaineError({ code, doing, wrong: reasons[code] ?? wrong, state, next: 'Run init again.' });
 }

@@ -50,7 +50,10 @@ export const StringMap = z.record(z.string(), z.string()).optional();
 
 const interned = new Map<string, string>();
 
-/** Ten thousand objects repeat the same few strings, so each is stored once. */
+/**
+ * Returns one shared copy of a short string. This saves memory, because ten thousand cached objects repeat the same
+ * few strings.
+ */
 export function intern(text: string): string {
   const cached = interned.get(text);
   if (cached !== undefined) return cached;

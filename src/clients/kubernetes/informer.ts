@@ -31,7 +31,7 @@ export interface InformerContext {
 export interface CacheLimit {
   /** The most objects of one kind. */
   readonly maxObjects: number;
-  /** Called when a kind has more. It must stop the informer. */
+  /** Called when a kind has more than `maxObjects` objects. It must stop the informer. */
   readonly onExceeded: (kind: ResourceKind) => void;
 }
 
@@ -178,7 +178,10 @@ export class SupervisedInformer<T> {
     }
   }
 
-  /** An exception in an event handler would become an unhandled rejection. */
+  /**
+   * Passes an object's summary to the handler. Errors are only logged, because an exception in an informer's event
+   * handler would become an unhandled rejection.
+   */
   #put({ summary, metadata }: SlimObject<T>): void {
     if (summary === undefined) return;
     this.#logErrors(metadata.name, () => this.#handler.put(summary));
@@ -201,7 +204,8 @@ export class SupervisedInformer<T> {
     if (this.#stop.signal.aborted) return;
     const status = statusOf(error);
     if (status === 401) this.#context.connection.forgetToken();
-    // An outage of the API server says nothing about whether a missing kind has been installed.
+    // Keep `permanent` set during an outage of the API server, because an outage says nothing about whether a missing
+    // kind has been installed since.
     const isAnswer = status !== undefined && status !== 429 && status < 500;
     if (isAnswer || !this.#permanent) this.#permanent = status === 403 || status === 404;
     this.#problem = describeProblem(this.#handler.kind, error, status);
@@ -222,7 +226,7 @@ export class SupervisedInformer<T> {
   }
 
   async #startAfter(milliseconds: number): Promise<void> {
-    // A second failure during a pause shares the attempt that follows it.
+    // If a restart is already scheduled, don't schedule a second one.
     if (this.#pause !== undefined || this.#stop.signal.aborted) return;
     const pause = new AbortController();
     this.#pause = pause;

@@ -17,7 +17,7 @@ export function loadKubeconfigFiles(config: KubeConfig, list: string, fail: Fail
   if (files.length === 0) throw fail(list, 'file not found');
   const all = files.map((file) => readKubeconfig(file, fail));
   config.loadFromOptions({
-    // The library looks up a name by its first occurrence.
+    // Concatenating is enough to let the first file win, because client-node uses the first entry with a given name.
     clusters: all.flatMap(({ clusters }) => clusters),
     users: all.flatMap(({ users }) => users),
     contexts: all.flatMap(({ contexts }) => contexts),

@@ -90,7 +90,9 @@ export function emptyKubeConfig(): KubeConfig {
   return new KubeConfig();
 }
 
-/** Threat: the token is sent over a network in plaintext. */
+/**
+ * Whether a URL uses plain HTTP to a host other than loopback. Threat: the token is sent over a network in plaintext.
+ */
 export function isPlaintextOverNetwork(server: string): boolean {
   const { protocol, hostname } = new URL(server);
   return protocol === 'http:' && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname);

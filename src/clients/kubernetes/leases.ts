@@ -46,7 +46,8 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
       try {
         return parseLease(await api.replaceLease(where, body, call), lease.name);
       } catch (error) {
-        // The API server also returns 409 for a missing Lease. In that case, reading it throws kubernetes-missing.
+        // The API server also returns 409 if the Lease no longer exists. Read the Lease to tell the two cases apart:
+        // if it is missing, the read throws kubernetes-missing.
         if (isKnownError(error, 'kubernetes-conflict'))
           await api.get(where, `saving the lease ${lease.name}`, call);
         throw error;

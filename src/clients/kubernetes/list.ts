@@ -65,11 +65,12 @@ export async function* listPages(
     if (!page.success) throw unexpectedResponse(request);
     const next = page.data.metadata.continue;
     if (next) {
-      // The API server prepares the next page while the caller processes this one.
+      // Request the next page now, so that the API server prepares it while the caller processes this one.
       pending = fetchPage(fetch, limit, next);
-      // An error is thrown where `pending` is awaited. If the caller stops first, nobody needs it.
+      // Prevent an unhandled rejection if the caller stops before the next page. Otherwise, the error is still thrown
+      // where `pending` is awaited.
       pending.catch(() => undefined);
-      // The caller's work blocks the event loop, so let the request go out first.
+      // Give the event loop a turn to send that request, before the caller blocks the loop by processing this page.
       await setImmediate();
     }
     yield page.data;
@@ -78,8 +79,9 @@ export async function* listPages(
 }
 
 /**
- * Retries with a smaller page if a page can't be read. Threat: anyone who can create very large objects could make a
- * page too long, and so hide all other objects.
+ * Fetches one page, and retries with fewer objects per page if the response can't be read. Threat: anyone who can
+ * create very large objects could push a page over the size limit for responses, and so hide all other objects from
+ * the bot.
  */
 async function fetchPage(
   fetch: FetchPage,

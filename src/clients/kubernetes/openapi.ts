@@ -7,8 +7,8 @@ import { undefinedIfMissing } from './api.ts';
 import type { Send } from './request.ts';
 
 /**
- * The v1 schema that the API server publishes for a kind, which any authenticated account may read. Undefined
- * if the cluster doesn't have the kind. `metadata`, which all objects share, accepts anything.
+ * Returns the v1 schema that the API server publishes for a kind, which any authenticated account may read. Undefined
+ * if the cluster doesn't have the kind. The schema of `metadata` is replaced with one that accepts any object.
  */
 export async function readSchema(
   send: Send,

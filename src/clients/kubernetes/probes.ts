@@ -13,7 +13,7 @@ export interface Probe {
   readonly body: unknown;
 }
 
-/** Several objects are tried, because one may have been deleted in the meantime. */
+/** How many objects to try the dry run on. One isn't enough, because it may have been deleted since it was listed. */
 export const maxProbes = 3;
 
 const Names = z.object({

@@ -77,7 +77,10 @@ function bodyOf(request: ApiRequest, answer: HttpResponse, now: number): unknown
   return answer.body;
 }
 
-/** A request whose token was rejected had no effect, so even a write is safe to resend with a new token. */
+/**
+ * Sends a request, and sends it once more with a freshly read token if the API server returns 401. That is safe even
+ * for a write, because a request whose token was rejected had no effect.
+ */
 async function sendWithToken(options: SendOptions, request: ApiRequest, call: Call): Promise<HttpResponse> {
   const answer = await send(options, request, call);
   if (answer.status !== 401) return answer;

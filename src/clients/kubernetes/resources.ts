@@ -25,8 +25,8 @@ export const resources = {
   // These two belong to CloudNativePG.
   Cluster: { base: '/apis/postgresql.cnpg.io/v1', plural: 'clusters' },
   DatabaseRole: { base: '/apis/postgresql.cnpg.io/v1', plural: 'databaseroles' },
-  // Several API groups have a kind named User. The MariaDB kind is never read, because its status contains a hash of
-  // the root password.
+  // These two keys name their operator, because several API groups have a kind named User. The MariaDB operator's
+  // `MariaDB` kind is deliberately not listed, because its status contains a hash of the root password.
   'MariaDB User': { base: '/apis/k8s.mariadb.com/v1alpha1', plural: 'users' },
   'RabbitMQ User': { base: '/apis/rabbitmq.com/v1beta1', plural: 'users' },
   Job: { base: '/apis/batch/v1', plural: 'jobs' },

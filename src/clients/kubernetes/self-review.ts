@@ -29,10 +29,13 @@ export interface Rule {
   readonly resources: readonly string[];
 }
 
-/** In parallel, so that inspecting a distant API server doesn't take too long. */
+/** How many requests to send in parallel, so that inspecting a distant API server doesn't take too long. */
 export const maxConcurrentRequests = 6;
 
-/** Every authenticated user may ask who they are, so a refusal means that the credentials are invalid. */
+/**
+ * Throws kubernetes-denied if the kubeconfig's credentials are invalid. It tests them with a SelfSubjectReview, which
+ * every authenticated user may create.
+ */
 export async function assertLoggedIn(api: KubernetesApi, call: Call): Promise<void> {
   try {
     await api.review('SelfSubjectReview', {}, 'looking up your Kubernetes user', call);

@@ -4,12 +4,16 @@ import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import { clockSkew } from '../../ports/clock-skew.ts';
 
-/** A smaller skew doesn't affect anything that relies on wall-clock time. */
+/**
+ * A smaller difference from the API server's clock isn't corrected, because it doesn't affect anything that relies on
+ * wall-clock time.
+ */
 const toleratedSkewMs = 5_000;
 
 /**
- * The API server's wall clock, taken from the `Date` header of its responses. Bot pods store times for each other, so
- * a pod whose machine is an hour off would drop requests as too old, expire links early and miscount rotations.
+ * The API server's wall clock, taken from the `Date` header of its responses. Bot pods need a common clock, because
+ * each reads times that the others have stored. With its own clock, a pod whose machine is an hour off would drop
+ * requests as too old, expire links early and miscount rotations.
  */
 export class ServerClock implements Clock {
   readonly #machine: Clock;

@@ -6,12 +6,16 @@ import { untilAborted, waitAtMost } from '../../core/promises.ts';
 import type { KubernetesApi } from './api.ts';
 import { pathOf } from './resources.ts';
 
-/** How long a list waits for an identical one in progress, so that one hanging request doesn't block the others. */
+/**
+ * The longest that a list request waits for an identical one to finish, so that one hanging request doesn't block the
+ * others.
+ */
 const maxQueueMs = 200;
 
 /**
- * A caller never joins a request that was already sent, because its response may predate the call. Callers that
- * arrive during a request wait for it to end, and then share the next one. They must not modify the response.
+ * Wraps the API so that concurrent, identical list calls share one request. A caller never joins a request that was
+ * already sent, because its response may predate the call. Callers that arrive during a request wait for it to end,
+ * and then share the next one. They must not modify the shared response.
  */
 export function withSharedLists(api: KubernetesApi, clock: Clock): KubernetesApi {
   const sent = new Map<string, Promise<unknown>>();
@@ -43,7 +47,8 @@ export function withSharedLists(api: KubernetesApi, clock: Clock): KubernetesApi
     ...api,
     async get(where, doing, call, query) {
       if (where.name !== undefined || call.signal.aborted) return api.get(where, doing, call, query);
-      // One caller's deadline must not fail the others. The request still has its own timeout.
+      // Send the shared request without this caller's abort signal, so that one caller's deadline doesn't fail the
+      // others. The request still has its own timeout.
       const shared: Call = { ...call, signal: new AbortController().signal };
       const key = JSON.stringify([pathOf(where), query]);
       return untilAborted(

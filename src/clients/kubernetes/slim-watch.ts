@@ -90,7 +90,7 @@ export class SlimWatch<T> extends Watch {
     }
     const slim = this.#slim(object);
     if (slim === undefined) return;
-    // An object that can no longer be read counts as deleted.
+    // Report an object that can no longer be parsed as deleted, so that its old summary leaves the cache.
     callback(slim.summary === undefined ? 'DELETED' : phase, slim);
   }
 }

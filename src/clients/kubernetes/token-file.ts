@@ -6,7 +6,10 @@ import type { Clock } from '../../core/clock.ts';
 
 const authProviderName = 'chatelaine-token-file';
 
-/** Well below ten minutes, the shortest token lifetime. The kubelet replaces a token after 80% of its lifetime. */
+/**
+ * How long a token is cached. The kubelet replaces a token after 80% of its lifetime, which is at least ten minutes,
+ * so the bot reads the new token well before the old one expires.
+ */
 const tokenCacheMs = 20_000;
 
 /**

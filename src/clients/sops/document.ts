@@ -128,7 +128,7 @@ class Reader {
     ];
   }
 
-  /** Numbers and booleans become keys with the same text, as in Kubernetes. */
+  /** Returns a map key as a string. A key that looks like a number or a boolean keeps its text, as in Kubernetes. */
   #keyName(key: Scalar): string {
     const name = String(key.value);
     const plain = key.type === 'PLAIN';
@@ -171,7 +171,7 @@ class Reader {
     return text.isWellFormed() ? text : this.#refuse('a string is not valid Unicode', offsetOf(node));
   }
 
-  /** Never quotes the document, which may contain secrets. */
+  /** Throws sops-document. The message never quotes the document, which may contain secrets. */
   #refuse(wrong: string, offset?: number): never {
     const line = offset === undefined ? '' : ` (line ${this.#parsed.lineAt(offset)})`;
     throw sopsError('sops-document', {
@@ -275,7 +275,10 @@ function withoutExponent(value: number): string {
   return `${sign}0.${'0'.repeat(-shift - 1)}${before}${after}`;
 }
 
-/** Moves comments at the start of a list item above the item, because parsers can't tell the two apart. */
+/**
+ * Moves the comments at the start of a list item to just above the item, because YAML parsers can't tell those two
+ * positions apart.
+ */
 function hoistComments(node: unknown, tree: Tree): readonly (Tree | Comment)[] {
   if (tree.kind === 'leaf') return [...scalarComments(node), tree];
   const within: readonly (Tree | Comment | Pair)[] = tree.kind === 'list' ? tree.items : tree.entries;

@@ -92,8 +92,8 @@ export function emitScalar({ type, text }: Leaf): string {
 }
 
 /**
- * Go writes floats of a million or more with an exponent. Without it they would be read as integers, and rejected if
- * they exceed 64 bits.
+ * Formats a float as Go does, with an exponent if it is very small or at least a million. Without the exponent, a
+ * large float would be read as an integer, and rejected if it exceeds 64 bits.
  */
 function withExponent(text: string): string {
   const [mantissa = '', exponent = ''] = Number(text).toExponential().split('e');
@@ -121,7 +121,10 @@ function isPlainForm(text: string): boolean {
   return !/:(?: |$)| #/.test(text);
 }
 
-/** A comment at the end of a map or list belongs to it only if an empty line follows. */
+/**
+ * Adds an empty line if a map or list ends with a comment. Without it, a parser would attach the comment to whatever
+ * comes next.
+ */
 function closeBlock(
   lines: string[],
   entries: readonly (Tree | Comment | { readonly kind: 'pair' })[],

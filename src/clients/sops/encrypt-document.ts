@@ -98,7 +98,10 @@ export interface Encrypted {
   readonly digest: string;
 }
 
-/** Ensures that a digest of only the encrypted leaves never equals a digest of all leaves. */
+/**
+ * Hashed first if the MAC covers only the encrypted values (`mac_only_encrypted`), so that such a digest never equals
+ * a digest of all values.
+ */
 const onlyEncryptedPrefix = createHash('sha256').update('sops').digest();
 
 interface Walk {
@@ -216,7 +219,8 @@ function encryptComment({ rule, select, encryptText }: Walk, comment: Comment, p
   if (!select({ ...position, isComment: true })) return comment;
   const encrypted = encryptText('comment', comment.text, authenticatedPath(position));
   const { by, pattern } = rule.selection;
-  // When decrypting, `sops` searches for the pattern in the encrypted comment.
+  // Refuse a pattern that matches the comment's ciphertext. When decrypting, `sops` tests the pattern against the
+  // encrypted comment, and would wrongly treat it as plaintext.
   if (by === 'unencrypted_comment_regex' && compilePattern(pattern, Error)(encrypted))
     throw patternMatchesCiphertext(rule);
   return { kind: 'comment', text: encrypted };

@@ -129,7 +129,10 @@ const KeyGroup: z.ZodType<KeyGroup> = z.lazy(() =>
   z.object({ age: Keys, merge: z.array(KeyGroup).nullish(), ...nonAgeKeyFields }),
 );
 
-/** The keys of a rule, either in its own fields or in groups. If there are groups, only those count. */
+/**
+ * The fields in which a rule lists its keys: directly, or in `key_groups`. If a rule has key groups, its directly
+ * listed keys are ignored.
+ */
 export const KeyFields = z.object({ age: Keys, key_groups: z.array(KeyGroup).nullish(), ...nonAgeKeyFields });
 
 /** The fields that `sops` reads. It ignores any others, and so do we. */
@@ -283,7 +286,8 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
   }
   const selection = given[0] ?? defaultSelection;
   if (selection.by.endsWith('_regex')) {
-    // `sops` treats an invalid pattern as one that matches nothing, and leaves values unencrypted.
+    // Reject an invalid pattern. `sops` itself would treat it as one that matches nothing, and leave values
+    // unencrypted.
     compilePattern(selection.pattern, () =>
       refuse(`the rule’s ${selection.by} is not a valid regular expression`),
     );

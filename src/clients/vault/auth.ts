@@ -60,7 +60,7 @@ export async function lookUpToken(
   };
 }
 
-/** Never throws. If revocation fails, the token expires on its own. */
+/** Revokes the token in `headers`. Never throws: if revocation fails, the token expires on its own. */
 export async function revokeToken(
   connection: VaultConnection,
   headers: Readonly<Record<string, string>>,
@@ -111,7 +111,8 @@ async function readToken(file: string): Promise<string> {
     (text) => text.trim(),
     (error: NodeJS.ErrnoException) => error.code ?? 'unknown',
   );
-  // A header can't contain line breaks or control characters, and the error about that would quote the token.
+  // Validate the token before it goes into a header. The HTTP library would reject line breaks and control characters
+  // with an error that quotes the token.
   if (/^[\x21-\x7e]{8,}$/.test(token)) return token;
   const why = /^E[A-Z]+$/.test(token) ? ` (${token})` : '';
   throw loginError(`the token in ${file} can’t be used${why}`, 'Check how that file is mounted.');

@@ -8,8 +8,8 @@ import type { VaultConnection } from './request.ts';
 const Unsealed = z.object({ sealed: z.literal(false), cluster_id: z.string().max(128).default('') });
 
 /**
- * Needs no token, and never throws. Returns undefined if Vault is sealed or doesn't respond, and an empty string if it
- * reports no ID.
+ * Reads Vault's cluster ID from `sys/seal-status`. Needs no token, and never throws. Returns undefined if Vault is
+ * sealed or doesn't respond, and an empty string if it reports no ID.
  */
 export async function fetchClusterId(
   address: string,

@@ -32,7 +32,10 @@ import { Session } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
 export interface VaultOptions {
-  /** Keeps this Vault's lock keys apart from those of the main Vault, which has no name here. */
+  /**
+   * The Vault's name in the configuration, or undefined for the main Vault. It becomes part of lock keys, so that the
+   * same path in two Vaults has separate locks.
+   */
   readonly name?: string | undefined;
   /** The URL of the Service in front of the nodes: `http://vault-active.security.svc:8200`. */
   readonly address: string;

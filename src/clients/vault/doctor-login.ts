@@ -17,7 +17,10 @@ export interface LoginInspection {
   readonly issued?: IssuedToken;
 }
 
-/** Logs in as the bot would after a restart. A token that is still valid doesn't prove that the role still works. */
+/**
+ * Tests a fresh login, as the bot would do after a restart. Checking the current token isn't enough, because it stays
+ * valid even if the Vault role no longer works.
+ */
 export async function inspectLogin(
   connection: VaultConnection,
   auth: VaultAuth,

@@ -252,7 +252,10 @@ function has(granted: readonly string[], capability: string): boolean {
   return granted.includes(capability) || granted.includes('root');
 }
 
-/** These permissions are optional. Without them, the bot can't rotate or check the passwords of static roles. */
+/**
+ * Warns if the policy doesn't let the bot rotate or check the passwords of database static roles. It is only a
+ * warning, because these permissions are optional.
+ */
 function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
   const needed = staticRoles.flatMap((role) => capabilitiesNeededFor(role));
   const missing = needed.filter(({ path, capability }) => !has(capabilitiesOn(path), capability));
@@ -280,7 +283,10 @@ function capabilitiesNeededFor({ mount, name }: StaticRole) {
   ];
 }
 
-/** This permission is optional. Without it, the Raft state isn't shown. */
+/**
+ * Warns if the policy doesn't let the bot read the Raft state. It is only a warning, because the bot needs that state
+ * only for display.
+ */
 function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
   if (has(capabilitiesOn(raftPath), 'read')) return [];
   return [

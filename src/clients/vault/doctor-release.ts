@@ -18,7 +18,10 @@ const advisories = {
   },
 } as const;
 
-/** Reports nothing for unreachable nodes, because another check reports them. */
+/**
+ * Warns if a Vault node runs a version with a known vulnerability. Skips unreachable nodes, because another check
+ * reports them.
+ */
 export function checkRelease(replicas: readonly Replica[]): readonly Finding[] {
   const reachable = replicas.filter(({ state }) => state !== 'unreachable');
   const product = reachable[0]?.product;

@@ -89,7 +89,7 @@ function describe(replicas: readonly Replica[]): string {
     .join(', ');
 }
 
-/** Different versions are normal only during an upgrade. */
+/** Warns if the nodes run different versions, which is normal only during an upgrade. */
 function checkServerVersions(replicas: readonly Replica[]): readonly Finding[] {
   const versions = new Set(replicas.flatMap(({ version }) => version ?? []));
   if (versions.size < 2) return [];

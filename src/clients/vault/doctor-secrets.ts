@@ -121,7 +121,10 @@ function checkExpiry({ clock }: Kv, existing: ReadSecrets): readonly Finding[] {
   ];
 }
 
-/** Check-and-set is required if either the path or the mount says so, but the bot can read only the path's setting. */
+/**
+ * Reports whether Vault requires check-and-set for writes. Either the path or the mount can require it, but the bot
+ * can read only the path's setting. So the result is unknown unless every path requires it.
+ */
 function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
   if (existing.length > 0 && existing.every(({ metadata }) => metadata.casRequired)) {
     return findings.ok(

@@ -10,7 +10,10 @@ import { SealStatus } from './schemas.ts';
 
 const findings = findingsFor('Vault');
 
-/** With one of three nodes sealed, this many connections all miss it in fewer than 1% of runs. */
+/**
+ * How many new connections to open. If one of three nodes is sealed, the chance that none of them reaches it is below
+ * 1%.
+ */
 const probes = 12;
 
 const timeoutMs = 2_000;
@@ -22,8 +25,9 @@ const fix: Text = [
 ];
 
 /**
- * The Vault and OpenBao charts include sealed pods in the `vault` Service by default. The bot can't read Services, so
- * it can only observe this while a node is sealed.
+ * Warns if the Service sends requests to sealed nodes, as the `vault` Service of the Vault and OpenBao charts does by
+ * default. The bot can't read Services, so it opens several connections and sees which nodes answer. That works only
+ * while a node is sealed.
  */
 export async function inspectService(
   address: string,

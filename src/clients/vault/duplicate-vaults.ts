@@ -7,7 +7,10 @@ import { trimSlashes } from '../../core/text.ts';
 export interface ConfiguredVault {
   readonly name: string;
   readonly namespace?: string | undefined;
-  /** Set for a separate Vault that is known to have another one's ID. */
+  /**
+   * Set for a separate Vault that is known to have the same cluster ID as another, because it was restored from that
+   * Vault's snapshot.
+   */
   readonly skipsCheck?: boolean;
   /** See `fetchClusterId`. */
   readonly clusterId: (signal: AbortSignal) => Promise<string | undefined>;
@@ -19,12 +22,14 @@ interface Entry extends ConfiguredVault {
   askedAt?: number;
 }
 
-/** How often an earlier Vault that was sealed or unreachable is asked again. */
+/** How often to retry fetching the cluster ID of a Vault that was sealed or unreachable. */
 const retryMs = 30_000;
 
 /**
- * Threat: two entries for one Vault have separate locks and separate readers. A rotation through one entry would be
- * reported as verified while the other entry's clusters keep the old value.
+ * Detects configuration entries that lead to the same Vault, by comparing their cluster IDs.
+ *
+ * Threat: two entries for one Vault have separate locks, and each knows only its own clusters' ExternalSecrets. A
+ * rotation through one entry would be reported as verified while the other entry's clusters keep the old value.
  */
 export class DuplicateVaults {
   readonly #clock: Clock;
@@ -35,7 +40,9 @@ export class DuplicateVaults {
     this.#clock = clock;
   }
 
-  /** Of two equal entries, the first added is kept. */
+  /**
+   * Adds a configured Vault. If two entries turn out to be the same Vault, the one that was added first stays usable.
+   */
   add(vault: ConfiguredVault): void {
     this.#entries.push({ ...vault });
   }
@@ -50,8 +57,9 @@ export class DuplicateVaults {
   }
 
   /**
-   * Throws config-invalid if this Vault is the same as an earlier one. A Vault that is sealed or unreachable while this
-   * one responds is taken to be a different one until it responds, so that its outage doesn't spread.
+   * Throws config-invalid if the named Vault is the same as one that was added earlier. An earlier Vault that is
+   * sealed or unreachable is assumed to be a different one until it responds, so that its outage doesn't block the
+   * named Vault too.
    */
   async assertUnique(name: string, signal: AbortSignal): Promise<void> {
     const at = this.#entries.findIndex((each) => each.name === name);
@@ -76,7 +84,9 @@ export class DuplicateVaults {
     if (own.id === undefined) return;
     const now = this.#clock.monotonic();
     const unknown = earlier.filter(({ id }) => id === undefined);
-    // An answer from before this Vault first responded doesn't count, because both may have been sealed then.
+    // Fetch the IDs of the earlier Vaults that are still unknown. Wait for those that haven't been asked since this
+    // Vault first responded: they may be the same Vault, which was sealed at the time. Retry the others in the
+    // background.
     const [first, repeated] = [
       unknown.filter(({ askedAt = -Infinity }) => askedAt < (own.askedAt ?? now)),
       unknown.filter(({ askedAt = now }) => now - askedAt >= retryMs),
@@ -97,7 +107,10 @@ export class DuplicateVaults {
   }
 }
 
-/** The namespaces of one server count as separate Vaults. */
+/**
+ * Whether two entries have the same cluster ID and Vault namespace. Different namespaces of one server are treated as
+ * separate Vaults.
+ */
 function isSameEntry(one: Entry, other: Entry): boolean {
   if (one.id === undefined || one.id === '' || one.id !== other.id) return false;
   return trimSlashes(one.namespace ?? '') === trimSlashes(other.namespace ?? '');

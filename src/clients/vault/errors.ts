@@ -22,7 +22,10 @@ export interface RequestInfo {
   readonly isRepeatable?: true;
 }
 
-/** Redirects are never followed, because that would send the token to another address. */
+/**
+ * Whether an HTTP status is a redirect. The bot never follows one, because that would send its token to another
+ * address.
+ */
 export function isRedirect(status: number): boolean {
   return status >= 300 && status < 400;
 }
@@ -95,8 +98,8 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   if (status === 403) return denied(info);
   if (isRedirect(status) || (status === 503 && isFromVault(response))) {
     return {
-      // A standby forwards requests, and also responds this way if the active node applied the write and then
-      // crashed.
+      // A write may still have been applied. A standby forwards requests to the active node, and gives this same
+      // response if that node applied the write and then crashed.
       code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
       wrong: 'no Vault node is active, and only a standby responded',
       next: statusHint,
@@ -121,7 +124,10 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   };
 }
 
-/** This is the only 503 that guarantees that the request was not applied. */
+/**
+ * Whether the response says that Vault is sealed. Unlike any other 503, it guarantees that the request was not
+ * applied.
+ */
 export function isSealed({ status, body }: HttpResponse): boolean {
   const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 503 && errors.some((each) => each.includes('Vault is sealed'));

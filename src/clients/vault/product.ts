@@ -16,8 +16,9 @@ const Health = z.object({
 const timeoutMs = 2_000;
 
 /**
- * Remembers which product the server is. Both have a version 2, so this asks `sys/health`, which needs no token and
- * works while Vault is sealed. Only HashiCorp Vault has the field `enterprise` there, in every edition.
+ * Detects and remembers whether the server is OpenBao or HashiCorp Vault. The version number isn't enough, because
+ * both have 2.x releases. So this reads `sys/health`, where only HashiCorp Vault (in every edition) has the field
+ * `enterprise`. That endpoint needs no token, and works while Vault is sealed.
  */
 export class ProductDetector {
   readonly #connection: Pick<VaultConnection, 'transport' | 'clock'>;
@@ -38,7 +39,10 @@ export class ProductDetector {
     if (this.#seen === undefined) await this.#ask(address, signal);
   }
 
-  /** Adds the product to each node. A new version triggers another check, because users migrate between the two. */
+  /**
+   * Adds the product to each node's status. If the nodes report a new version, it detects the product again, because
+   * the user may have migrated from one product to the other.
+   */
   async describe(replicas: readonly Replica[], signal: AbortSignal): Promise<readonly Replica[]> {
     const responding = replicas.filter(({ version }) => version !== undefined);
     const [first] = responding;
@@ -60,7 +64,10 @@ export class ProductDetector {
   }
 }
 
-/** Old Vault releases lack the field, but they predate OpenBao's first version, 2.0. */
+/**
+ * The server is HashiCorp Vault if it reports `enterprise`, or has a version below 2.0. Old Vault releases lack that
+ * field, and OpenBao's versions start at 2.0.
+ */
 function productOf({ enterprise, version }: z.infer<typeof Health>): VaultProduct {
   return enterprise !== undefined || /^[01]\./.test(version) ? 'hashicorp' : 'openbao';
 }

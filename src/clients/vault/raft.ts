@@ -56,7 +56,10 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftVi
   }
 }
 
-/** With other storage, the endpoint doesn't exist. Some releases return 400 for it. */
+/**
+ * Whether the response means that Vault uses storage other than Raft. The endpoint doesn't exist then, which some
+ * releases report as 400 instead of 404.
+ */
 function isWithoutRaft({ status, body }: HttpResponse): boolean {
   const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 400 || (status === 404 && errors.some((each) => each.includes('unsupported path')));

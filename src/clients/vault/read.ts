@@ -22,7 +22,7 @@ export interface Kv {
   readonly clock: Clock;
 }
 
-/** Throws vault-missing. Safe to repeat. */
+/** Reads a path's versions, settings and custom metadata. Throws vault-missing. Safe to repeat. */
 export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<SecretMetadata> {
   const { info, response } = await fetchMetadata(kv, path, call);
   return readMetadata(parseResponse(info, Metadata, response).data, serverTime(response, kv.clock));
@@ -102,7 +102,10 @@ function versionLimit(
   };
 }
 
-/** Throws vault-missing, vault-deleted. Safe to repeat. */
+/**
+ * Lists the top-level key names of a path's current version, sorted. Throws vault-missing, vault-deleted. Safe to
+ * repeat.
+ */
 export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promise<readonly PropertyName[]> {
   const info = describeRequest(kv, 'subkeys', path, {
     doing: `listing the keys in ${kv.mount}/${path}`,
@@ -116,7 +119,7 @@ export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promis
     .toSorted();
 }
 
-/** Throws vault-missing, vault-deleted. Safe to repeat. */
+/** Lists the key names of one version, including nested keys. Throws vault-missing, vault-deleted. Safe to repeat. */
 export async function getVersionKeys(
   kv: Kv,
   path: VaultPath,

@@ -72,7 +72,8 @@ function replicaState(
   leaderResponse: HttpResponse,
 ): Pick<Replica, 'state' | 'unseal' | 'why'> {
   if (!seal.initialized) return { state: 'uninitialised' };
-  // With auto-unseal, the progress and threshold count recovery keys, which can't unseal Vault.
+  // With auto-unseal, leave out the unseal progress. Vault's numbers then refer to recovery keys, which can't unseal
+  // it.
   if (seal.sealed && seal.recovery_seal) return { state: 'sealed' };
   if (seal.sealed) return { state: 'sealed', unseal: { given: seal.progress, needed: seal.t, of: seal.n } };
   const leader = Leader.safeParse(leaderResponse.body).data;

@@ -110,8 +110,9 @@ export function sendRequest(
 }
 
 /**
- * By default, the charts' `vault` Service also routes to sealed nodes. A sealed node applies nothing, so even a write
- * is resent at once on a new connection. With one of three nodes sealed, 1 request in 59,000 still fails.
+ * How often to send a request that keeps reaching a sealed node. By default, the charts' `vault` Service also routes
+ * to sealed nodes. A sealed node applies nothing, so even a write is resent at once on a new connection. With one of
+ * three nodes sealed, all attempts fail for 1 request in 59,000.
  */
 const maxSealedAttempts = 10;
 
@@ -123,7 +124,10 @@ function isNodeUnavailable(status: number): boolean {
   return status === 503 || isRedirect(status);
 }
 
-/** 412 comes from a node that hasn't yet replicated an earlier write. */
+/**
+ * Whether to retry after a delay. That includes a 412, which comes from a node that hasn't yet replicated an earlier
+ * write. It excludes a sealed node, because `sendRequest` has already retried that case.
+ */
 function isTransient(response: HttpResponse): boolean {
   if (isSealed(response)) return false;
   return isServerError(response) || response.status === 412 || isRedirect(response.status);

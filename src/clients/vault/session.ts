@@ -18,7 +18,10 @@ const loginBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000, jitter: [0.75, 
 
 const minSleepMs = 1_000;
 
-/** setTimeout takes at most 2^31-1 ms, and fires at once for more: a TTL of 768 h would renew in a loop. */
+/**
+ * The longest single sleep. setTimeout fires at once for a delay above 2^31-1 ms, so without this cap a token with a
+ * TTL of 768 h would make the renewal loop spin.
+ */
 const maxSleepMs = 24 * 60 * 60_000;
 
 /**

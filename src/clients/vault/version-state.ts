@@ -17,8 +17,9 @@ export function serverTime(response: Pick<HttpResponse, 'header'>, clock: Pick<C
 }
 
 /**
- * With `delete_version_after`, every version has a `deletion_time` from the start and is readable until then.
- * A time that can't be parsed counts as live, so that a leaked version is never wrongly reported as deleted.
+ * Returns whether a version is live, deleted or destroyed. With `delete_version_after`, every version has a
+ * `deletion_time` from the start and is readable until then. If that time can't be parsed, the version is treated as
+ * live, so that a leaked version is never wrongly reported as deleted.
  */
 export function versionState(
   metadata: { readonly deletion_time: string; readonly destroyed: boolean },

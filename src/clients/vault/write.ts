@@ -124,8 +124,9 @@ export async function annotate(
     const json = { custom_metadata: entries, ...cas };
     return kv.send(info, { method: 'PATCH', path: apiPath(kv.mount, 'metadata', path), json }, call);
   };
-  // OpenBao's `metadata_cas_required` may be set on the mount, which the bot can't read. So the bot sends
-  // `metadata_cas` only after a refusal. The patch changes only the bot's own keys, so it can be resent after a conflict.
+  // OpenBao can require a `metadata_cas` parameter through a setting on the mount (`metadata_cas_required`), which
+  // the bot can't read. So try without it first, and add it only after a refusal. The patch changes only the bot's
+  // own keys, so it is safe to resend after a conflict.
   let response = await patch({});
   for (let attempt = 0; isRefusedWith(response, 'metadata check-and-set parameter'); attempt += 1) {
     if (attempt === maxMetadataCasAttempts) throw metadataConflictError(info);

@@ -35,7 +35,10 @@ export async function writtenVersions(
   return { ...sumUnreadable(all), versions: all.flatMap(({ versions }) => versions) };
 }
 
-/** Several mounts of one Vault can find the same role, which is listed once. */
+/**
+ * Lists the last rotation of each static role. Several KV mounts of one Vault can find the same role, so duplicates
+ * are removed.
+ */
 export async function roleRotations(
   mounts: readonly MountSecrets[],
 ): Promise<Unreadable & { readonly found: readonly DatedRoleRotation[] }> {
@@ -52,7 +55,10 @@ export interface CertificateActivity {
   readonly entries: readonly ActivityEntry[];
   /** Says why the certificates could not be read. */
   readonly note?: string | undefined;
-  /** False if reading failed. Denied access doesn't count, because the permission for certificates is optional. */
+  /**
+   * False if reading the certificates failed. It stays true if Kubernetes denied access, because the bot's permission
+   * to read certificates is optional.
+   */
   readonly isComplete: boolean;
 }
 
@@ -67,7 +73,7 @@ export async function issuedCertificates(
   from: number,
 ): Promise<CertificateActivity> {
   const all = await Promise.all(mounts.map(({ context }) => issuedInView(context, from)));
-  // A cluster that uses several mounts is in several views.
+  // Remove duplicates: a cluster that uses several Vault mounts reports its certificates once per mount.
   const entries = new Map(all.flatMap((each) => each.entries.map((entry) => [entry.what, entry])));
   return {
     entries: [...entries.values()],
@@ -97,7 +103,10 @@ async function issuedInView(context: CommandContext, from: number): Promise<Cert
   }
 }
 
-/** The time of the request that produced the certificate. Falls back to `notBefore` if the last request didn't. */
+/**
+ * Returns when the current certificate was requested. Falls back to its `notBefore` if the last request may not be
+ * the one that produced it.
+ */
 async function issuedAt({ certificates, call }: CommandContext, certificate: Certificate): Promise<string> {
   const { notBefore = '', issuing, lastFailure } = certificate;
   if (issuing.now || lastFailure !== undefined) return notBefore;

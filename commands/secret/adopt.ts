@@ -62,7 +62,10 @@ export const adopt = defineCommand({
   },
 });
 
-/** A short name is resolved among qualified names, so that it can't select a secret in another cluster. */
+/**
+ * Finds the secret in the pull request's cluster. The name is first resolved among names that all have a cluster
+ * prefix, so that a short name can't select a secret in another cluster.
+ */
 function findInCluster(context: CommandContext, target: string, property: PropertyName): Secret {
   const { view, secrets } = context;
   if (view?.focus === undefined) return secrets.find(target, 'propose', [property]);

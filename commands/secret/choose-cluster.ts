@@ -40,7 +40,10 @@ interface ChangeRequest extends ChangeArguments {
   readonly permission: Permission;
 }
 
-/** Returns a view whose focus is the pull request's cluster. Throws bad-argument, ambiguous-secret. */
+/**
+ * Chooses the Vault mount and the cluster (`focus`) that the pull request is for. Throws bad-argument,
+ * ambiguous-secret.
+ */
 export function viewForChange(fleet: Fleet, request: ChangeRequest): ViewName {
   const { target, mount, category } = request;
   const named = clusterNamedBy(fleet, target);
@@ -52,7 +55,7 @@ export function viewForChange(fleet: Fleet, request: ChangeRequest): ViewName {
   return onlyOrMain(fleet, reading) ?? views[0] ?? defaultView(fleet);
 }
 
-/** The main mount comes first. */
+/** Lists the Vault mounts that the cluster `focus` uses, with the main mount first. */
 function viewsOf(fleet: Fleet, focus: ClusterName | undefined): readonly ViewName[] {
   const isMain = (mount: FleetMount): number => Number(isSameMount(mount, fleet.main));
   return fleet.mounts
@@ -65,7 +68,10 @@ function isSameMount(a: ViewName, b: ViewName): boolean {
   return a.vault === b.vault && a.mount === b.mount;
 }
 
-/** Without a name, the cluster is certain only if it is the only one that has the secret. */
+/**
+ * Chooses the cluster if the user named none. With several clusters, exactly one must have the secret. Otherwise
+ * throws ambiguous-secret, which asks the user to choose.
+ */
 function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | undefined {
   if (fleet.clusters.length < 2) return fleet.home;
   const { actor, permission, target } = request;
@@ -100,7 +106,7 @@ function whyUnclear(owners: readonly ClusterName[], [unloaded]: readonly Cluster
     : 'several clusters are configured, and the name doesn’t specify one';
 }
 
-/** Whether the view's own cluster has an ExternalSecret of this name that reads the view's mount. */
+/** Whether the cluster `name.focus` has an ExternalSecret with the target's name that reads the mount `name.mount`. */
 function hasSecret(
   fleet: Fleet,
   name: ViewName,
@@ -148,14 +154,17 @@ function mountUnclear(wrong: string, views: readonly ViewName[]): ChatelaineErro
   });
 }
 
-/** Returns the target with the view's cluster in front, for messages and suggested commands. Throws bad-argument. */
+/**
+ * Returns the target prefixed with the pull request's cluster, for messages and suggested commands. Throws
+ * bad-argument.
+ */
 export function targetOfChange({ view, vault }: CommandContext, { target, mount }: ChangeArguments): string {
   if (view === undefined && mount !== undefined && mount !== vault.mount)
     throw mountUnclear(`only the mount ${vault.mount} is configured`, []);
   return inCluster(view?.focus, target);
 }
 
-/** Moves a request for a new secret to the mount of the store that its ExternalSecret will use. */
+/** For a new secret, returns the context for the Vault mount behind the store that its ExternalSecret will use. */
 export function inMountOfStore(
   context: CommandContext,
   { target, mount, category }: ChangeArguments,

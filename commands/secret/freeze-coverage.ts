@@ -61,7 +61,7 @@ function secretsIn(scope: FreezeScope, { secretSync }: View): readonly string[] 
   return secretSync
     .externalSecrets()
     .filter((each) => {
-      // A `find` names a path prefix, which a freeze can cover too.
+      // Also match the path prefixes that `dataFrom.find` entries name, because a freeze can cover those too.
       const prefixes = each.reads.map(({ path }) => inCluster<string>(clusterOf(each.namespace), path));
       return blocks(scope, [...freezableNames(each), ...prefixes]);
     })
@@ -74,7 +74,7 @@ async function coveredOtherwise(
   views: readonly View[],
 ): Promise<string | undefined> {
   const { gitops, call } = context;
-  // An open pull request may concern a secret that doesn't exist yet.
+  // Check open pull requests too, because the scope may name a secret that doesn't exist until one is merged.
   const { readable, rejected } = await scanProposals(gitops, call);
   const proposals = readable.filter(({ record }) =>
     blocks(scope, touchedInClusters(touchedByProposal(record), viewOfRecord(context, record))),
@@ -85,6 +85,7 @@ async function coveredOtherwise(
     .flatMap((list) => (list.state === 'installed' ? list.certificates : []))
     .filter((each) => blocks(scope, [each.namespace, formatObjectName(each)]));
   if (matching.length > 0) return count(new Set(matching.map(formatObjectName)).size, 'certificate');
-  // The scope may match a proposal that can't be read.
+  // If some pull request's record can't be read, the scope may match it, so the answer is unknown instead of
+  // "nothing".
   return rejected.length === 0 ? '' : undefined;
 }

@@ -20,7 +20,7 @@ export const leaked = defineCommand({
   permission: 'rotate',
   writes: true,
   spansMounts: true,
-  // The batch checks for a freeze before it rotates each secret.
+  // Skip the dispatcher's freeze check, because the batch checks for a freeze before it rotates each secret.
   allowedWhileFrozen: true,
   needsPerson: ({ location, confirm }) => location !== undefined || confirm !== undefined,
   args: z.object({

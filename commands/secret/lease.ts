@@ -96,7 +96,10 @@ export const lease = defineCommand({
   },
 });
 
-/** The request stores its length with a single unit, which is the form that Vault's commands show. */
+/**
+ * Checks the requested duration, and formats it with a single unit (`90m` or `2h`), as it appears in the Vault
+ * commands.
+ */
 function formatLength(milliseconds: number, typed: string): Parsed<{ readonly text: string }> {
   const minutes = milliseconds / 60_000;
   if (milliseconds < minLengthMs || milliseconds > maxLengthMs) return { problem: 'must be from 5m to 12h' };

@@ -1,4 +1,4 @@
-/** Collects what `secret list` shows from every mount in which the user may read secrets. */
+/** Collects the secrets for `secret list` from every Vault mount in which the user may read secrets. */
 
 import { clusterOf, withoutCluster } from '../../src/core/cluster-names.ts';
 import type { Namespace } from '../../src/core/names.ts';
@@ -16,7 +16,7 @@ export interface MountSecrets {
 export interface ListSources {
   /** The mounts whose clusters are loaded. */
   readonly mounts: readonly MountSecrets[];
-  /** An ExternalSecret that reads several mounts is listed once. */
+  /** The secrets of all those mounts. An ExternalSecret that reads several mounts is listed once. */
   readonly all: readonly SyncedSecret[];
   /** The health of all the clusters that were asked for. */
   readonly cluster: Pick<Cluster, 'health'>;
@@ -48,10 +48,16 @@ export function listSources(context: CommandContext, filter: string | undefined)
 
 type Secrets = readonly SyncedSecret[];
 
-/** The last merged list and its parts, by the first part. */
+/**
+ * Caches the last result of `distinct` with the per-mount lists that it was merged from. The key is the first mount's
+ * list.
+ */
 const merged = new WeakMap<Secrets, { readonly parts: readonly Secrets[]; readonly all: Secrets }>();
 
-/** Returns the same array while the mounts' lists are the same, because `secret list` caches its sort order by it. */
+/**
+ * Merges the mounts' secrets into one list without duplicates. It returns the same array until a mount's list
+ * changes, because `secret list` uses that array as the key under which it caches the sorted list.
+ */
 function distinct(mounts: readonly MountSecrets[]): Secrets {
   const parts = mounts.map(({ secrets }) => secrets);
   const [first = []] = parts;

@@ -57,7 +57,8 @@ export const list = defineCommand({
     const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
     const waiting = notReady.filter((each) => awaiting.has(formatObjectName(each)));
     const shown = failing === true ? notReady : failingFirst(all, notReady);
-    // External Secrets notices a sealed Vault only at a secret's next refresh, up to an hour later.
+    // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
+    // notices only at their next refresh, up to an hour later.
     const outage = await findOutage(mounts);
     const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
     const summary = summaryOf(all, { notReady: failures.length, waiting: waiting.length }, namespace);
@@ -148,7 +149,10 @@ function failingFirst(
   return sorted;
 }
 
-/** The list of secrets is replaced when one of them changes. Until then, its sorted copy is reused to save memory. */
+/**
+ * Caches the sorted copy of each list of secrets, to save memory. An entry can't go stale, because the list is
+ * replaced whenever one of its secrets changes.
+ */
 const sortedLists = new WeakMap<readonly SyncedSecret[], readonly SyncedSecret[]>();
 
 function overdueFacts(

@@ -26,7 +26,10 @@ interface LocationChange extends Policy {
   readonly confirm: boolean | undefined;
 }
 
-/** Stores the location. If that would expose an encryption key to rotation, returns a question instead. */
+/**
+ * Saves the keys' location: whether their values also exist outside Vault. If that could allow a known or suspected
+ * encryption key to be rotated, it saves nothing and returns a card that asks for confirmation.
+ */
 export async function saveLocation(
   { vault, secretSync, workloads, call, permissions, actor }: CommandContext,
   { name: target, target: { namespace } }: Secret,

@@ -15,7 +15,7 @@ import { maxDays } from '../../src/secrets/rotation-policy.ts';
 import { intervalLines, locationLines, policyTitle, undoLines } from './policy-cards.ts';
 import { saveInterval, saveLocation, saveRolePolicy, selectedRoles } from './policy-changes.ts';
 
-/** Policies are stored in days. */
+/** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
 function formatInterval(milliseconds: number): Parsed<{ readonly text: string }> {
   const days = milliseconds / dayMs;
   return Number.isInteger(days) && days <= maxDays

@@ -92,7 +92,7 @@ export const rotate = defineCommand({
   acceptsCertificates: true,
   positional: ['target', 'properties'],
   acceptsStages: true,
-  // Planning checks the permission for each secret.
+  // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
   handler: (context, values): Promise<Answer> =>

@@ -25,7 +25,10 @@ import type { StatusInventory } from './status-inventory.ts';
 import { allHolders } from './status-inventory.ts';
 import type { PathStatus } from './status-reads.ts';
 
-/** JSON output keeps the label of earlier releases, which scripts may depend on. */
+/**
+ * Renames the field `Keys` to `Properties` for JSON output. Earlier releases used that label, and scripts may depend
+ * on it.
+ */
 function withJsonLabel(field: Field): Field {
   return field.label === 'Keys' ? { ...field, label: 'Properties' } : field;
 }
@@ -64,7 +67,8 @@ export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]
     title: `${name} is waiting for its first value`,
     lines: paths.flatMap((each) => missingLines(name, each)),
     fields: paths.flatMap(({ fields }) => fields),
-    // "Enter a value" comes first, because a value that can be generated would have been written already.
+    // Put "Enter a value" before "Generate a value". If the value were meant to be generated, the bot would have
+    // written it already.
     actions: missingActions(name, paths).toReversed(),
   };
 }
@@ -136,7 +140,7 @@ export function visibleSecret(context: CommandContext, secret: Secret): Secret {
   return { ...secret, readers: secret.readers.filter((each) => isVisible(each, canSee)) };
 }
 
-/** Names the open holders that the requester may see, and counts the rest. */
+/** Describes the objects that may not have the newest value. Those that the requester may not see are only counted. */
 function holderLines(inventory: StatusInventory, canSee: Visibility): readonly string[] {
   const all = allHolders(inventory);
   const verdict = verdictOf(all);
@@ -169,7 +173,7 @@ export function statusCard(
     state: isExpiring ? 'warning' : cardStateOf(verdict, isBroken ? 'warning' : 'info'),
     title: titleOf(secret, notReady, verdict, paths),
     lines: [
-      // Missing keys explain the other failures, so they are shown instead.
+      // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
       ...(missing.length > 0
         ? [...missing, ...staleCacheLines(context.cluster)]
         : [

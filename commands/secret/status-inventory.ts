@@ -1,4 +1,6 @@
-/** Builds the inventory for `secret status`: which holders have the newest version of a secret. */
+/**
+ * Works out, for `secret status`, which ExternalSecrets, workloads and databases have the newest version of a secret.
+ */
 
 import { isRecoverable } from '../../src/core/interruption.ts';
 import { formatObjectName } from '../../src/core/names.ts';
@@ -23,7 +25,7 @@ import type { PathStatus } from './status-reads.ts';
 export interface StatusInventory {
   readonly externalSecrets: readonly (Holder & { readonly reader: SyncedSecret })[];
   readonly workloads: readonly (Holder & Pick<Consumer, 'workload'>)[];
-  /** Databases, and holders that the bot can detect but not verify. */
+  /** Databases, and other objects that the bot can detect but not verify, such as copies of the Secret. */
   readonly others: Inventory;
   /** Vault paths and cluster caches that can't be relied on. The card explains these in its own lines. */
   readonly sources: Inventory;
@@ -64,7 +66,8 @@ export async function takeInventory(
       ...workloadState(uses, newest, unverified),
     })),
   );
-  // In a view of several clusters, the search for other holders names each cluster that it can't see.
+  // With several clusters (`unseen` is then defined), search even if a cache is out of date, because
+  // `findOtherHolders` reports each cluster that it couldn't check.
   const isCacheCurrent =
     staleCacheLines(context.cluster).length === 0 || context.cluster.health().unseen !== undefined;
   const [databases, unverifiable] = await Promise.all([
@@ -134,7 +137,10 @@ const restartedInSameSecond = 'it restarted in the same second as the write, so 
 
 const notSeenRestarting = 'no restart was seen since the value was written';
 
-/** A database doesn't report which password it has, so only a recorded verification shows that it has this one. */
+/**
+ * Lists the database users as unverifiable, unless this version is recorded as verified or is the path's only one. A
+ * database doesn't report which password it has, so the bot can't check that now.
+ */
 async function databaseHolders(
   context: CommandContext,
   { readers }: Secret,

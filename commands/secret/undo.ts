@@ -78,7 +78,7 @@ interface UndoRequest {
 async function startUndo(context: CommandContext, request: UndoRequest): Promise<Answer> {
   const { target, version, overlap, reason, regenerate, path: chosen } = request;
   const { secrets, vault } = context;
-  // An undo writes no first values, so it needs no approval.
+  // Disable the approval checks. They only guard the first value of a new key, and an undo writes none.
   const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
   if (chosen === undefined && overlap !== true) assertPathIsClear(secrets.identify(target, 'set'), version);
   const secret = await findSecretToChange(context, {
@@ -167,7 +167,9 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
   return { card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines } };
 }
 
-/** An undo restores a whole path, so only the user can choose among several. */
+/**
+ * Asks the user to choose a path if the secret reads several. An undo names no keys, so the bot can't infer the path.
+ */
 function assertPathIsClear(secret: Secret, version: number | undefined): void {
   const { paths, namedPath, target, where } = secret;
   const mayMeanLogin = target.dualLogin !== undefined && version === undefined;
@@ -208,7 +210,8 @@ function findVersion(
   if (found?.state === 'live') return found.version;
   const history = say`To list the versions, run ${suggest(`/secret history ${target}`)}.`;
   if (found !== undefined) {
-    // Earlier releases deleted leaked versions without marking them.
+    // Warn even if the version isn't recorded as leaked, because earlier releases deleted leaked versions without
+    // recording that.
     const [warning = 'Don’t restore it if it was deleted because of a leak.'] = leakWarnings(
       custom,
       found.version,

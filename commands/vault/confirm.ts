@@ -21,7 +21,8 @@ export const confirm = defineCommand({
   writes: true,
   runsOnce: true,
   needsPerson: () => true,
-  // The command writes only the bot's own record, and disaster recovery happens during a freeze.
+  // Allowed because the command changes no secret, only the bot's own record, and disaster recovery happens during a
+  // freeze.
   allowedWhileFrozen: true,
   args: z.object({
     item: z.enum(confirmable).meta({

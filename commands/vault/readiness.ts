@@ -35,7 +35,8 @@ export const readiness = defineCommand({
         ]);
         const facts = { now: clock.now(), snapshots, maxAgeMs, replicas, confirmations, shareHolders };
         const card = readinessCard(readinessSteps({ ...facts, vault: recordName }), docsUrl);
-        // Its only button takes a snapshot of the main Vault.
+        // Remove the snapshot button from the cards of other Vaults, because it always takes a snapshot of the main
+        // Vault.
         return { name, card: isMain ? card : { ...card, actions: [] }, confirmations };
       }),
     );

@@ -25,9 +25,9 @@ export function vaultArgument(fallback: string) {
 export interface SelectedVault {
   /** Undefined if only one Vault is configured. */
   readonly name: string | undefined;
-  /** The name that its records have. Undefined for the main Vault. */
+  /** The name under which the bot stores records about this Vault. Undefined for the main Vault. */
   readonly recordName: string | undefined;
-  /** One for each mount that the user has the permission for. */
+  /** The ports for each of the Vault's KV mounts in which the user has the permission. */
   readonly views: readonly [View, ...View[]];
 }
 
@@ -83,8 +83,9 @@ const worstFirst: readonly Card['state'][] = ['failure', 'warning', 'success'];
 const maxVaultButtons = 4;
 
 /**
- * Shows the Vault in the worst state in full, and the title of each other one. `command` shows one Vault, and
- * `allWell` is the title if none needs attention.
+ * Combines the cards of several Vaults. It shows the card of the Vault in the worst state in full, and only the
+ * titles of the others. Buttons run `command` with `--vault` to show a single Vault. `allWell` is the title if no
+ * Vault needs attention.
  */
 export function combineVaultCards(
   cards: readonly VaultCard[],

@@ -92,7 +92,10 @@ async function readStatus(
   };
 }
 
-/** Returns a test for whether the actor may read anything in an object's cluster. A single cluster always passes. */
+/**
+ * Returns a test for whether the actor may read anything in an object's cluster. If the configuration lists no
+ * clusters, every object passes.
+ */
 function clusterFilter(
   views: SelectedVault['views'],
   actor: Actor,

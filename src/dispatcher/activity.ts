@@ -93,7 +93,10 @@ export function listActivity(
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
-/** Leaves out the cluster if several clusters read the value under one name. */
+/**
+ * Returns the name of the secret to show for a change. It has no cluster prefix if ExternalSecrets of that name read
+ * the value in several clusters.
+ */
 function nameOf(value: DatedVersion | DatedRoleRotation): string {
   const name = preferredReader(value);
   const namesakes = value.names.filter((each) => withoutCluster(each) === withoutCluster(name));

@@ -50,7 +50,10 @@ export function reasonArgument(description = 'Reason to record with the change',
   return z.string().min(1).max(300).optional().meta({ title: 'Reason', description, isFreeText });
 }
 
-/** Forms leave this field out, because the scope of a freeze can name the cluster too. */
+/**
+ * The schema of `--cluster` for a freeze or a thaw. Forms leave this field out, because the scope can name the
+ * cluster too.
+ */
 export function freezeCluster(description: string) {
   return ClusterName.optional().meta({ title: 'Cluster', description, isAskedLater: true });
 }

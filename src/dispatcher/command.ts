@@ -35,7 +35,7 @@ export interface CommandContext extends RequestContext {
   readonly stages?: readonly Stage[] | undefined;
   /** The name of the Vault that has the target. Set only if several Vaults are configured. */
   readonly targetVault?: string | undefined;
-  /** Returns this request's context in another view. Throws config-invalid. */
+  /** Returns this request's context for another Vault mount and its clusters (a view). Throws config-invalid. */
   inView(view: ViewName): CommandContext;
 }
 
@@ -72,9 +72,12 @@ export interface Command {
    * sees it.
    */
   readonly writes: boolean;
-  /** Set if the command must not run again in another bot pod, and has no operation that guarantees this. */
+  /**
+   * Set if a duplicate of the request must not run in another bot pod, and the command starts no operation whose
+   * journal would prevent that.
+   */
   readonly runsOnce?: true;
-  /** By default a freeze stops only commands that write. */
+  /** Whether the command may run during a freeze. By default, it may unless it `writes`. */
   readonly allowedWhileFrozen?: boolean;
   /**
    * Whether these arguments require a human, either to enter a value or to confirm something that the bot can't
@@ -88,13 +91,20 @@ export interface Command {
   /** Flags that work without dashes after the first argument: `every 90d`. */
   readonly keywordFlags?: readonly string[];
   /**
-   * Chooses the command's view, if several clusters or mounts are configured. Without a result, the target secret
-   * decides (route.ts), and a command without one runs in the default view.
+   * Chooses the Vault mount and clusters (the view) that the command runs in, if several are configured. If this is
+   * absent or returns undefined, the command runs in the mount that has its target secret (route.ts), or in the main
+   * mount if it has no target.
    */
   viewFor?(fleet: Fleet, args: unknown, actor: Actor): ViewName | undefined;
-  /** Set if the command handles a target that has different values in different clusters. Others ask for a cluster. */
+  /**
+   * Set if the handler supports a target that has different values in different clusters. For such a target, a
+   * command with neither this nor `repeatsPerStage` asks the user to choose a cluster.
+   */
   readonly acceptsStages?: true;
-  /** Set if such a target is answered by running the command for each cluster. Only for read-only commands. */
+  /**
+   * Set to run the handler once per cluster and join the answers, if the target has different values in different
+   * clusters. Only for read-only commands.
+   */
   readonly repeatsPerStage?: true;
   /** Set if the command visits the mounts itself, with `inView`, and checks the actor's permission in each. */
   readonly spansMounts?: true;

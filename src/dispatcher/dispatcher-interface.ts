@@ -1,4 +1,4 @@
-/** The interface through which every surface runs commands. */
+/** The interface through which Slack, the terminal and coding agents run commands. */
 
 import type { Call } from '../core/call.ts';
 import type { Answer, Card, Text } from '../core/card.ts';

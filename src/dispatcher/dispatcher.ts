@@ -1,4 +1,4 @@
-/** Runs commands for every surface, with the checks that all commands share. */
+/** Runs commands for every user interface, with the checks that all commands share. */
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -243,7 +243,10 @@ function withFacts(
   return { ...answer, facts };
 }
 
-/** Without a signing key, a write could neither check for a freeze nor save its journal. */
+/**
+ * Refuses a command that isn't read-only in a terminal without a signing key. Such a command could neither check for
+ * a freeze nor save its journal, because both use signed records.
+ */
 function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, command: Command): void {
   if (noSigningKey !== undefined && !isReadOnly(command)) throw noSigningKey;
 }

@@ -74,7 +74,8 @@ function candidateButtons(
   const { candidates = [], argument } = error;
   if (candidates.length === 0) return undefined;
   if (isKnownError(error, 'no-such-secret')) {
-    // A spelling suggestion never runs a command that changes something.
+    // For a command that changes something, the buttons only show the suggested secret's status, so that a guess at a
+    // misspelled name never leads to a change.
     const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Show '];
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));

@@ -9,7 +9,8 @@ import { formatObjectName } from '../core/names.ts';
  * one secret matches.
  */
 export function findNamedSecret(text: string, secrets: readonly ObjectName[]): string | undefined {
-  // A name that several clusters have counts once. The command decides which clusters it means.
+  // Drop the cluster prefixes, so that a name that exists in several clusters is one match. The command that uses the
+  // name later decides which clusters it means.
   const all = [
     ...new Map(
       secrets.map(({ namespace, name }) => {

@@ -1,4 +1,4 @@
-/** Answers the questions about secrets and permissions that come before a command has a view. */
+/** Looks up secrets and permissions across all Vault mounts, for use before a command has been routed to one mount. */
 
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
@@ -10,7 +10,10 @@ import { viewOfMount } from '../ports/fleet.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { routeTarget } from './route.ts';
 
-/** One view for each configured mount, with qualified namespaces. With one cluster and one mount, the only view. */
+/**
+ * Returns the ports and permissions (the view) of each configured Vault mount. Their namespaces have a cluster
+ * prefix. With one cluster and one mount, returns only `home`.
+ */
 export function mountViews(home: DefaultView): readonly View[] {
   const { fleet } = home;
   return fleet === undefined ? [home] : fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount)));
@@ -30,7 +33,10 @@ export function secretsEverywhere(home: DefaultView, actor: Actor): readonly Syn
   return lists.length === 1 ? (lists[0] ?? []) : lists.flat();
 }
 
-/** The view that has this target, for suggesting its keys. The default view if the target is unclear. */
+/**
+ * Returns the ports and permissions of the Vault mount that has this secret, so that a form can suggest its keys.
+ * Returns `home` if the name is ambiguous or invalid.
+ */
 export function viewOfTarget(home: DefaultView, actor: Actor, target: string): View {
   const { fleet } = home;
   try {

@@ -26,7 +26,10 @@ function isExempt({ allowedWhileFrozen, writes }: Command): boolean {
   return allowedWhileFrozen ?? !writes;
 }
 
-/** Reads the freezes while a request is being saved. That read sees every freeze that preceded the request. */
+/**
+ * Starts reading the freezes while the request is still being saved, to save time. The read starts after the request
+ * arrived, so it sees every freeze that was set before the request.
+ */
 export function startFreezeCheck(freezes: Freezes, command: Command): void {
   if (!isExempt(command)) freezes.prefetch();
 }
@@ -40,7 +43,8 @@ export async function assertNotFrozen(
   if (isExempt(command)) return;
   const { freezes, isCheckStarted = false } = context;
   const frozen = await (isCheckStarted ? freezes.readRecent() : freezes.read());
-  // Finding the path may need Vault, so it is skipped if the result can't matter.
+  // Work out what the command affects only if some freeze has a limited scope, because that may take a request to
+  // Vault.
   const isScoped = frozen.unreadable !== true && frozen.freezes.some(({ scope }) => scope !== everything);
   const touched = isScoped ? await touchedBy(context, command, args) : undefined;
   const freeze = findBlockingFreeze(frozen, () => touched);
@@ -91,7 +95,10 @@ function ignoreTargetError(error: unknown): undefined {
   return undefined;
 }
 
-/** A sync changes no value, so it only affects the ExternalSecrets that it syncs. */
+/**
+ * Lists the names that a sync affects. It changes no value in Vault, so ExternalSecrets in clusters that it doesn't
+ * sync are left out.
+ */
 function touchedBySync(secret: Secret, { view }: ChangeView): Touched {
   const readers = secret.readers.filter(
     ({ namespace }) => view?.only === undefined || (clusterOf(namespace) ?? view.focus) === view.only,

@@ -72,7 +72,10 @@ function vaultCard(replicas: readonly Replica[]): Card {
     : { state: 'warning', title: problem, lines: ['Vault still serves secrets.'], actions };
 }
 
-/** The reason is left out, because it can change with every attempt to reconnect, and so would the page. */
+/**
+ * Returns a warning for each unavailable cluster. It omits the reason, which can differ with every attempt to
+ * reconnect and would make the page change constantly.
+ */
 export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly Card[] {
   return [...unavailableClusters(mounts.map(({ view }) => view.cluster)).keys()].map((name) => ({
     state: 'warning',

@@ -67,7 +67,8 @@ export class HomePages implements Homes {
   async cards(actor: Actor, call: Call): Promise<readonly Card[]> {
     requireSomewhere(this.#options, actor, 'read');
     const readable = this.#mounts.filter(({ view }) => view.permissions.allows(actor, 'read', {}));
-    // The mount of an unavailable cluster must not hide the others. That cluster has its own card.
+    // Leave out the mounts whose caches aren't loaded, because reading them would fail the sections for all mounts.
+    // An unavailable cluster gets its own warning card.
     const loaded = readable.filter(({ view }) => view.cluster.health().ready);
     const mounts = loaded.length > 0 ? loaded : readable;
     const [vault = [], ...rest] = await Promise.all(
@@ -183,7 +184,8 @@ export class HomePages implements Homes {
       });
     if (own.length > maxSecretsToRead) return { tasks: [], note: tooManyNote };
     const unknown = { tasks: [], note: 'Couldn’t check for overdue rotations.' };
-    // A sealed Vault still reports its status, but its secrets can't be read.
+    // Don't try to read metadata while Vault is sealed or down. The status request that detects this works even on a
+    // sealed Vault.
     if (describeOutage(await replicas()) !== undefined) return own.length === 0 ? { tasks: [] } : unknown;
     try {
       const { overdue, unreadable } = await within(
@@ -311,5 +313,8 @@ const maxFailures = 5;
 
 const maxLatest = 10;
 
-/** Each path costs one Vault request a minute. A user who has more secrets is referred to `/secret list --overdue`. */
+/**
+ * The page reads Vault metadata only for users with at most this many secrets, because each path costs one Vault
+ * request a minute. Other users are referred to `/secret list --overdue`.
+ */
 const maxSecretsToRead = 300;

@@ -16,7 +16,7 @@ export interface OperationSnapshot {
   readonly fault?: OperationStatus['fault'];
 }
 
-/** Returns the facts of an operation that has ended, or that was only planned. */
+/** Returns the JSON result fields of an operation that has ended, or that was only planned. */
 export function operationFacts({ kind, state, fault }: OperationSnapshot): ResultFacts {
   const operation = operationsWithFacts.find((each) => each.kind === kind);
   const facts = operation?.facts?.(operation.state.parse(state)) ?? {};

@@ -114,8 +114,8 @@ class WordParser {
   #freeText(first: string, remaining: string[]): string {
     const words = [first];
     if (this.#wasQuoted(remaining)) return first;
-    // A bare `--` is part of the text. Phones turn two dashes into a long dash, so the tokenizer turns every long
-    // dash into two.
+    // Only `--` followed by a letter ends the text. A bare `--` may be a dash in a sentence: the tokenizer turns
+    // every long dash into `--`, because phones replace a typed `--` with a long dash.
     while (remaining[0] !== undefined && !/^--\p{L}/u.test(remaining[0])) words.push(remaining.shift() ?? '');
     return words.join(' ');
   }
@@ -132,7 +132,10 @@ class WordParser {
     return words.join(' ');
   }
 
-  /** A keyword counts as a flag only if a value follows it, and never as the first argument. */
+  /**
+   * Whether a word without dashes is a flag, like `every` in `every 90d`. That requires that a value follows it, and
+   * that it isn't the first argument.
+   */
   #isKeywordFlag(word: string, remaining: readonly string[]): boolean {
     const field = this.#fields.find((each) => each.flag === word && this.#keywordFlags.includes(each.key));
     return field !== undefined && this.#values.size > 0 && remaining.length > 0;

@@ -218,7 +218,7 @@ export function resolveArguments(
   return lookUpTarget(options, command, { ...rawArgs, ...tidiedTarget(args) }, actor);
 }
 
-/** A form shows labels, not flags. */
+/** Names a field by its label, because a form doesn't show flags. */
 function fieldLabel({ label }: FormField): string {
   return label;
 }
@@ -242,7 +242,8 @@ function lookUpTarget(
     return { kind: 'ready', command, rawArgs };
   try {
     const { name, namedPath } = options.secretsFor(actor).find(target, 'read');
-    // The secret's name wouldn't say which of its paths the user meant.
+    // If the user typed one of the secret's several paths, keep what they typed. The secret's name wouldn't say which
+    // path they meant.
     if (namedPath !== undefined) return { kind: 'ready', command, rawArgs };
     return { kind: 'ready', command, rawArgs: { ...rawArgs, [field.key]: name } };
   } catch (error) {

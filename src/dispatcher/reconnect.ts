@@ -6,7 +6,10 @@ import type { ViewName } from '../ports/fleet.ts';
 import { viewOfMount } from '../ports/fleet.ts';
 import type { Route } from './route.ts';
 
-/** Waits briefly, and only for the clusters that the command involves. */
+/**
+ * Starts reconnecting to every cluster that has a problem, and waits briefly for those that the command involves. If
+ * it can't tell which those are, it waits for all that have a problem.
+ */
 export async function reconnectFor(fleet: Fleet, findRoute: () => Route | undefined): Promise<void> {
   const reconnect = (view: ViewName): Promise<void> => fleet.viewOf(view).cluster.reconnect();
   const broken = fleet.mounts
@@ -17,7 +20,10 @@ export async function reconnectFor(fleet: Fleet, findRoute: () => Route | undefi
   await Promise.all((viewsOf(findRoute) ?? broken).map(reconnect));
 }
 
-/** Undefined if the target can't be routed, which may be because a cluster is missing. */
+/**
+ * Returns the Vault mounts and clusters that the command would run in. Returns undefined if the target's lookup
+ * fails, which may be because its cluster is unreachable.
+ */
 function viewsOf(findRoute: () => Route | undefined): readonly ViewName[] | undefined {
   try {
     const route = findRoute();

@@ -1,4 +1,7 @@
-/** Gives a command the ports, permissions and caches of the view in which it runs. */
+/**
+ * Gives a command the ports, permissions and caches of its view: the Vault mount that it runs in, and the clusters
+ * that read that mount.
+ */
 
 import type { Actor } from '../core/names.ts';
 import type { View } from '../engine/operation.ts';
@@ -18,7 +21,10 @@ import { routeCertificate } from './route-certificate.ts';
 type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
 
 export class RequestViews {
-  /** Each mount has one inventory, because an inventory caches metadata by path. */
+  /**
+   * One metadata cache per Vault mount. Mounts can't share a cache, because it is keyed by path and they may have the
+   * same paths.
+   */
   readonly #inventories = new Map<string, MetadataInventory>();
 
   inventoryOf(
@@ -31,13 +37,17 @@ export class RequestViews {
     return inventory;
   }
 
-  /** `base` has the default view. Throws bad-argument or ambiguous-secret if the target doesn't select a view. */
+  /**
+   * Builds the command's context for the Vault mount that it should run in. `base` is the context for the main mount.
+   * Throws bad-argument or ambiguous-secret if the target doesn't identify a mount.
+   */
   async contextFor(base: BaseContext, command: Command, args: unknown): Promise<CommandContext> {
     const route = await findRoute(base, command, args);
     if (route === undefined) return this.#enter(base, undefined);
     if ((command.acceptsStages ?? command.repeatsPerStage) !== true) assertOneStage(route);
     const context = this.#enter(base, route.view, route.stages);
-    // The dispatcher has only checked that the actor has the permission in some cluster.
+    // Check the permission in the chosen mount. So far, the dispatcher has only checked that the actor has it
+    // somewhere.
     if (command.spansMounts !== true) context.permissions.require(base.actor, command.permission, {});
     return route.hasTarget
       ? { ...context, targetVault: shownVaultName(base.fleet, route.view.vault) }
@@ -64,7 +74,10 @@ export class RequestViews {
   }
 }
 
-/** Undefined if only one cluster and one mount are configured. */
+/**
+ * Chooses the Vault mount and clusters for a command. Returns undefined if only one cluster and one mount are
+ * configured.
+ */
 async function findRoute(base: BaseContext, command: Command, args: unknown): Promise<Route | undefined> {
   if (base.fleet === undefined) return undefined;
   await reconnectFor(base.fleet, () => routeOf(base, command, args));

@@ -1,4 +1,7 @@
-/** Finds the view for a certificate whose name has no cluster. Certificates don't belong to any Vault mount. */
+/**
+ * Chooses where a command runs if its target is a certificate, named without a cluster. Commands always run in a
+ * Vault mount, but certificates don't belong to one, so this picks a mount that the certificate's cluster reads.
+ */
 
 import { clusterOf } from '../core/cluster-names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -7,7 +10,10 @@ import { viewOfMount } from '../ports/fleet.ts';
 import type { CommandContext } from './command.ts';
 import type { Route } from './route.ts';
 
-/** Undefined if no cluster has such a certificate, or if there is nothing to choose. Throws ambiguous-secret. */
+/**
+ * Returns undefined if no cluster has such a certificate, or if no search is needed because there is only one mount
+ * or the name has a cluster. Throws ambiguous-secret if several certificates match.
+ */
 export async function routeCertificate(
   { fleet, actor, call }: Pick<CommandContext, 'fleet' | 'actor' | 'call'>,
   target: string | undefined,

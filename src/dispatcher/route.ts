@@ -1,4 +1,7 @@
-/** Chooses the view in which a command runs, if several clusters, Vaults or mounts are configured. */
+/**
+ * Chooses the view in which a command runs, if several clusters, Vaults or mounts are configured. A view is one KV
+ * mount together with the clusters that read it.
+ */
 
 import { closestMatch } from '../core/closest-match.ts';
 import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
@@ -16,9 +19,12 @@ import { viewOfMount } from '../ports/fleet.ts';
 
 export interface Route {
   readonly view: ViewName;
-  /** Set if the name has different values in different clusters. In rollout order; `view` is the first one's. */
+  /**
+   * Set if the target has different values in different clusters. It lists those secrets in rollout order, and `view`
+   * is then the view of the first.
+   */
   readonly stages?: readonly Stage[];
-  /** Set if the view was chosen because it has the target. */
+  /** Set if the mount was chosen because the target secret reads from it. */
   readonly hasTarget?: true;
   /** The target, if no secret has that name. */
   readonly unknownTarget?: string;
@@ -41,8 +47,9 @@ interface Lookup {
 }
 
 /**
- * Finds the mount that has the target. If none has, returns the view in which the command will give the most helpful
- * error, or find a certificate. Makes no request. Throws bad-argument, ambiguous-secret.
+ * Finds the Vault mount that the target secret reads from. If there is none, returns the mount in which the command
+ * will give the most helpful error, or may find a certificate of that name. Uses only caches. Throws bad-argument,
+ * ambiguous-secret.
  */
 export function routeTarget(fleet: Fleet, request: TargetRequest): Route {
   const only = clusterNamedBy(fleet, request.target);
@@ -118,7 +125,10 @@ function withoutRepeatedRoles(found: readonly Lookup[]): readonly Lookup[] {
   );
 }
 
-/** Keeps each ExternalSecret in the mount that lists it. For a dual login, that is the mount with its metadata. */
+/**
+ * If several mounts found the same ExternalSecret, keeps it only in those whose `externalSecrets()` lists it. For a
+ * dual login (two alternating database users), that is the mount whose metadata records the active user.
+ */
 function inOwnMounts(fleet: Fleet, found: readonly Lookup[]): readonly Lookup[] {
   if (found.length < 2) return found;
   return found.flatMap((lookup) => {
@@ -140,7 +150,10 @@ function positionOf({ clusters }: Fleet, { target }: Stage): number {
   return clusters.indexOf(clusterOf(target) as ClusterName);
 }
 
-/** A cluster that can't be seen may have the secret, so its error says more than "no such secret" does. */
+/**
+ * Lookup errors, the most helpful first. cache-not-ready comes before no-such-secret, because the secret may be in
+ * the cluster that isn't loaded.
+ */
 const errorsByHelpfulness = ['ambiguous-secret', 'cache-not-ready', 'no-such-secret', 'not-permitted'];
 
 function mostHelpful(lookups: readonly Lookup[]): Lookup {
@@ -156,7 +169,10 @@ function assertOneName(target: string, names: readonly string[]): void {
   throw choose(target, `${names.length} secrets have that name: ${names.join(', ')}`, names);
 }
 
-/** One ExternalSecret can read several mounts. A command changes only one, which the user selects by its path. */
+/**
+ * Throws ambiguous-secret if the ExternalSecret reads several mounts. A command changes only one mount, so the user
+ * must select it by giving a Vault path.
+ */
 function assertOneMount(found: readonly Lookup[]): void {
   const [[name, mounts] = []] = [...Map.groupBy(found, ({ names }) => names[0])].filter(
     ([, all]) => all.length > 1,
@@ -169,13 +185,14 @@ function assertOneMount(found: readonly Lookup[]): void {
 }
 
 /**
- * A cluster that was never loaded may have a secret of this name with its own value. A result for only the others
- * would look as if it covered all of them.
+ * Throws ambiguous-secret if the bot has never loaded a cluster of another mount. That cluster may have a secret of
+ * this name with its own value, and a result for only the loaded clusters would look as if it covered all of them.
  */
 function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: readonly Stage[]): void {
   const unloaded = (some: readonly Lookup[]): readonly ClusterName[] =>
     some.flatMap(({ view }) => fleet.viewOf(view).cluster.health().unloaded ?? []);
-  // The delivery itself reports the unseen clusters of its own mount.
+  // Unloaded clusters of the mounts that the command runs in are no reason to refuse, because the delivery reports
+  // them.
   const reported = unloaded(lookups.filter(({ view }) => stages.some((stage) => stage.view === view)));
   const missed = unloaded(lookups).find((cluster) => !reported.includes(cluster));
   if (missed === undefined) return;
@@ -200,7 +217,10 @@ function choose(target: string, wrong: string, candidates: readonly string[]): C
   });
 }
 
-/** Throws ambiguous-secret if the target has several stages, for commands that work on one value at a time. */
+/**
+ * Throws ambiguous-secret if the target has different values in different clusters. For commands that work on one
+ * value at a time.
+ */
 export function assertOneStage({ stages }: Route): void {
   if (stages !== undefined) throw differentPerCluster(stages.map(({ target }) => target));
 }

@@ -16,7 +16,10 @@ interface StageAnswer extends Pick<Answer, 'facts'> {
 /** From the worst to the best. Any other state is better than these. */
 const statesByConcern: readonly CardState[] = ['failure', 'warning', 'waiting', 'info'];
 
-/** One cluster's outage doesn't hide the answers of the others. Any other error is thrown. */
+/**
+ * Runs the command for each cluster's secret, and joins the answers. A transient error becomes a warning for that
+ * cluster, so that one outage doesn't hide the other answers. Any other error is thrown.
+ */
 export async function answerEachStage(
   stages: readonly Stage[],
   run: (stage: Stage) => Promise<Answer>,
@@ -42,7 +45,7 @@ export async function answerEachStage(
   return { card: joinCards(name, answers), facts: () => joinStageFacts(name, answers) };
 }
 
-/** The card has the worst of the states, so it is green only if every cluster's verdict is a success. */
+/** Joins the clusters' cards into one. It gets the worst of their states, so it is green only if all of them are. */
 function joinCards(name: string, answers: readonly StageAnswer[]): Card {
   const states = answers.map(({ card }) => card.state);
   const labelled = ({ target }: Stage, text: Text): Text => {

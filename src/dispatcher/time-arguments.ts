@@ -18,7 +18,7 @@ export function durationArgument(
     const duration = parseTypedDuration(typed);
     return 'problem' in duration ? duration : format(duration.ms, typed);
   };
-  // Not `transform`, which would remove the argument's default from the JSON schema.
+  // This uses `overwrite`, because `transform` would remove the argument's default from the JSON schema.
   return validatedString((typed) => problemOf(read(typed)))
     .overwrite((typed) => {
       const result = read(typed);

@@ -37,7 +37,10 @@ function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] =
   return all.length - visible.length;
 }
 
-/** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
+/**
+ * Returns the names of the secrets that the caller may read. Empty if the bot can't read the cluster, so that nothing
+ * is revealed by mistake.
+ */
 function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
   try {
     return new Set(secrets.all().map(formatObjectName));

@@ -26,7 +26,10 @@ function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: re
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
 
-/** The buttons repeat `before`, because without it they would rotate more than the preview lists. */
+/**
+ * Builds the card that previews a batch and asks for confirmation. Its buttons pass `--before` on, because without it
+ * they would rotate more than the preview lists.
+ */
 export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: string): Card {
   const limit = before === undefined ? [] : ['--before', before];
   const { scope, isLeak, rotations } = state;
@@ -141,7 +144,10 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
   return written === all ? `Rotated ${values}` : `Rotated ${written} of ${values}`;
 }
 
-/** A KV item of a leak is only `rotated` once Vault's metadata shows that no old version is readable. */
+/**
+ * After a leak, returns a line that says the old versions are deleted, if any KV item is `rotated`. In a batch for a
+ * leak, an item gets that state only once Vault's metadata shows that no old version is readable.
+ */
 export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
   if (!isLeak || !rotations.some((each) => each.state === 'rotated' && !isRoleItem(each))) return [];
   return [
@@ -214,7 +220,10 @@ function consequenceOfStop(state: BatchState): string {
   return isScheduled(state) ? ' The next scheduled run will try again.' : '';
 }
 
-/** Nobody watches a scheduled batch, and edits notify nobody, so a stop after a write mentions these users. */
+/**
+ * Returns a reply that mentions these users if a scheduled batch stopped after a write. Nobody watches a scheduled
+ * batch, and editing its card notifies nobody in Slack.
+ */
 export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): readonly Card[] {
   const stopped = isScheduled(state) ? findStoppedItem(state) : undefined;
   if (stopped === undefined) return [];

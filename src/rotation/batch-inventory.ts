@@ -1,11 +1,11 @@
-/** Builds the inventory of a batch, from which its verdict is computed. */
+/** Lists the values in a batch with their states, so that `verdictOf` can decide whether the batch succeeded. */
 
 import { otherHolder } from '../delivery/inventory.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { finalItems } from './batch-progress.ts';
 import type { BatchState, ItemRotation } from './batch-state.ts';
 
-/** An item is only `rotated` if the verdict of its own delivery was a success. */
+/** `rotated` maps to `verified`, because an item only gets that state once its new value was verified everywhere. */
 const holderStates: Readonly<Record<ItemRotation['state'], HolderState>> = {
   rotated: 'verified',
   waiting: 'pending',

@@ -57,8 +57,9 @@ export async function planItem(
   const request = await requestFor(context, item, options);
   const { target } = item;
   const { properties } = request;
-  // Planning calls this only for keys that don't exist in Vault. A batch selects existing keys, so such a key must
-  // have been removed since. Refuse it, because a batch only replaces values and never creates them.
+  // The planner calls `assertApproved` only for keys that don't exist in Vault. A batch selects existing keys, so
+  // such a key must have been removed in the meantime. Refuse it, because a batch only replaces values and never
+  // creates them.
   const assertApproved = async (): Promise<void> => {
     throw new ChatelaineError({
       code: 'no-such-property',
@@ -86,7 +87,8 @@ async function requestFor(
   }
   // Rotating a role requires permission for that role only, regardless of what else the secret reads.
   const secret = context.secrets.find(item.target, 'read');
-  // If the apps use this role of a dual login, they switch to the other one first.
+  // If the secret alternates between two database users (a dual login) and the apps currently use this role, switch
+  // them to the other role first.
   const login = await readActiveLogin(context, secret.target);
   const overlap = login !== undefined && credentialsPath(login.active.role) === credentialsPath(item.role);
   return { ...common, secret, properties: [], role: item.role, overlap };
@@ -126,7 +128,8 @@ export async function isPasswordReplaced(
   const login = dualLoginReader && (await readActiveLogin({ vault, call }, dualLoginReader));
   if (login !== undefined && !isActiveLoginVerified(login)) return false;
   const isIdle = login !== undefined && credentialsPath(login.idle.role) === credentialsPath(role);
-  // No ExternalSecret passes on the password of an idle role, but something else may read it from Vault.
+  // The idle role of a dual login is the one that the apps don't use now. No Secret contains its password, but
+  // something else may read that password from Vault.
   const { locations } = recipientsOfCredentials(context, isIdle ? [] : readers, role);
   const others = await findOtherHolders(context, locations);
   if (isIdle) return others.length === 0;

@@ -28,7 +28,10 @@ export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly M
   );
 }
 
-/** An ExternalSecret that uses `find` names no path, so only External Secrets knows what it reads. */
+/**
+ * Returns a manual step for each ExternalSecret that uses `dataFrom.find`. Such an entry names no path, so the bot
+ * can't tell which paths to rotate.
+ */
 export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const names = all
     .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
@@ -39,7 +42,10 @@ export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly Ma
   }));
 }
 
-/** Leaked values that can't be rotated because the newest version no longer has their keys. */
+/**
+ * Returns manual steps for leaked values that can't be rotated, because the path's newest version no longer has their
+ * keys.
+ */
 export function stepsForDroppedKeys(
   { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
   { path, target }: PlannedPath,
@@ -63,7 +69,10 @@ export function stepsForDroppedKeys(
   return [{ what: target, next }];
 }
 
-/** A path that is gone from Vault still has its values in every Secret that was synced from it. */
+/**
+ * Returns a manual step for a path that no longer exists in Vault, if an ExternalSecret ever synced it. That
+ * ExternalSecret's Secret may still have the old values.
+ */
 export function stepsForMissingPath(
   { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
   { path, target }: PlannedPath,

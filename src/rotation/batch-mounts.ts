@@ -1,4 +1,6 @@
-/** Plans a batch over every configured mount, and names its items so that they are unambiguous there. */
+/**
+ * Helps a batch span all configured Vault mounts: chooses the mounts to search, and gives secrets unambiguous names.
+ */
 
 import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
@@ -13,7 +15,10 @@ import { mountOf, viewOfMount } from '../ports/fleet.ts';
 import { unseenCluster } from '../ports/other-holders.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 
-/** The mounts whose clusters can be searched, in rollout order, and the clusters in the scopes that can't. */
+/**
+ * Returns a request context for each Vault mount that the scopes cover and whose caches are loaded, in rollout order.
+ * `unseen` lists the clusters in the scopes for which the bot has no current data.
+ */
 export function mountsToSearch(
   context: RequestContext,
   scopes: readonly FreezeScope[],
@@ -33,7 +38,7 @@ export function mountsToSearch(
     return names.filter(isInScope).map((name) => unseenCluster(name, problemOf(name) ?? ''));
   });
   return {
-    // If nothing is loaded, planning fails with the reason.
+    // If no mount is loaded, return them all, so that planning fails with an error that says why.
     contexts: (loaded.length > 0 ? loaded : views).map((view) => ({
       ...context,
       ...view,
@@ -57,13 +62,16 @@ function assertKnownCluster(clusters: readonly string[], scope: FreezeScope): vo
   });
 }
 
-/** The views of all mounts. With one cluster and one mount, the only view. */
+/**
+ * Returns the ports and permissions for each configured Vault mount. With one cluster and one mount, that is the
+ * context itself.
+ */
 export function allMounts(context: RequestContext): readonly View[] {
   const { fleet } = context;
   return fleet?.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) ?? [context];
 }
 
-/** Whether a view's mount has this ExternalSecret. False while its cluster isn't loaded. */
+/** Whether this ExternalSecret reads from the given Vault mount. False while its cluster's cache isn't loaded. */
 function hasSecret({ secretSync }: View, secret: Pick<SyncedSecret, 'namespace' | 'name'>): boolean {
   try {
     return secretSync.externalSecret(secret) !== undefined;
@@ -73,7 +81,7 @@ function hasSecret({ secretSync }: View, secret: Pick<SyncedSecret, 'namespace' 
   }
 }
 
-/** Whether all the values of an ExternalSecret come from the view's mount. */
+/** Whether all the values of an ExternalSecret come from the given Vault mount. */
 export function suppliesAllValues(view: View, secret: Pick<SyncedSecret, 'namespace' | 'name'>): boolean {
   if (!hasSecret(view, secret)) return false;
   const owners = view.secretSync.secretOwners(secret.namespace, secret.name);
@@ -81,8 +89,9 @@ export function suppliesAllValues(view: View, secret: Pick<SyncedSecret, 'namesp
 }
 
 /**
- * Names a secret without its cluster, unless that name stands for different values. The name appears in suggested
- * commands, where a cluster would limit the command to that cluster.
+ * Returns a secret's name without its cluster, unless secrets of that name have different values in different
+ * clusters or mounts. The short form is preferred because the name appears in suggested commands, and a cluster
+ * prefix would limit them to that cluster.
  */
 export function shortestName(context: RequestContext, secret: SyncedSecret): string {
   const { fleet, view, secrets } = context;

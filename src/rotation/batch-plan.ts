@@ -52,7 +52,10 @@ export interface BatchRequest extends BatchOptions {
   readonly before?: string | undefined;
 }
 
-/** `code` is never stored, because earlier releases would reject the journal. */
+/**
+ * A manual step with a `code` that is used only while planning. The code is never saved, because earlier releases
+ * would reject a journal that has it.
+ */
 type PlannedManualStep = ManualStep & { readonly code?: 'location-unknown' };
 
 const maxConcurrentPlans = 8;
@@ -90,8 +93,9 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
 }
 
 /**
- * The values of single clusters come in rollout order. Retries go last, because otherwise the app that stopped the
- * batch would stop every attempt to continue it.
+ * Sorts the rotations. Secrets that belong to one cluster follow the clusters' rollout order. Items that an earlier
+ * attempt left unfinished go last, because otherwise the app that stopped the batch would stop every attempt to
+ * continue it.
  */
 function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefined)[] = []): ItemRotation[] {
   const stageOf = ({ rotation }: ItemPlan): number => clusters.indexOf(clusterOf(rotation?.target ?? ''));
@@ -102,9 +106,9 @@ function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefi
 
 interface ScopeContents {
   readonly selections: readonly MountSelection[];
-  /** What the bot can't see or can't replace. */
+  /** The objects and clusters that the bot can't check, or whose values it can't replace. */
   readonly others: OtherHolder[];
-  /** What another command can replace. */
+  /** The values that another command can replace. */
   readonly manual: readonly ManualStep[];
 }
 
@@ -118,7 +122,8 @@ async function findInScopes(
   const selections = withoutRepeatedRoles(contexts.map((each) => selectInMount(each, scopes)));
   const isMatched = (scope: FreezeScope): boolean =>
     unmanaged?.matched.has(scope) === true || selections.some(({ matched }) => matched.has(scope));
-  // A cluster that can't be seen may have what the scope names.
+  // A scope that matches nothing is an error only if the bot could search every cluster. Otherwise the match may be
+  // in a cluster that it couldn't search.
   const empty = scopes.find((each) => !isMatched(each) && userOfScope(each) === undefined);
   if (empty !== undefined && unseen.length === 0) throw emptyScopeError(empty);
   if (unmanaged === undefined) return { selections, others: [...unseen], manual: [] };
@@ -129,7 +134,7 @@ async function findInScopes(
   return { selections, others: [...unseen, ...listOthers(unmanaged, hidden)], manual: unmanaged.left };
 }
 
-/** What the scopes select in one mount. */
+/** The secrets, paths and roles that the scopes select in one Vault mount. */
 interface MountSelection {
   readonly context: RequestContext;
   readonly selected: readonly SelectedSecret[];
@@ -153,7 +158,10 @@ function selectInMount(context: RequestContext, scopes: readonly FreezeScope[]):
   };
 }
 
-/** A role belongs to a Vault, so several of its mounts can select it. It is rotated once. */
+/**
+ * Keeps each database role only in the first mount that selected it, so that it is rotated once. A role belongs to a
+ * Vault server and not to a KV mount, so several mounts of that server can select it.
+ */
 function withoutRepeatedRoles(selections: readonly MountSelection[]): readonly MountSelection[] {
   const seen = new Set<string>();
   return selections.map((selection) => {
@@ -298,8 +306,8 @@ async function planPath(
 }
 
 /**
- * Returns why a single rotation of the item would be refused, or undefined. The reason depends on what sets the
- * password.
+ * Plans the item as a rotation of its own, and returns why that is refused, or undefined if it isn't. Planning gives
+ * the precise reason, which depends on how the database gets its password.
  */
 async function findRefusal(
   context: RequestContext,

@@ -58,7 +58,10 @@ export function isInScopeCluster(scope: FreezeScope, namespace: string): boolean
   return cluster === undefined ? clusterOf(scope) === undefined : appliesInCluster(scope, cluster);
 }
 
-/** Counts the secrets in the scopes that the actor may not see, except those that rotating `selected` covers. */
+/**
+ * Counts the secrets in the scopes that the actor may not see. A secret is left out if all its paths and roles also
+ * belong to the `selected` secrets, because those get rotated anyway.
+ */
 export function countHiddenSecrets(
   context: RequestContext,
   scopes: readonly FreezeScope[],

@@ -12,7 +12,10 @@ import { StaticRoleState } from './static-role.ts';
 /** The maximum size of a batch. */
 export const maxPaths = 1_000;
 
-/** Earlier releases can't resume a larger batch, so only a user can start one. */
+/**
+ * The maximum size of a scheduled batch. It is lower than `maxPaths`, because earlier releases can't resume a larger
+ * batch.
+ */
 export const maxScheduledPaths = 300;
 
 const progress = {
@@ -23,7 +26,7 @@ const progress = {
   /** The KV version with the new values, and the time at which they were replaced. */
   version: z.int().optional(),
   at: z.iso.datetime().optional(),
-  /** The view of the item's mount. Absent if it is the view of the whole batch. */
+  /** The Vault mount that the item is in. Absent if it is the mount in which the whole batch runs. */
   view: ViewName.optional(),
 };
 
@@ -89,7 +92,10 @@ export function isScheduled({ scope }: Pick<BatchState, 'scope'>): boolean {
 
 export interface BatchPlan {
   readonly state: BatchState;
-  /** Whether a key was left out only because its location has not been declared. */
+  /**
+   * Whether a key was left out only because nobody has declared whether its value also exists outside Vault (its
+   * location).
+   */
   readonly hasUnknownLocation: boolean;
 }
 

@@ -45,12 +45,14 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
     spansMounts: true,
     check(context) {
       const { permissions, actor, state } = context;
-      // An item's own mount decides whether the item is allowed.
+      // If the items name their own Vault mounts, skip this general check. Each item's permission is checked in its
+      // own mount.
       if (state.rotations.every(({ view }) => view === undefined)) permissions.require(actor, 'rotate', {});
       if (state.current !== undefined)
         kindOfBatchState(state.current).operation.check(contextOfCurrent(context, 0));
     },
-    // Every change happens while `current` is set, so a scoped freeze blocks only the items that it covers.
+    // Report only the changes of the running rotation (`current`). The batch changes nothing between rotations, so a
+    // freeze with a limited scope blocks only the items that it covers.
     touches({ current }) {
       if (current === undefined) return [];
       const { touches } = kindOfBatchState(current).operation;
@@ -79,7 +81,8 @@ async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | un
     const result = await rotateItem(context, rotation, index).catch((error: unknown) =>
       skipOrRethrow(context, error),
     );
-    // `current` stays in the journal, so that the final card can describe it and a takeover stops here too.
+    // Stop after a failed delivery, and leave `current` in the journal. The final card describes it, and a bot pod
+    // that takes over sees it and stops too.
     if (hasFailedDelivery(context.state)) return;
     const finished = { ...rotation, version: writtenVersion(context.state), ...result };
     await context.save({ current: undefined, rotations: rotations.with(index, finished) });
@@ -139,7 +142,10 @@ async function rotateItem(
   return rotateItem(context, item, index);
 }
 
-/** Lets a later undo warn about these versions. Returns a note if that fails, because the rotation must go on. */
+/**
+ * Marks the old versions as leaked in Vault's metadata, so that a later `/secret undo` can warn about them. If that
+ * fails, it returns a note instead of throwing, because the rotation must go on.
+ */
 async function markLeakedVersions({
   state,
   vault,
@@ -156,7 +162,10 @@ async function markLeakedVersions({
   }
 }
 
-/** Adds the workloads that may still have the leaked value to the running rotation, so that its verdict counts them. */
+/**
+ * Adds the workloads that may still have the leaked value to the running rotation's state, so that the rotation isn't
+ * reported as verified.
+ */
 async function addUnrestartedWorkloads(
   context: StepContext<Record<string, unknown>>,
   planning: PlanContext,

@@ -35,7 +35,8 @@ export async function deleteLeakedVersions(
   const metadata = await vault.metadata(path, call);
   const readers = secretSync.readersOf(path);
   const isClusterVisible = isFullyVisible(cluster);
-  // The lookup throws if a cluster can't be seen, which would stop the whole batch. Every version is then kept anyway.
+  // Skip this lookup if the bot has no current data for a cluster. It would throw and stop the whole batch, and in
+  // that case no version is deleted anyway.
   const otherReaders = isClusterVisible ? secretSync.possibleReadersOf(path, 'other-stores') : [];
   const consumers = readers.flatMap((reader) =>
     workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
@@ -46,7 +47,10 @@ export async function deleteLeakedVersions(
   return open.length === 0 ? undefined : describeKept(`${vault.mount}/${path}`, open, canSee);
 }
 
-/** Vault accepts a request that deletes nothing, so only its metadata shows the result. Returns the versions left. */
+/**
+ * Deletes the versions, and returns those that are still readable. It reads the metadata again to find out, because
+ * Vault also reports success for a request that deletes nothing.
+ */
 async function deleteAndConfirm(
   { vault, call }: PlanContext,
   path: VaultPath,

@@ -1,4 +1,7 @@
-/** Rotates a dual login by switching the apps to its other database user. */
+/**
+ * Rotates a dual login: a secret that alternates between two database users. The apps are switched from the active
+ * user to the other, idle one.
+ */
 
 import { z } from 'zod';
 import { say, suggest } from '../core/message.ts';
@@ -155,7 +158,8 @@ export const dualLoginRotation = defineRotation({
   applies: isSwitchRequested,
   plan: planSwitch,
   locks: ({ role, old }) => [credentialsPath(role), credentialsPath(old.role)],
-  // No app uses the old login any more, so the batch can now rotate its password as a static role.
+  // After a verified switch, no app uses the old login. `repeat` makes the batch plan the item again, and so rotate
+  // the old login's password as an ordinary static role.
   finishInBatch: async (context) => unverifiedResult(context, 'password') ?? 'repeat',
   operation: {
     kind: 'switch-login',
@@ -170,7 +174,7 @@ export const dualLoginRotation = defineRotation({
         { name: 'rotate', run: setInDatabase },
         { name: 'switch', run: switchActiveLogin },
       ],
-      // The previous login may get a new password only after this has been recorded.
+      // Record that every app has switched. Until then, the bot refuses to give the previous login a new password.
       onVerified: (context) => recordVerifiedLogin(context, { ...context.state, operation: context.id }),
     }),
   },

@@ -65,13 +65,15 @@ async function planDynamicRoleRotation(
 }
 
 /**
- * There is no write step, because each sync makes Vault create a new user. No app is locked out: the old user stays
- * valid during the restart.
+ * Rotates dynamic credentials by syncing the ExternalSecret and restarting its workloads. There is no write step,
+ * because each sync makes Vault create a new database user. No app is locked out, because the old user stays valid
+ * during the restart.
  */
 export const dynamicRoleRotation = defineRotation({
   applies: ({ secret, properties }) => isDynamicRoleRequested(secret, properties),
   plan: planDynamicRoleRotation,
-  // Unlike the target, the ExternalSecret has the same name whether or not the user typed its cluster.
+  // Lock by the ExternalSecret's name instead of `target`. `target` depends on whether the user typed a cluster, so
+  // two requests for the same secret could get different locks.
   locks: ({ readers }) => readers.map((reader) => `users/${formatObjectName(reader)}`),
   operation: {
     kind: 'rotate-user',

@@ -167,7 +167,8 @@ export class MetadataInventory {
       const { role } = policy;
       const due = roleRotationPolicy(policy, await this.#vault.staticRole(role, call));
       const names = all.map(formatObjectName);
-      // A policy from before a second cluster was configured names no cluster.
+      // Put the secret that the policy names first. Names are also compared without their cluster, because a policy
+      // has none if it was saved before a second cluster was configured.
       const named = names.filter((name) => [name, withoutCluster(name)].includes(policy.target));
       return due === undefined ? [] : [{ ...due, path, role, names: [...new Set([...named, ...names])] }];
     });
@@ -260,7 +261,8 @@ export class MetadataInventory {
     let [readable, outageErrors] = [0, 0];
     const found = await mapConcurrently(readers, maxConcurrentReads, ([path, all]) =>
       this.#limit(async (): Promise<readonly T[]> => {
-        // Threat: sending ten thousand requests a minute to a Vault that is being unsealed.
+        // Stop sending requests if Vault has answered none and seems to be down. Threat: sending ten thousand
+        // requests a minute to a Vault that is being unsealed.
         if (readable === 0 && outageErrors >= maxOutageErrors) {
           failed.push(failed[0] ?? '');
           return [];

@@ -32,7 +32,10 @@ export interface RotationRequest {
   /** Whether that switch leads back to the previous user, whose password stays as it is. */
   readonly isUndo?: boolean;
   readonly recipeOptions?: RecipeOptions;
-  /** The location of the keys that don't have one yet. */
+  /**
+   * Whether the values also exist outside Vault (their location). Applies only to keys for which that isn't recorded
+   * yet.
+   */
   readonly location?: RotationLocation | undefined;
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
@@ -108,7 +111,10 @@ export function requesterVisibility({
   return visibilityFor(state, { maySee: visibleNamespaces(permissions, actor) });
 }
 
-/** The result for a delivery whose verdict is not a success; undefined if it is. `noun` is `value` or `password`. */
+/**
+ * Returns the batch result for a delivery that wasn't verified everywhere, or undefined if it was. `noun` is `value`
+ * or `password`.
+ */
 export function unverifiedResult(
   context: StepContext<TargetedDelivery>,
   noun: string,

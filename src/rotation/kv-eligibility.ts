@@ -16,8 +16,8 @@ import { findProtections } from '../secrets/protected-keys.ts';
 import { findKeyPair } from '../secrets/recipe-metadata.ts';
 
 /**
- * Whether a new value for this key also gets set in its database. Keys with the location `external` never count,
- * because only their issuer may change them.
+ * Whether a new value for this key also gets set in its database. Always false for a key that is declared as issued
+ * by a third party (location `external`), because only the issuer may change it.
  */
 export function isAppliedToDatabase(
   name: PropertyName,
@@ -88,9 +88,11 @@ function notRotatable(
 export interface Replaceable {
   /** The keys that can be replaced with a generated value, without any manual step. */
   readonly replaceable: readonly PropertyName[];
-  /** The keys whose database would keep the old value, regardless of their declared location. */
+  /** The keys whose database would keep the old value, even if a user declared that they are stored only in Vault. */
   readonly lockedOut: readonly PropertyName[];
-  /** The keys that are not rotated even if the request gives a location. */
+  /**
+   * The keys that are not rotated even if the request says that they are stored only in Vault, each with the reason.
+   */
   readonly protections: ReadonlyMap<PropertyName, Protection>;
 }
 
@@ -146,7 +148,10 @@ export function knownLocations(
   return new Map([...properties.map((name): [string, StoredLocation] => [name, fallback]), ...stored]);
 }
 
-/** Replacing one half of a key pair would break the other. Throws not-rotatable. */
+/**
+ * Throws not-rotatable if one of the keys is half of a key pair, because a new value would no longer match the other
+ * half.
+ */
 export function assertNotInKeyPair(
   target: string,
   properties: readonly PropertyName[],

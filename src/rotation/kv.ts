@@ -34,7 +34,7 @@ import {
   knownLocations,
 } from './kv-eligibility.ts';
 
-/** Holds the recipes for the new values, never the values themselves. */
+/** The journal state of a KV rotation. It holds the format of each new value (its recipe), never the value itself. */
 export const KvRotationState = z.strictObject({
   ...versionFields,
   properties: z.array(
@@ -43,7 +43,10 @@ export const KvRotationState = z.strictObject({
       recipe: z.strictObject({ kind: z.enum(valueKinds), length: z.int(), alphabet: z.enum(alphabets) }),
     }),
   ),
-  /** The location to store with the new version, for keys that don't have one yet. */
+  /**
+   * The user's statement of whether the values also exist outside Vault. It is saved with the new version, for keys
+   * that have no such setting yet.
+   */
   location: z.enum(rotationLocations).optional(),
 });
 
@@ -90,7 +93,7 @@ function metadataOfRotation(state: KvRotationState, custom: CustomMetadata): Met
   return { ...recipesPatch(custom, recipes), ...newLocationsPatch(custom, state) };
 }
 
-/** Stores the requester's answer for keys whose location wasn't known. */
+/** Returns the metadata patch that saves the requester's `--location` for the keys that have no location yet. */
 function newLocationsPatch(
   custom: Readonly<Record<string, string>>,
   { properties, location }: Pick<KvRotationState, 'properties' | 'location'>,
@@ -162,7 +165,10 @@ function recipeFor(
   });
 }
 
-/** After a leak, deletes the old versions if the verdict is a success. */
+/**
+ * Returns the item's result for the batch. After a leak, it first deletes the old versions, provided that the new one
+ * was verified everywhere.
+ */
 async function finishInBatch(
   context: StepContext<KvRotationState>,
   isLeak: boolean,

@@ -1,4 +1,6 @@
-/** Searches again for the holders of a leaked value, because the cluster may have changed during its rotation. */
+/**
+ * Searches again for objects that may have a leaked value, because the cluster may have changed during the rotation.
+ */
 
 import type { VaultPath } from '../core/names.ts';
 import { otherHolder } from '../delivery/inventory.ts';
@@ -12,8 +14,10 @@ import type { VaultWrite } from '../ports/secret-sync.ts';
 import type { Workload } from '../ports/workloads.ts';
 
 /**
- * An ordinary rotation trusts an app to reload a mounted file. After a leak that isn't enough, because the app may
- * have read the file only at startup. `write` is absent for a database password that Vault generates.
+ * Finds the workloads that may still have the leaked value: those that started using the Secret during the rotation,
+ * and those that mount it as a file and weren't restarted. An ordinary rotation trusts an app to reload a mounted
+ * file. After a leak that isn't enough, because the app may have read the file only at startup. `write` is absent for
+ * a database password that Vault generates.
  */
 export async function findUnrestartedWorkloads(
   context: PlanContext,
@@ -60,7 +64,10 @@ function mayHoldValue({ kind, replicas, isUnaffected }: Workload): boolean {
   return kind !== 'CronJob' && replicas > 0 && isUnaffected !== true;
 }
 
-/** Finds what has any key of the path, rotated or not, other than its ExternalSecrets and their workloads. */
+/**
+ * Finds the objects that have any key of the path, rotated or not, apart from the path's ExternalSecrets and their
+ * workloads.
+ */
 export async function findOtherHoldersOfPath(
   context: PlanContext,
   path: VaultPath,

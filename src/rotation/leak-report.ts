@@ -13,7 +13,7 @@ import {
 import { finalItems } from './batch-progress.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
-/** The longest text that every surface can show in one card without truncating it. */
+/** The longest text that every user interface, such as Slack, can show in one card without truncating it. */
 const maxReportLength = 8_000;
 
 /**

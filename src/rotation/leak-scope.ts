@@ -35,7 +35,10 @@ interface Source {
   readonly entry: ManualStep | OtherHolder;
 }
 
-/** Changes nothing. A list that can't be read is reported in `others`. */
+/**
+ * Finds the certificates, Secrets from Git and ExternalSecrets with other sources that the scopes select. Changes
+ * nothing. If the bot can't list one of these kinds, it reports that in `others`.
+ */
 export async function findUnmanagedValues(
   context: RequestContext,
   scopes: readonly FreezeScope[],
@@ -49,12 +52,18 @@ export async function findUnmanagedValues(
   };
 }
 
-/** A view in which one cluster has plain namespaces. `cluster` is undefined if the configuration lists none. */
+/**
+ * A request context for searching one cluster, whose namespaces have no cluster prefix here. `clusterName` is
+ * undefined if the configuration lists no clusters.
+ */
 interface ClusterContext extends RequestContext {
   readonly clusterName: ClusterName | undefined;
 }
 
-/** Leaves out the clusters that can't be seen, which the batch reports as a whole. */
+/**
+ * Returns a context for each cluster that the scopes cover. Clusters for which the bot has no current data are left
+ * out, because the batch already reports each of them as unchecked.
+ */
 function clustersToSearch(
   context: RequestContext,
   scopes: readonly FreezeScope[],
@@ -172,7 +181,8 @@ function listOtherStores(
   const { secretSync, clusterName } = context;
   const mounts = allMounts(context);
   const searched = scopes.flatMap((scope) => literalNamespace(scope) ?? namespaces);
-  // Each mount counts the others as other sources, so one that supplies all the values settles it.
+  // An ExternalSecret has other sources unless one configured mount supplies all its values. Every mount must be
+  // asked, because each regards the other mounts as other sources.
   const hasOtherSources = ({ namespace, name }: SecretOwner): boolean =>
     !mounts.some((view) => suppliesAllValues(view, { namespace: inCluster(clusterName, namespace), name }));
   const why =

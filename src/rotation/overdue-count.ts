@@ -8,12 +8,18 @@ import { reminderTimeoutMs } from './reminder.ts';
 
 type CountOptions = Pick<ReminderOptions, 'inventory' | 'cluster' | 'secretSync' | 'role' | 'clock' | 'log'>;
 
-/** The interval is short so that a new leader has a count soon after its election. */
+/**
+ * How often to check whether it is time to count again. It is short, so that a new leader has a count soon after its
+ * election.
+ */
 const countCheckMs = 10_000;
 
 const minCountPauseMs = 5 * 60_000;
 
-/** Keeps the load on Vault low: ten thousand paths are read once an hour. */
+/**
+ * The pause between two counts grows by this much per path, to keep the load on Vault low. With ten thousand paths,
+ * the pause is an hour.
+ */
 const countPauseMsPerPath = 360;
 
 /** Counts overdue rotations periodically while this bot pod is the leader. */

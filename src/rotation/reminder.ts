@@ -28,7 +28,10 @@ export interface ReminderOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly checkIntervalMs?: number;
-  /** Tells this mount's record from those of the others. Undefined for the main mount. */
+  /**
+   * Distinguishes this Vault mount's record of the last reminder from those of other mounts. Undefined for the main
+   * mount.
+   */
   readonly instance?: string | undefined;
 }
 
@@ -65,7 +68,8 @@ async function remindOncePerWeek(options: ReminderOptions, call: Call): Promise<
   const reminders = options.records.of({ ...lastReminder, instance: options.instance });
   const last = await reminders.get(call);
   if (last?.record === slot || last?.rejected?.problem === 'unreadable') return;
-  // An unsigned record counts as a new installation, too.
+  // Without a record, or with an unsigned one, treat this as a new installation: save the current week and post
+  // nothing.
   if (last?.record === undefined) await reminders.save(last, slot, call);
   else if (options.cluster.health().ready) await postWeeklyList(options, last, slot, call);
 }

@@ -40,7 +40,7 @@ export interface RotateArguments extends RecipeOptions {
 }
 
 interface RotateContext extends RotationContext, StagedContext {
-  /** Set if the target has its own value in each cluster. */
+  /** Set if the target has its own value in each cluster. Each stage is one of those secrets. */
   readonly stages?: readonly Stage[] | undefined;
   /** Builds the command that a button runs to rotate with these arguments. */
   formatCommand(args: RotateArguments): string;
@@ -88,7 +88,8 @@ function rotateStages(
     const inStage = {
       ...context,
       ...context.inView(view),
-      // The answer's button rotates every stage.
+      // Use the name that the user typed, so that the button rotates the secret in every cluster and not only in this
+      // one.
       formatCommand: (values: RotateArguments) => context.formatCommand({ ...values, target: args.target }),
     };
     const secret = await findSecretToChange(inStage, { target, permission: 'rotate', properties, path });
@@ -96,7 +97,10 @@ function rotateStages(
   });
 }
 
-/** Ignoring `--before` would rotate a value that the user meant to keep. */
+/**
+ * The error for `--before` with a single secret. Silently ignoring the flag would rotate a value that the user meant
+ * to keep.
+ */
 function beforeNeedsBatch(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
@@ -133,7 +137,8 @@ async function rotateOne(
   const recipeOptions = withoutUndefined(format);
   const find = (): Secret => context.secrets.identify(target, 'rotate', properties);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
-  // A certificate is not a kind of rotation: cert-manager issues it, without Vault or a delivery.
+  // Certificates are handled here instead of in kinds.ts, because cert-manager renews them without Vault or External
+  // Secrets.
   if ('certificate' in found) {
     const flags = withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate, path });
     const notApplicable = [...properties, ...Object.keys(flags)];

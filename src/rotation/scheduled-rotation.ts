@@ -31,7 +31,10 @@ export interface ScheduledRotationOptions
     'inventory' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log' | 'instance'
   > {
   readonly hours: DailyHours;
-  /** Set for all but the first mount of a Vault. Every mount sees its static roles, which must be rotated only once. */
+  /**
+   * Set for all but the first KV mount of a Vault server. The server's static roles appear under each of its mounts,
+   * but must be rotated only once.
+   */
   readonly skipsRoles?: boolean;
   /**
    * Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. After
@@ -77,7 +80,8 @@ export function runScheduledRotations(
     async work(call) {
       const tonight = night();
       if (tonight === undefined) return;
-      // All mounts are claimed first. Otherwise the next check would start the mounts that a failure has stopped.
+      // Claim the night for every mount before rotating anything. Otherwise, after a failure, the loop's next run
+      // would find the later mounts unclaimed and rotate them after all.
       const batches: (() => Promise<ScheduledOutcome>)[] = [];
       for (const mount of [options, ...later]) {
         const due = Map.groupBy(await claimDueRotations(mount, tonight, call), ({ autoBy }) => autoBy ?? '');
@@ -99,7 +103,8 @@ async function claimDueRotations(
   night: string,
   call: Call,
 ): Promise<readonly OverdueRotation[]> {
-  // Nobody is there to finish a rotation in a cluster that is unavailable.
+  // Rotate nothing while a cluster is unavailable. The new value wouldn't be delivered there, and nobody is watching
+  // who could finish the rotation later.
   if (!isFullyVisible(cluster)) return [];
   const nights = records.of({ ...lastScheduledRun, instance });
   const last = await nights.get(call);

@@ -39,7 +39,7 @@ export function stagedCard(state: StagedState, status: OperationStatus): Card {
   return { state: cardStateOf(verdictOf(inventory)), title, lines: results.map(resultLine), steps, details };
 }
 
-/** A stage that has started, with the card that it would have on its own. */
+/** The work in one cluster (a stage) that has started, with the card that it would have as an operation of its own. */
 interface StageResult {
   readonly stage: StoredStage;
   readonly card: Card;
@@ -53,7 +53,10 @@ function resultLine({ stage, card }: StageResult): Text {
   return withCluster(stage, card.title);
 }
 
-/** The last problem leads, because that is the one that stopped the work. */
+/**
+ * Builds the final card if some cluster had a problem or wasn't started. The title and first lines come from the last
+ * cluster with a problem, because that problem stopped the work.
+ */
 function concludeIncomplete(
   state: StagedState,
   results: readonly StageResult[],
@@ -76,7 +79,10 @@ function concludeIncomplete(
   };
 }
 
-/** Only the stage in progress is still working, or was stopped by the error. */
+/**
+ * Returns the status for one cluster's card. Only the current cluster gets the operation's phase and error. The
+ * others are treated as ended without an error.
+ */
 function statusOfStage({ current }: StagedState, index: number, status: OperationStatus): OperationStatus {
   return index === current ? status : { ...status, phase: 'ended', fault: undefined };
 }
@@ -92,7 +98,8 @@ function stepsOfStage(
 ): readonly Step[] {
   if (card !== undefined) {
     const cluster = `${clusterOf(stage.target)}:`;
-    // The steps for ExternalSecrets and workloads already name the cluster. Those for Vault don't.
+    // Prefix each step with its cluster, unless it already names the cluster. The steps for ExternalSecrets and
+    // workloads do, and those for Vault don't.
     return (card.steps ?? []).map((step) =>
       JSON.stringify(step.text).includes(cluster) ? step : { ...step, text: withCluster(stage, step.text) },
     );
@@ -135,7 +142,10 @@ function waitingLines(
   ];
 }
 
-/** Repeats the user's arguments for one stage. Confirmations, such as `--regenerate`, are asked for again. */
+/**
+ * Builds the button that runs the user's command again for one cluster. It omits confirmation flags, such as
+ * `--regenerate`, so that the user is asked again.
+ */
 function continueAction({ request }: StagedState, { target }: StoredStage): Action {
   const { action, properties, recipeOptions, path, overlap, mode } = request;
   const flags = Object.entries({ ...recipeOptions, path }).flatMap(([name, value]) =>
@@ -163,7 +173,10 @@ function inventoryOf({ stages }: StagedState): Inventory {
   );
 }
 
-/** Joins the lists of all stages. A stage that hasn't started appears as a pending ExternalSecret. */
+/**
+ * Builds the JSON result by joining those of all clusters. A cluster that wasn't started appears as a pending
+ * ExternalSecret.
+ */
 export function stagedFacts({ target, stages }: StagedState): ResultFacts {
   const all = stages.map(({ target: name, work }): ResultFacts => {
     if (work === undefined) return { externalSecrets: [{ name, state: 'pending' }] };

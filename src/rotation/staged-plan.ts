@@ -1,4 +1,6 @@
-/** Plans one stage of a rotation or sync that goes through several clusters, each with its own value. */
+/**
+ * Plans the work in one cluster (a stage), for a rotation or sync of a secret that has its own value in each cluster.
+ */
 
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
@@ -11,7 +13,10 @@ import { sync } from '../secrets/sync.ts';
 import { kindFor, kindNamed, rotationLocks } from './kinds.ts';
 import type { StagedRequest, StageWork } from './staged-state.ts';
 
-/** `context` is in the stage's view. Throws if the stage is refused. Changes nothing. */
+/**
+ * Returns the operation to run in this cluster, with its initial state. `context` must be for the stage's Vault
+ * mount. Throws if the rotation or sync is refused. Changes nothing.
+ */
 export async function planStage(
   context: PlanContext,
   target: string,
@@ -22,7 +27,8 @@ export async function planStage(
     return { kind: sync.kind, state: await planSync(context, context.secrets.find(target, 'sync'), options) };
   const { properties } = options;
   const secret = await findSecretToChange(context, { target, permission: 'rotate', properties, path });
-  // A key's first value may need an approval, which a later stage can't check.
+  // Refuse to generate a key that has no value yet. A first value may need an approval, which the bot can't check
+  // when it plans a later cluster in the middle of the operation.
   const assertApproved = async (_path: unknown, names: readonly string[]): Promise<void> => {
     throw new ChatelaineError({
       code: 'no-such-property',

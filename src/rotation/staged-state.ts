@@ -10,7 +10,10 @@ import { sync } from '../secrets/sync.ts';
 import { BatchState } from './batch-state.ts';
 import { rotationOperations } from './kinds.ts';
 
-/** The user's arguments. Each stage is planned from them when its turn comes. */
+/**
+ * The user's arguments. They are saved because each cluster's work (a stage) is planned from them when its turn
+ * comes.
+ */
 export const StagedRequest = z.strictObject({
   action: z.enum(['rotate', 'sync']),
   mode: z.enum(['needed', 'all', 'none']),
@@ -47,7 +50,7 @@ export const StagedState = z.strictObject({
   target: z.string(),
   request: StagedRequest,
   settings: BatchState.shape.settings,
-  /** In rollout order. `work` is absent until the stage's turn has come. */
+  /** One entry per cluster, in rollout order. `work` is absent until that cluster's turn has come. */
   stages: z.array(z.strictObject({ view: ViewName, target: z.string(), work: StageWork.optional() })).min(1),
   /** The index of the stage in progress. All earlier stages have finished. */
   current: z.int().min(0),

@@ -1,6 +1,7 @@
 /**
- * The operation that rotates or syncs a secret with its own value in each cluster. It finishes one cluster before it
- * starts the next, and stops at the first failure. A path that clusters share is staged by delivery/stages.ts instead.
+ * The operation that rotates or syncs a secret with its own value in each cluster. It finishes one cluster (a stage)
+ * before it starts the next, and stops at the first failure. If the clusters share one Vault path instead,
+ * delivery/stages.ts takes that value to one cluster at a time.
  */
 
 import { blocksLaterStages } from '../delivery/stages.ts';
@@ -18,7 +19,7 @@ export const staged = defineOperation({
   state: StagedState,
   card: stagedCard,
   facts: stagedFacts,
-  // A stage that isn't planned yet is checked by its planning.
+  // Checks the permissions for the current cluster. If its work isn't planned yet, planning will check them.
   check(context) {
     const work = currentWork(context.state);
     if (work !== undefined) operationOf(work).check(stageContext(context, work));
@@ -66,7 +67,10 @@ function withWork({ stages, current }: StagedState, work: StageWork): Partial<St
   return { stages: stages.map((stage, index) => (index === current ? { ...stage, work } : stage)) };
 }
 
-/** Each stage gets its own ID, because sync annotations and version records require one. */
+/**
+ * Builds the context for the steps of the current cluster's operation. Each cluster gets its own operation ID,
+ * because sync annotations and version records identify an operation by that ID.
+ */
 function stageContext(
   context: StepContext<StagedState>,
   work: StageWork,

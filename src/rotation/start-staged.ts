@@ -15,10 +15,16 @@ export interface StagedContext extends RequestContext {
   inView(view: ViewName): RequestContext;
 }
 
-/** Turns a stage's refusal into a question for the user. Returns undefined to let the error through. */
+/**
+ * Turns the error that refused one cluster's plan into a question for the user. If it returns undefined, the error is
+ * thrown.
+ */
 type Ask = (error: ChatelaineError, stage: Stage) => Promise<Answer | undefined>;
 
-/** `context` is in the first stage's view. Throws before anything has changed if a stage is refused. */
+/**
+ * Plans the operation and runs it, one cluster (stage) at a time. `context` must be for the first stage's Vault
+ * mount. If a plan is refused, this throws before anything has changed.
+ */
 export async function startStaged(
   context: StagedContext,
   stages: readonly Stage[],
@@ -26,7 +32,8 @@ export async function startStaged(
   ask?: Ask,
 ): Promise<Answer> {
   const plans: StageWork[] = [];
-  // A rotation that can't finish shouldn't start. A sync is safe to repeat, so it goes as far as it can.
+  // A rotation is planned for every cluster up front, so that it doesn't start if it can't finish. A sync is safe to
+  // repeat, so only its first cluster is planned, and it goes as far as it can.
   for (const stage of request.action === 'rotate' ? stages : stages.slice(0, 1)) {
     try {
       plans.push(await planStage(context.inView(stage.view), stage.target, request));
@@ -55,8 +62,9 @@ export async function startStaged(
 }
 
 /**
- * Leaves out a stage that would change the same path or role as an earlier one, which delivers to both. That happens if
- * the clusters' ExternalSecrets share some of their paths.
+ * Leaves out a cluster whose rotation would change the same paths or roles as an earlier cluster's, because the
+ * earlier rotation delivers the new value to both. That happens if the clusters' ExternalSecrets share some of their
+ * paths.
  */
 function withoutRepeats(
   context: StagedContext,
@@ -74,7 +82,10 @@ function withoutRepeats(
   return stages.filter((_, index) => keys[index] === '' || keys.indexOf(keys[index] ?? '') === index);
 }
 
-/** Vault's errors name a path, which may be the same in every stage. */
+/**
+ * Adds the secret's name, with its cluster, to an error. Vault's errors name only a path, which may be the same in
+ * every cluster.
+ */
 function inStage(error: ChatelaineError, { target }: Stage): ChatelaineError {
   if (error.wrong.includes(target)) return error;
   return amendError(error, { wrong: `for ${target}, ${error.wrong}` });

@@ -34,7 +34,10 @@ export const StaticRoleState = z.strictObject({
   /** The username in the database. */
   user: z.string(),
   reason: z.string().optional(),
-  /** For the idle role of a dual login: the KV path whose custom_metadata records the active login. */
+  /**
+   * Set if this is the idle one of two alternating database users (a dual login). It is the KV path whose
+   * custom_metadata records which of them is active.
+   */
   path: VaultPath.optional(),
   /** The value recorded at `path` while the other login is active. */
   inUse: z.string().optional(),
@@ -98,7 +101,7 @@ export const staticRoleRotation = defineRotation({
   applies: isStaticRoleRequested,
   plan: planStaticRoleRotation,
   locks: ({ role }) => [credentialsPath(role)],
-  // The database refuses the old password, so a leak leaves nothing to delete.
+  // Unlike with KV, there are no old versions to delete after a leak: the database already refuses the old password.
   finishInBatch: async (context) =>
     unverifiedResult(context, 'password') ?? {
       state: 'rotated',

@@ -21,12 +21,12 @@ export interface RetentionFacts {
   readonly rotated: readonly string[];
   /** The keys in each version. A version is missing if its keys couldn't be listed. */
   readonly keys: ReadonlyMap<number, readonly KeyPath[]>;
-  /** False if the lists of readers may be out of date. */
+  /** False if the lists of ExternalSecrets may be out of date, because the bot has no current data for a cluster. */
   readonly isClusterVisible: boolean;
   readonly readers: readonly SyncedSecret[];
-  /** The readers that were verified to have the written version. */
+  /** The ExternalSecrets that were verified to have the written version. */
   readonly verified: readonly ObjectName[];
-  /** The workloads of all readers, including those that use only keys that weren't rotated. */
+  /** The workloads of all the path's ExternalSecrets, including those that use only keys that weren't rotated. */
   readonly consumers: readonly Consumer[];
   /** The workloads that were restarted with the written version, such as `Deployment media/jellyfin`. */
   readonly restarted: readonly string[];
@@ -104,8 +104,9 @@ function inventoryOfVersion(facts: RetentionFacts, version: number): readonly Ve
 }
 
 /**
- * A workload that the rotation didn't restart may still run with a value that only this version has. That can't
- * apply to the version just before the rotation, which differs only in the rotated keys.
+ * Returns a reason to keep an old version if this workload wasn't restarted and may still run with a value that only
+ * that version has. The version just before the rotation is never kept for this reason: apart from the rotated keys,
+ * it has the same values as the new version.
  */
 function reasonOfWorkload(
   { restarted, written, metadata }: RetentionFacts,
@@ -177,7 +178,7 @@ function overlaps(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
-/** Whether the reader's Secret may still contain values that exist only in this version. */
+/** Whether the ExternalSecret's Secret may still contain values that exist only in this version. */
 function mayHoldVersion(
   { verified, rotated, written, metadata }: RetentionFacts,
   secret: SyncedSecret,
@@ -193,7 +194,10 @@ function mayHoldVersion(
   return next === undefined || !hasSyncedSince(secret, next);
 }
 
-/** `refreshTime` is the last successful sync, in whole seconds. */
+/**
+ * Whether the ExternalSecret has synced since this version was written. `refreshTime` is its last successful sync, in
+ * whole seconds.
+ */
 function hasSyncedSince(
   { refreshTime, updateBlocker }: SyncedSecret,
   { createdTime }: SecretVersion,

@@ -35,7 +35,8 @@ export interface ActiveLogin {
 }
 
 /**
- * Returns undefined if the secret has no dual login, or if the metadata names neither login. Vault errors propagate.
+ * Reads from Vault's metadata which login is active. Returns undefined if the secret has no dual login, or if the
+ * metadata names neither login. Vault errors propagate.
  */
 export async function readActiveLogin(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
@@ -55,8 +56,8 @@ export async function readActiveLogin(
   const found = [one, other].find((each) => each.key === key);
   if (found === undefined) return undefined;
   const idle = found === one ? other : one;
-  // Vault metadata names the role whose password change is unconfirmed, if any. Any name other than the active role's
-  // counts, because an unrecognised name may still refer to the idle login.
+  // Vault metadata names the role whose password change is unconfirmed, if any. Distrust the idle password if that is
+  // any name other than the active role's, because an unrecognised name may still refer to the idle login.
   const isIdlePasswordUncertain = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
   return { path, active: found, idle, record: readLoginRecord(custom), isIdlePasswordUncertain };
 }

@@ -24,7 +24,10 @@ interface PathRequest {
   readonly target: string;
   readonly permission: Permission;
   readonly properties: readonly PropertyName[];
-  /** The user's choice. It settles an open question, but can't select a value that the ExternalSecret overrides. */
+  /**
+   * The path from `--path`. It selects among the paths that may supply the keys. It is refused if the ExternalSecret
+   * takes those keys from another path instead.
+   */
   readonly path?: VaultPath | undefined;
 }
 
@@ -47,7 +50,10 @@ export async function findSecretToChange(context: PathContext, request: PathRequ
   return secrets.find(target, permission, properties, path);
 }
 
-/** Returns undefined if the names aren't keys, but may be the secret's database roles. */
+/**
+ * Returns the path that supplies the requested keys. Returns undefined if no path has one of the names and the secret
+ * has database roles, because the name may then be a role.
+ */
 async function locate(
   context: PathContext,
   secret: Secret,
@@ -95,7 +101,8 @@ function undecided(
   { properties, missing, choices, keys }: OpenChoice,
   mount: string,
 ): ChatelaineError {
-  // A key that the template uses may be waiting for its first value.
+  // Don't reject a missing key that the ExternalSecret's template uses, because it may be waiting for its first
+  // value.
   const unknown = missing.filter((name) => secret.target.template?.takes.includes(name) !== true);
   if (unknown.length > 0) return noSuchKey(secret, unknown);
   const unreadable = listPaths(

@@ -31,7 +31,10 @@ export function restoreCommand({ mount, path }: Pick<SetState, 'mount' | 'path'>
   return `bao kv rollback -mount=${mount} -version=${version} ${path}`;
 }
 
-/** A single value is passed on standard input. With several values, each gets its own pipe. */
+/**
+ * Wraps a `bao kv` command so that it prompts for the values. A single value is passed on standard input. With
+ * several values, each gets its own pipe.
+ */
 function withPrompts(command: string, properties: readonly PropertyName[]): string {
   const [only, ...more] = properties;
   if (more.length === 0) return `(IFS= read -rs V && printf %s "$V" | bao kv ${command} ${only}=-)`;

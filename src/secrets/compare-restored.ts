@@ -12,8 +12,9 @@ const kind = 'Version';
 const listTimeoutMs = 20_000;
 
 /**
- * Returns an entry that prevents success, unless both versions have the same keys. The bot can't read values, so the
- * keys are all that it can compare.
+ * Compares the version that a person wrote with the one that they were asked to restore. Returns undefined if both
+ * have the same keys, and otherwise an entry that keeps the undo from being reported as a success. The bot can't read
+ * values, so the keys are all that it can compare.
  */
 export async function compareRestored(
   context: StepContext<SetByHandState>,

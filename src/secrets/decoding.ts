@@ -42,13 +42,16 @@ export function decodingsOf(
   );
 }
 
-/** Whether the read yields the key's value on its own. An extract yields only the direct children of what it selects. */
+/**
+ * Whether this entry of an ExternalSecret fetches the key as a value of its own, instead of inside a JSON object.
+ * `dataFrom.extract` does so only for the direct children of the object that it selects.
+ */
 function readsKey({ how, property, selector }: SecretRead, key: PropertyName, isNested: boolean): boolean {
   // A backslash escapes a dot that belongs to a key's name, and `|` descends like a dot.
   const selected = selector?.replaceAll('\\', '').replaceAll('|', '.');
   if (how !== 'extract') return how === 'data' && (property ?? selected) === key;
   if (selected === undefined) return !isNested;
-  // Any other expression may select the key.
+  // The selector is a more complex expression than a key name, so assume that it selects the key.
   if (!PropertyName.safeParse(selected).success) return true;
   return key.startsWith(`${selected}.`) && !key.slice(selected.length + 1).includes('.');
 }
@@ -91,7 +94,10 @@ export function recipeThatArrives(
 
 const stopDecoding = 'set `decodingStrategy: None` in Git';
 
-/** A WireGuard key is base64, and so is the 32-character password of an htpasswd pair. */
+/**
+ * The kinds that `decodingStrategy: Auto` would decode. A WireGuard key is base64, and the 32-character password of
+ * an htpasswd pair is valid base64 too.
+ */
 const pairsThatLookEncoded: readonly KeyPairKind[] = ['wireguard', 'htpasswd'];
 
 /** Throws not-rotatable if an ExternalSecret would decode either half of a key pair. */
@@ -121,7 +127,9 @@ export function assertValueArrives(
     None: true,
     Base64: standard !== undefined,
     Base64URL: urlSafe !== undefined,
-    // A token that merely looks like base64 decodes to noise. Text that decodes to text was encoded on purpose.
+    // Refuse a value that `Auto` would decode to binary data, because it is probably a token that merely looks like
+    // base64. Accept it if it decodes to text, or if another ExternalSecret expects base64: it was then encoded on
+    // purpose.
     Auto: automatic !== 'bytes' || isEncoded,
     unknown: false,
   };

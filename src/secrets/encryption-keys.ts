@@ -10,12 +10,14 @@ interface Rule {
 }
 
 const rules: readonly Rule[] = [
-  // n8n, Authelia, Homarr, Rails Active Record and many others. Cookies and sessions are not stored data.
+  // Encryption keys of n8n, Authelia, Homarr, Rails Active Record and many others. Keys for cookies and sessions are
+  // excluded, because they protect no stored data.
   {
     name: /(?:^|_)(?<!(?:COOKIE|SESSION)_)ENC(?:RYPT(?:ION)?)?_?(?:[A-Z]+_)?(?:KEY|SECRET|PASS(?:WORD|PHRASE))S?$/,
   },
   { name: /(?:^|_)FERNET_KEY$/ },
-  // Laravel. With a prefix, it is usually a vendor's API key.
+  // Laravel's encryption key. A name like `FOO_APP_KEY` is usually a vendor's API key instead, so it matches only for
+  // the listed images.
   { name: /^APP_KEY$/ },
   { name: /_APP_KEY$/, image: /bookstack|firefly|invoiceninja|monica|pixelfed|snipe-it|speedtest-tracker/ },
   // Rails and GitLab.
@@ -23,7 +25,7 @@ const rules: readonly Rule[] = [
   // Backup repositories.
   { name: /(?:^|_)(?:RESTIC|BORG|KOPIA)_(?:REPO(?:SITORY)?_)?PASS(?:WORD|PHRASE)$/ },
   { name: /^(?:REPO(?:SITORY)?_)?PASS(?:WORD|PHRASE)$/, image: /restic|borg|kopia/ },
-  // Stored hashes depend on these. WordPress salts only sign cookies.
+  // Salts and peppers, on which stored hashes depend. WordPress salts are excluded, because they only sign cookies.
   { name: /(?:^|_)(?<!(?:AUTH|LOGGED_IN|NONCE|COOKIE|SESSION)_)(?:SALT|PEPPER)S?(?:_KEY)?$/ },
   { name: /(?:^|_)STORAGE_KEY$/, image: /authelia/ },
   { name: /^KEY$/, image: /n8n/ },

@@ -23,7 +23,10 @@ export type Alphabet = (typeof alphabets)[number];
  */
 export const alphabets = ['alphanumeric', 'url-safe', 'symbols'] as const;
 
-/** Every value that fits the recipe is equally likely. Throws if the random source returns unusable bytes. */
+/**
+ * Generates a value. Every value that fits the recipe is equally likely. Throws if the random source returns unusable
+ * bytes.
+ */
 export function generate(recipe: Recipe, random: Random): SecretValue {
   if (recipe.kind === 'uuid') return new SecretValue(generateUuid(random));
   if (recipe.kind === 'base64' || recipe.kind === 'base64url')
@@ -46,7 +49,10 @@ export function drawBytes(random: Random, size: number): Buffer {
   return bytes;
 }
 
-/** Encodes whole bytes: strict decoders reject a last character with stray bits. base64 ends in one `=`. */
+/**
+ * Generates random bytes and encodes them, instead of drawing random characters, because strict decoders reject a
+ * last character with stray bits. A base64 value ends in one `=`.
+ */
 function encodeRandomBytes(recipe: Recipe, random: Random): string {
   return drawBytes(random, encodedByteCount(recipe)).toString(
     recipe.kind === 'base64' ? 'base64' : 'base64url',
@@ -134,7 +140,7 @@ function unusableOption(
   return undefined;
 }
 
-/** Threat: values with less entropy can be guessed offline. */
+/** The minimum entropy of a generated value. Threat: values with less can be guessed offline. */
 const minBits = 64;
 
 /** Returns the reason why a recipe is unusable: decoders would reject its values, or they could be guessed. */
@@ -162,7 +168,10 @@ export function describeRecipe(recipe: Recipe): string {
   return `${recipe.kind}, ${recipe.length} characters${alphabet} (${entropyBits(recipe)} bits)`;
 }
 
-/** In characters. Limits the recipes in custom_metadata, which people can edit. */
+/**
+ * The maximum length of a generated value, in characters. It is applied to recipes that are read from
+ * custom_metadata, because people can edit those.
+ */
 export const maxValueLength = 4096;
 
 export const recipeKey = 'chatelaine-recipes';

@@ -31,7 +31,10 @@ export interface KeyPair {
   readonly secretParts: ReadonlyMap<PropertyName, SecretValue>;
 }
 
-/** These are separate from `valueKinds` because replacing one half would break the other. */
+/**
+ * The kinds of key pair. They aren't among `valueKinds`, which `/secret rotate` can generate, because replacing one
+ * half of a pair would break the other.
+ */
 export const keyPairKinds = [
   'ssh',
   'age',
@@ -72,7 +75,7 @@ interface Halves {
   readonly other: string;
   /** Whether the other half may be shown. */
   readonly isPublic: boolean;
-  /** For `KeyPair.secretParts`, if it isn't the whole text. */
+  /** The part of each half that leak checks search for (`KeyPair.secretParts`), if it isn't the whole text. */
   readonly secretPart?: { readonly secret?: string; readonly other?: string };
 }
 
@@ -182,7 +185,7 @@ function generateAge(_: KeyPairRecipe, random: Random): Halves {
 /** The output of `wg genkey` and `wg pubkey`, without the newline. */
 function generateWireguard(_: KeyPairRecipe, random: Random): Halves {
   const scalar = drawBytes(random, 32);
-  // Clamped (RFC 7748), as wg does: some programs compare keys as text.
+  // Clamp the key (RFC 7748) as `wg genkey` does, because some programs compare keys as text.
   scalar.writeUInt8(scalar.readUInt8(0) & 248, 0);
   scalar.writeUInt8((scalar.readUInt8(31) & 127) | 64, 31);
   const other = derivePublicKey('x25519', scalar).toString('base64');

@@ -19,14 +19,16 @@ export function sourcesOf(reader: SyncedSecret, name: PropertyName, keys: KeysBy
 
 function mayHave(read: SecretRead, name: PropertyName, keys: KeysByPath): boolean {
   const tree = keys.get(read.path);
-  // The current keys say nothing about a pinned version, or about the contents of a selected value.
+  // Assume that the entry has the key if the path's current keys can't tell: they couldn't be listed, the entry pins
+  // a version, or it selects from inside a value.
   if (tree === undefined || read.version !== undefined || read.selector !== undefined) return true;
   return read.property !== undefined || hasKey(tree, name) || isNestedKey(tree, name);
 }
 
 /** Whether all these reads deliver the key under its own name, so that only one of their values is used. */
 function collide(reader: SyncedSecret, reads: readonly SecretRead[], name: PropertyName): boolean {
-  // Neither field is set if the ExternalSecret has a `rewrite`.
+  // Whether keys keep their names from Vault. If the ExternalSecret has a `rewrite`, neither `isPlain` nor `template`
+  // is set.
   const keepsNames = reader.isPlain === true || reader.template !== undefined;
   const isReplaced = reader.reads.some(({ secretKey, property }) => secretKey === name && property !== name);
   if (!keepsNames || isReplaced || name.includes('.')) return false;

@@ -9,7 +9,10 @@ export function leakedVersionsPatch(newest: number): Record<string, string> {
   return { [leakedKey]: `v${newest}` };
 }
 
-/** If the entry can't be parsed, every version may have leaked. */
+/**
+ * Whether this version already existed when a leak was reported. If the metadata entry can't be parsed, every version
+ * may have leaked.
+ */
 export function mayHaveLeaked(custom: CustomMetadata, version: number): boolean {
   const entry = custom[leakedKey];
   if (entry === undefined) return false;

@@ -2,7 +2,10 @@
 import { type Card, capitalise } from '../core/card.ts';
 import { type Location, locations, locationWords } from './locations.ts';
 
-/** `rotate` is the command that the user typed, with its keys and flags. */
+/**
+ * Asks where else the `unknown` keys are stored. `rotate` is the command that the user typed, with its keys and
+ * flags.
+ */
 export function locationQuestion(target: string, unknown: readonly string[], rotate: string): Card {
   return {
     state: 'info',
@@ -29,7 +32,7 @@ export interface EncryptionKeyQuestion {
   readonly names: readonly string[];
   /** Whether the keys are marked as encryption keys, rather than suspected. */
   readonly isMarked: boolean;
-  /** The command that confirms they are not. */
+  /** The command that confirms that they are not encryption keys. */
   readonly confirmCommand: string;
 }
 

@@ -87,8 +87,8 @@ export function readLocations(
     names.flatMap((name): [string, StoredLocation][] => {
       const own = entries.filter((entry) => entry.name === name);
       const inherited = entries.filter((entry) => mayCover(entry, name));
-      // If an object is marked as an encryption key, the mark overrides a nested key's own location, unless that key
-      // is confirmed as rotatable.
+      // If an object is declared as an encryption key, so is every key inside it, even one with its own location. The
+      // exception is a nested key that someone has confirmed as safe to rotate.
       const marks = inherited.filter(({ location }) => location === 'encryption-key');
       const isExempt = marks.length > 0 && isConfirmedRotatable(custom, name);
       const relevant = own.length === 0 ? inherited : [...own, ...(isExempt ? [] : marks)];
@@ -104,7 +104,10 @@ interface LocationEntry {
   readonly location: StoredLocation;
 }
 
-/** A damaged entry may be about any key, and an object's restrictions apply to the keys inside it. */
+/**
+ * Whether an entry that doesn't name this key still applies to it. A damaged entry does, because it may be about any
+ * key. So does the entry of an object that contains the key, unless it is `vault-only`.
+ */
 function mayCover({ name, location }: LocationEntry, key: string): boolean {
   return name === undefined || (location !== 'vault-only' && key.startsWith(`${name}.`));
 }

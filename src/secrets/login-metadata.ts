@@ -2,7 +2,7 @@
 
 import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 
-/** Records which side of a dual login the apps use, and since when. */
+/** Records which of the two database users of a dual login the apps use, and since when. */
 export interface LoginRecord {
   /**
    * The value of the `active` metadata key when this record was written. If `active` differs now, someone else has

@@ -11,7 +11,10 @@ export type MetadataPatch = Record<string, string | null>;
  */
 const maxBytes = 512;
 
-/** Every item of a list, including malformed ones: people edit custom_metadata too. */
+/**
+ * Returns every item of a list. Malformed items are included, which can exist because people edit custom_metadata
+ * too.
+ */
 export function readList(custom: CustomMetadata, key: string): readonly string[] {
   return partsOf(custom, key)
     .flatMap((part) => (custom[partKey(key, part)] ?? '').split(','))
@@ -19,7 +22,10 @@ export function readList(custom: CustomMetadata, key: string): readonly string[]
     .filter((item) => item !== '');
 }
 
-/** The numbers of the parts that exist. A missing part doesn't end the list. */
+/**
+ * Returns the numbers of the metadata keys that hold the list: 1 for `<key>`, 2 for `<key>-2`, and so on. There may
+ * be gaps.
+ */
 function partsOf(custom: CustomMetadata, key: string): readonly number[] {
   return Object.keys(custom)
     .flatMap((each) => {

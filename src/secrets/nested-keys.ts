@@ -121,8 +121,9 @@ export interface SecretStructure {
 }
 
 /**
- * The keys that a plain string must not replace. Vault only reveals which keys are objects. Arrays and JSON strings look
- * like any other value, so they are recognised by an ExternalSecret that selects a part of them.
+ * Finds the keys that hold an object, an array or a JSON string, which a plain string must not replace. Vault only
+ * reveals which keys are objects. Arrays and JSON strings look like any other value, so the bot recognises them by an
+ * ExternalSecret that selects a part of them.
  */
 export function findStructuredKeys(
   structure: SecretStructure,
@@ -172,14 +173,15 @@ function selectsPartOf(tree: KeyTree, { how, property, selector }: SecretRead, n
   const selected = selector?.replaceAll('\\', '') ?? property;
   if (selected === undefined) return false;
   if (selected === name) return how === 'extract';
-  // `identity.pub` is usually a key of its own, next to `identity`.
+  // A dotted name isn't always a part of another key: `identity.pub` is usually a key of its own, next to `identity`.
   const isOwnKey = tree.has(selected) || !hasKey(tree, name);
   return !isOwnKey && (selected.startsWith(`${name}.`) || selected.startsWith(`${name}|`));
 }
 
 /**
- * Refuses a nested key that has no stored location. Objects often mix settings with secrets (`smtp.host`), so a
- * location given for many keys at once doesn't cover nested keys.
+ * The refusal for a nested key for which nobody has declared whether its value also exists outside Vault (its
+ * location). Objects often mix settings with secrets (`smtp.host`), so a `--location` that is given for many keys at
+ * once doesn't apply to nested keys.
  */
 export function unansweredNestedKey(target: string, name: PropertyName): Protection {
   return {

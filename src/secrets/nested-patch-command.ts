@@ -14,7 +14,7 @@ export function nestedPatchCommand(patchArguments: string, keys: readonly KeyCho
   return `(${prompts.join(' && ')} && ${jq} | bao kv patch -method=patch ${patchArguments} -)`;
 }
 
-/** Key names contain no quotes or backslashes. */
+/** Formats the patch as a jq object. Key names need no escaping, because they can't contain quotes or backslashes. */
 function toJqObject(tree: Tree<string>): string {
   const fields = [...tree].map(
     ([key, child]) => `"${key}": ${typeof child === 'string' ? child : toJqObject(child)}`,

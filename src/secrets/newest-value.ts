@@ -23,8 +23,8 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   /** Whether the value was already in the Kubernetes Secrets at `writtenAt`. */
   readonly isInSecret?: true;
   /**
-   * Whether one of the bot's operations wrote the value, so that only that operation's restart delivers it to the
-   * pods.
+   * Whether one of the bot's operations wrote the value. If so, a workload that the bot must restart is assumed to
+   * lack the value unless it has that operation's restart annotation.
    */
   readonly isWrittenByBot: boolean;
   /** The restart annotation of a workload that was restarted for this value. */
@@ -35,7 +35,7 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isProven: boolean;
   /** Set if the value was verified in only some clusters. Tells whether a namespace is in one of them. */
   readonly isProvenIn?: ((namespace: string) => boolean) | undefined;
-  /** Absent if any key may have changed. */
+  /** Set if only some keys are known to have changed. Absent if any key may have changed. */
   readonly partial?: PartialChange | undefined;
 }
 
@@ -135,7 +135,8 @@ function hasVersion(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'un
   const { workload } = consumer;
   const { isWrittenByBot, mark } = newest;
   if (wasVerified(consumer.reader, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
-  // Only a restart that was made for this value is known to have happened after the Secret changed.
+  // The bot's restart annotation shows that the workload was restarted for this value, and so after the Secret
+  // changed. Any other restart may have come too early.
   if (mark !== undefined && baseRestartMark(workload) === mark) return 'yes';
   if (isWrittenByBot && isRestartedByHand(consumer)) return 'unknown';
   const needsBotRestart = workload.restartedBy.who !== 'reloader' && !isReconciled(workload.kind);
@@ -191,9 +192,10 @@ function hasVersionByStartTime(
 }
 
 /**
- * How long a value may have taken to reach the Secret. There is no limit if the ExternalSecret only became Ready after
- * the pods started, because it may have been failing ever since the write. If it has no regular refreshes, only its
- * last sync sets a limit.
+ * Returns the longest time that the value may have taken to get from Vault to the Secret, which is normally the
+ * refresh interval. If the ExternalSecret only became Ready after the pods started, it is infinite, because the
+ * ExternalSecret may have been failing ever since the write. Without regular refreshes, it is the time from the write
+ * to the last sync.
  */
 function longestSyncDelayMs(reader: SyncedSecret, writtenAt: string, startedAt = ''): number {
   const { ready } = reader;

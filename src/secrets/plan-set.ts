@@ -93,13 +93,19 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   };
 }
 
-/** A name without a cluster also stands for the same secret in other clusters, if they read the same path. */
+/**
+ * Whether a merged proposal's keys belong to this secret. If the user's name has no cluster, a proposal for that name
+ * in any cluster matches, provided that the secret reads the proposal's path.
+ */
 function isApprovedFor({ name, target, paths }: Secret, approved: ApprovedProperties): boolean {
   if (approved.target === formatObjectName(target)) return true;
   return withoutCluster(approved.target) === name && paths.includes(approved.path);
 }
 
-/** Throws not-rotatable for an encryption key, and for a key whose location can't be read, since it may be one. */
+/**
+ * Throws not-rotatable for an encryption key, unless the user passed `--replace-encryption-key`. Also throws for a
+ * key whose stored location can't be parsed, since it may be an encryption key.
+ */
 function assertReplaceable(
   custom: SecretMetadata['custom'],
   names: readonly PropertyName[],
@@ -129,7 +135,10 @@ function encryptionWarnings(
   });
 }
 
-/** Threat: someone who can edit the ExternalSecret points it at another path while a person is typing the value. */
+/**
+ * The error for a path that differs from the one that the person was shown. Threat: someone who can edit the
+ * ExternalSecret points it at another path while a person is typing the value.
+ */
 function pathChanged(target: string, shown: VaultPath, path: VaultPath): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
@@ -156,7 +165,7 @@ async function resolvePath(
     permissions.require(actor, 'set', { namespace: secret.target.namespace, path: match.path });
     return { secret, path: match.path };
   }
-  // A restore replaces a whole path, wherever else its keys are.
+  // A restore replaces a whole path, so don't use its keys to choose the path. Other paths may have the same keys.
   const keys = isRestore ? [] : properties;
   const { paths } = secrets.identify(target, 'set', keys);
   const path = chosenPath ?? paths.find((each) => each === shown);

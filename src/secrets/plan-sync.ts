@@ -62,7 +62,8 @@ export async function planSync(
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
     return mode === 'all' && isRestartable(each);
   };
-  // If the user named a cluster, the others aren't touched, so they are judged by the evidence that `status` uses.
+  // If the user named a cluster, the ExternalSecrets in other clusters aren't synced. Treat one as up to date if its
+  // status and its workloads already show the newest values, as `/secret status` does.
   const isCurrentElsewhere = (reader: SyncedSecret): boolean =>
     isInOtherCluster(context, reader) &&
     hasSynced(reader, [...versions, ...passwords]) &&
@@ -90,7 +91,8 @@ export async function planSync(
     {
       mode,
       isOtherLogin: login !== undefined,
-      // Both users of a dual login can log in, so its clusters can take turns.
+      // A database password must reach all clusters at once. A dual login is exempt: both of its users can log in, so
+      // the clusters can be updated one after the other.
       isPassword: databases.hasPassword || (activeLogin === undefined && roles.length > 0),
       maySync: (namespace) => permissions.allows(actor, 'sync', { namespace }),
       doing: `syncing ${secret.name}`,
@@ -160,7 +162,10 @@ function hasRefreshed(reader: SyncedSecret, values: readonly NewestValue[]): boo
   );
 }
 
-/** Every sync replaces dynamic credentials and generated values. Without a restart, the pods would keep the old ones. */
+/**
+ * Whether the workload needs a restart because of the sync itself. Every sync replaces dynamic credentials and
+ * generated values, and without a restart the pods would keep the old ones.
+ */
 function getsNewValues({ reader, workload }: Consumer): boolean {
   return (reader.dynamicRoles ?? reader.generated) !== undefined && keepsPreviousValue(workload);
 }
@@ -171,7 +176,10 @@ function unverifiedLogin({ path, active: { key, role }, record }: ActiveLogin): 
   return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
 }
 
-/** Lists the database users that may be missing a version that was never verified, and whether it changed a password. */
+/**
+ * For the versions that were never verified, lists the database users that may not have their password yet.
+ * `hasPassword` says whether those versions may have changed a database password.
+ */
 async function planDatabases(
   context: PlanContext,
   { readers }: Secret,

@@ -87,8 +87,8 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const created = properties.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
   assertNotManagedElsewhere({ target, where, custom: metadata.custom, words });
-  // The limits stop the bot from pushing the last good version out of Vault. A restore is written by the user, with
-  // their own Vault login, and makes an earlier version the newest.
+  // The rate limits keep the bot from pushing the last good version out of Vault's history. They don't apply to a
+  // restore, because the user writes it with their own Vault login, and it makes an earlier version the newest.
   if (!request.isRestore) assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
   // A restore may bring back keys that the current version lacks.
   const keys = request.isRestore ? [...properties, ...expected] : properties;

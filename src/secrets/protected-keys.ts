@@ -1,4 +1,4 @@
-/** Finds the keys that no generated value may replace, whatever location the request claims for them. */
+/** Finds the keys that no generated value may replace, even if the request says that they are stored only in Vault. */
 
 import type { ErrorDetails } from '../core/errors.ts';
 import { ChatelaineError } from '../core/errors.ts';
@@ -35,7 +35,8 @@ export function findProtections(
     const location = stored.get(name);
     if (location === 'encryption-key') return encryptionKey(target, name);
     if (location === 'unreadable') return unreadableLocation(target, name);
-    // An external key is never rotated anyway, and the refusal for external keys is more helpful.
+    // Skip the remaining checks for a key that a third party issued. It is refused elsewhere, with more helpful
+    // advice.
     if (location === 'external') return undefined;
     // A suspected encryption key stays protected even if its location is `vault-only`. Users truthfully give that
     // answer for an encryption key that only the app has, although stored data depends on it.
@@ -58,7 +59,7 @@ export function assertUnprotected(doing: string, protections: ReadonlyMap<Proper
   }
 }
 
-// No command is suggested here, because replacing the key must be deliberate.
+// The refusal for an encryption key. It offers no ready-made command, because replacing the key must be deliberate.
 export function encryptionKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',

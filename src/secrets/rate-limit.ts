@@ -41,7 +41,8 @@ export function assertWithinLimits(check: {
   const { metadata, settings, now } = check;
   const recent = readWriteTimes(metadata)
     .map((record) => ({ ...record, ageMs: now - Date.parse(record.at) }))
-    // A record dated in the future, by a clock that was ahead, also counts, although its age is unknown.
+    // Also include writes dated up to a day in the future. A clock was ahead when they were recorded, so they may be
+    // recent.
     .filter(({ ageMs }) => Math.abs(ageMs) < dayMs);
   const [last] = recent;
   if (last !== undefined && last.ageMs >= 0 && last.ageMs < settings.pauseSeconds * 1000) {

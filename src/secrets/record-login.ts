@@ -38,7 +38,10 @@ export async function recordLogin(
   await retryWhileUnavailable(clock, call, write, { timeoutMs: vaultTimeoutMs });
 }
 
-/** Records that every app uses this login. A failure is only logged: the next rotation then asks for a sync first. */
+/**
+ * Records that every app uses this login. A failure is only logged, because it is safe: without the record, the next
+ * rotation asks the user to run a sync first.
+ */
 export async function recordVerifiedLogin(context: RecordContext, login: RecordedLogin): Promise<void> {
   try {
     await recordLogin(context, login, { isSwitch: false });

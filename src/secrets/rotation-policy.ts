@@ -16,7 +16,10 @@ const policyKey = 'chatelaine-every';
 
 const rotatedKey = 'chatelaine-rotated';
 
-/** This can't collide with a key, because it is not a valid key name. */
+/**
+ * The name under which a policy for the whole secret is stored. It can't collide with a key, because it is not a
+ * valid key name.
+ */
 const wholeSecret = '*';
 
 export const maxDays = 3650;
@@ -93,7 +96,10 @@ function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>)
   return entries;
 }
 
-/** Malformed policies are skipped: people edit custom_metadata too. */
+/**
+ * Reads a path's rotation policies. Malformed ones are skipped, which can exist because people edit custom_metadata
+ * too.
+ */
 export function readRotationPolicies(metadata: SecretMetadata): readonly RotationPolicy[] {
   return [...readEntries(metadata.custom, policyKey)].flatMap(([name, text]): readonly RotationPolicy[] => {
     const [every = '', ...rest] = text.split('|');

@@ -5,7 +5,7 @@ import type { OperationType } from '../engine/operation.ts';
 import { KeyChoice } from './nested-keys.ts';
 import { versionFacts, versionFields } from './version-state.ts';
 
-/** Never contains a value. */
+/** The state of `set` when a person enters the values on the one-time page. It never contains a value. */
 export const SetState = z.strictObject({
   ...versionFields,
   properties: z.array(KeyChoice),

@@ -6,7 +6,10 @@ import { isOtherVersion } from './compare-restored.ts';
 import type { SetByHandState } from './set-state.ts';
 import { versionCard } from './version-cards.ts';
 
-/** The bot can't read values, so the card says which version was delivered, but never that the old values are back. */
+/**
+ * Builds the card of an undo. It says which version was delivered, but never that the old values are back, because
+ * the bot can't read values to check that.
+ */
 export function undoCard(state: SetByHandState, restores: number, status: OperationStatus): Card {
   const { target, write } = state;
   if (status.fault?.code === 'cancelled') return cancelledCard(state);

@@ -25,10 +25,11 @@ export function findUnverifiedWrites({
   }
   const baseVersion = currentVersion - times.length;
   const rotations = [...readRotationTimes(custom)];
-  // A write records its version and its keys with the same time, so the newest version must match some key.
+  // The bot records a version and the keys that it changed with the same timestamp. If no key has the newest
+  // version's timestamp, the metadata doesn't show which keys changed.
   if (baseVersion < 1 || !rotations.some(([, at]) => at === times[0])) return undefined;
   const since = Math.min(...times);
-  // A key counts unless it is known to be older, so a time that can't be parsed includes it.
+  // `!(at < since)` is also true for NaN, so a key whose time can't be parsed is treated as changed.
   const names = rotations.filter(([, at]) => !(at < since)).map(([name]) => name);
   const keys = PropertyName.array().safeParse(names).data;
   return keys && { baseVersion, keys };

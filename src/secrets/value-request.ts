@@ -30,7 +30,7 @@ export interface ValueRequest {
   readonly requestId: string;
   /** For the handler. Plain data, never a value. */
   readonly state: Readonly<Record<string, unknown>>;
-  /** The view in which the values are written (default: the default view). */
+  /** The Vault mount that the values are written to, with its clusters (default: the main mount). */
   readonly view?: ViewName | undefined;
 }
 

@@ -125,7 +125,10 @@ export interface PublicKey {
   readonly usage: string;
 }
 
-/** Lists only the kinds with a short public key. The others span many lines, and no one copies those from a card. */
+/**
+ * Says where to install each kind of public key. Only kinds with a short public key are listed and shown on a card.
+ * The others span many lines, and no one copies those from a card.
+ */
 const publicKeyUsages: Partial<Record<KeyPairKind, string>> = {
   ssh: 'must be added to the repository as a deploy key, or to authorized_keys on the server',
   age: 'must be added to .sops.yaml, or wherever you encrypt data for this key',

@@ -10,9 +10,13 @@ export function vaultLock(vault: LockedVault, place: string, what: string): Lock
   return { key: vaultLockKey(vault, place), what };
 }
 
-/** Other releases use the same keys during an upgrade, so the format must not change. */
+/**
+ * Builds the lock's key. Its format must not change, because during an upgrade, pods of two releases must derive the
+ * same key.
+ */
 export function vaultLockKey(vault: LockedVault, place: string): string {
-  // A role is the same one from every KV mount of its Vault.
+  // A database role belongs to the Vault server and not to a KV mount, so its lock key must be the same from every
+  // mount.
   const isRole = place.includes('/static-creds/');
   return `${(isRole ? vault.mainIdentity : undefined) ?? vault.identity}/${place}`;
 }

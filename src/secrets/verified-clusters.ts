@@ -1,6 +1,7 @@
 /**
- * Ties the "verified" marks in a path's metadata to the clusters that were checked. A version that was verified before
- * a cluster was added says nothing about the workloads in that cluster.
+ * A path's metadata records which version, and which database login, was last verified. This file also records which
+ * clusters were configured at the time, because a verification from before a cluster was added says nothing about the
+ * workloads in that cluster.
  */
 
 import { clusterDigest } from '../core/cluster-digest.ts';
@@ -13,7 +14,10 @@ import { loginRecordPatch, readLoginRecord } from './login-metadata.ts';
 import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 import { readVerifiedVersion, withoutVerifiedVersion } from './version-metadata.ts';
 
-/** Each holds `<what was verified>|<digest of the cluster names>`. The names themselves may not fit in a value. */
+/**
+ * The metadata keys for the verified version and the verified login. Each holds `<what was verified>|<digest of the
+ * cluster names>`. It is a digest because the names may not fit in a metadata value.
+ */
 const versionKey = 'chatelaine-proven-clusters';
 
 const loginKey = 'chatelaine-login-clusters';
@@ -21,12 +25,15 @@ const loginKey = 'chatelaine-login-clusters';
 export interface VerifiedScope extends Pick<Ports, 'cluster' | 'secretSync'> {
   /** The clusters that use the mount. */
   readonly clusters: readonly ClusterName[];
-  /** The bot's own cluster. A mark that names no clusters was written when it was the only one. */
+  /** The bot's own cluster. A verification that is recorded without clusters dates from when it was the only one. */
   readonly home: ClusterName | undefined;
   readonly focus: ClusterName | undefined;
 }
 
-/** Adds the clusters to every mark that is written, and hides a mark that was written for other clusters. */
+/**
+ * Wraps the Vault port. When it records a verification in metadata, it adds the current clusters. When it reads
+ * metadata, it hides a verification that was recorded for a different set of clusters.
+ */
 export function withVerifiedClusters(vault: Vault, scope: VerifiedScope): Vault {
   if (scope.clusters.every((each) => each === scope.home)) return vault;
   const digest = clusterDigest(scope.clusters);
@@ -44,7 +51,7 @@ export function withVerifiedClusters(vault: Vault, scope: VerifiedScope): Vault 
   };
 }
 
-/** The entries that name the clusters for the marks in this metadata. */
+/** Returns the metadata entries that tie the verifications in `entries` to the clusters with this digest. */
 function stampsFor(entries: MetadataPatch, digest: string): CustomMetadata {
   const custom = Object.fromEntries(Object.entries(entries).map(([key, value]) => [key, value ?? '']));
   const version = readVerifiedVersion(custom);
@@ -55,7 +62,11 @@ function stampsFor(entries: MetadataPatch, digest: string): CustomMetadata {
   };
 }
 
-/** A mark that names no clusters still holds for the bot's own cluster, and for a path that only that cluster reads. */
+/**
+ * Removes a verified version that wasn't recorded for the current clusters. If it was recorded without any clusters,
+ * it is still valid for the bot's own cluster. It is then kept if only that cluster reads the path, and otherwise
+ * reported as `partlyVerified`.
+ */
 function withoutStaleMark(metadata: SecretMetadata, path: VaultPath, scope: VerifiedScope): SecretMetadata {
   const { cluster, secretSync, home, focus } = scope;
   const version = readVerifiedVersion(metadata.custom);

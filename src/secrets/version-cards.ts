@@ -172,7 +172,10 @@ function deliveredLine(state: VersionState, verdict: Verdict): string {
     : `${databaseWords(state)}${describeDelivered(state, verdict, versionName(state))}`;
 }
 
-/** If Vault's response to the write was lost, the bot can't verify that the new version holds its value. */
+/**
+ * If Vault's response to the write was lost, returns a warning that replaces the success message. The bot can't tell
+ * whether the new version holds its value or someone else's.
+ */
 function unknownWriter(state: VersionState, words: VersionWords): DeliveryWording['unverified'] {
   const unknown = unknownWriterLines(state, words);
   if (unknown.length === 0) return undefined;

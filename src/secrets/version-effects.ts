@@ -1,4 +1,7 @@
-/** Predicts what the newest version of a path reaches, so that `sync` and `status` judge it like a rotation does. */
+/**
+ * Predicts which Secrets and workloads the newest version of a path affects. It uses the same logic as a rotation, so
+ * that `sync` and `status` agree with the rotation's result.
+ */
 
 import { isRecoverable } from '../core/interruption.ts';
 import type { PropertyName } from '../core/names.ts';

@@ -56,8 +56,8 @@ export function versionRecordPatch(custom: CustomMetadata, record: VersionRecord
 }
 
 /**
- * When the bot wrote each version, newest first, for the rate limit. If a record can't be read, its version still
- * counts, with Vault's own timestamp.
+ * Returns when the bot wrote each version, newest first, for the rate limit. If a version's record can't be parsed,
+ * the version is still included, with Vault's own timestamp.
  */
 export function readWriteTimes({
   custom,

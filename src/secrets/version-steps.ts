@@ -56,7 +56,8 @@ async function recordVerified(context: StepContext<VersionState>): Promise<void>
   if (write.version === undefined) return;
   let unrecorded: string | undefined;
   try {
-    // A verified version tells `status` and `sync` that every workload has every key, including the earlier ones.
+    // Don't record this version as verified if a key from an earlier write is still undelivered. `status` and `sync`
+    // take a verified version to mean that every workload has the newest value of every key.
     if (await leavesEarlierWriteUndelivered(context)) return;
     unrecorded = await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
   } catch (error) {

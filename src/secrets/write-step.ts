@@ -149,12 +149,13 @@ async function send(
     const { version } = await retryDuringElection(context, 'write', write, timeoutMs);
     return { state: 'written', version };
   } catch (error) {
-    // A freeze is a refusal too: nothing was sent, so the saved intent is withdrawn below.
+    // Treat a freeze like a refusal by Vault: nothing was sent, so the saved intent is withdrawn below.
     if (!isRecoverableOrFrozen(error, call)) throw error;
     if (isKnownError(error, 'vault-no-answer')) return undefined;
     // The only request was refused, so nothing was written.
     if (!mayBeWritten) await context.save({ write: { state: 'waiting' } });
-    // The conflict may be with our own earlier request.
+    // Try again after a version conflict if our own earlier request may have caused it, or if new keys may be added
+    // to any version.
     if (isKnownError(error, 'vault-conflict') && (mayBeWritten || expected === undefined)) return undefined;
     throw error;
   }

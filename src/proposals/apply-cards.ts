@@ -93,7 +93,10 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
   ];
 }
 
-/** A bootstrap secret gets no Status button, because its status only shows that the deployer has applied it. */
+/**
+ * Returns the buttons for the final card. A bootstrap secret gets no Status button, because its status would only say
+ * that Flux or Argo CD has applied it.
+ */
 function actionsOf({ change, kind, target, properties, live }: ProposalProgress): readonly Action[] {
   if (change === 'adopt' && live?.state === 'done')
     return [{ label: 'Rotate', command: `secret rotate ${target} ${properties.join(' ')}` }];
@@ -155,7 +158,10 @@ function unconfirmedWriteLines({ written, where, target }: ProposalProgress): re
   ];
 }
 
-/** Applying a proposal neither restarts nor verifies workloads, so the card must not imply that they have the value. */
+/**
+ * Reminds the user that running pods need a restart. Applying a proposal neither restarts nor checks workloads, so
+ * without this line the card would imply that they already have the new value.
+ */
 function restartLines({ progress: { change, kind }, isUnused }: ApplyState): readonly Text[] {
   const changesValues = change === 'new' || change === 'add' || change === 'edit';
   const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
@@ -218,7 +224,10 @@ function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | u
   ];
 }
 
-/** The path needs no quoting, because repository paths can't contain shell metacharacters. */
+/**
+ * Returns the shell command that decrypts and applies a SOPS file. The path needs no quoting, because `RepoPath`
+ * allows no shell metacharacters.
+ */
 function applyCommand(path: string): string {
   return `sops decrypt ${path} | kubectl apply --server-side -f -`;
 }

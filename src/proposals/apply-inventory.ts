@@ -1,4 +1,7 @@
-/** Builds the inventory of a merged proposal: each part of the change, and whether it was seen to take effect. */
+/**
+ * Lists each part of a merged change (in Vault, in Git and in each cluster), and whether the bot has verified it.
+ * This list decides whether the final card reports a success.
+ */
 
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import type { ApplyState, StepProgress } from './proposal.ts';

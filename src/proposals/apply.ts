@@ -40,7 +40,8 @@ export function applyOperation({ random, gitops }: ApplyOptions): Operation {
     card: applyCard,
     check: checkProposer,
     touches: touchedByProposal,
-    // Without a pull request the change is applied right away, so the requester needs no notification.
+    // Notify the requester at the end only if there was a pull request. Without one, the change is applied right
+    // after their command.
     repliesAtEnd: ({ progress }, { actor, card }) =>
       progress.proposal === undefined ? [] : [replyFor(actor, card)],
     steps: [
@@ -79,8 +80,8 @@ async function finishInVault(
 }
 
 /**
- * Whether every ExternalSecret that reads the path was seen to sync. A path that existed before the proposal may be
- * read by other ExternalSecrets too, which this operation did not check.
+ * Whether this operation saw every ExternalSecret that reads the path sync successfully. If the path existed before
+ * the proposal, it may be read by other ExternalSecrets, which the operation didn't check.
  */
 function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;

@@ -13,7 +13,10 @@ import type { ProposalServices } from './services.ts';
 /** The status text of a pull request that has no reviews yet. */
 const notReviewed = 'needs approval from someone other than the requester';
 
-/** The approval step of a new pull request. It is skipped if merging counts as approval. */
+/**
+ * Returns the initial state of the approval step on the card. The step is skipped if the configuration lets anybody
+ * approve by merging.
+ */
 export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
   return approval === 'anybody'
     ? { state: 'skipped', words: 'merging counts as approval' }
@@ -21,7 +24,10 @@ export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>):
 }
 
 export interface ApprovalStatus extends NewStatus {
-  /** Set if one approval is needed and nobody has given any. The description then has nothing to explain. */
+  /**
+   * Set if one approval is needed and nobody has given any. The card then omits the status description, which would
+   * only repeat that approval is needed.
+   */
   readonly isUnreviewed?: true;
 }
 
@@ -89,10 +95,12 @@ async function approvalByMerge(
 ): Promise<readonly Review[]> {
   const { head, mergedBy, mergeCommit, endedAt, updatedAt } = proposal;
   if (mergedBy === undefined || mergeCommit === undefined || head !== pushed) return [];
-  // A merge queue merges under its own name, which hides who queued the pull request.
+  // Ignore a merge by a bot account. A merge queue merges under its own name, which hides who queued the pull
+  // request.
   if (mergedBy.endsWith('[bot]')) return [];
   const { host: kind, isMergerGuessed } = await host.info(call);
-  // GitHub's own merges always make a new commit.
+  // Ignore the merge if it isn't certain who made it. GitHub's own merges always create a new commit, so if the merge
+  // commit is the head, someone pushed it to the base branch instead.
   if (isMergerGuessed === true || (kind === 'github' && mergeCommit === head)) return [];
   const [proposed, merged] = await Promise.all(
     [head, mergeCommit].map((commit) => host.readFile(file, commit, call)),
@@ -102,8 +110,8 @@ async function approvalByMerge(
 }
 
 /**
- * Publishes the approval as the commit status `chatelaine/second-person`. The status only informs reviewers:
- * `readApproval` decides after the merge. So a failure to set it is ignored.
+ * Publishes the approval as the commit status `chatelaine/second-person`. A failure to set it is ignored, because the
+ * status only informs reviewers. The bot itself relies on `readApproval`, which it calls again after the merge.
  */
 export async function showApproval(
   host: Pick<GitHost, 'setStatus'>,
@@ -156,9 +164,12 @@ function latestReviews(reviews: readonly Review[]): readonly Review[] {
 }
 
 interface AccountOwners {
-  /** People other than the requester who own the account; empty if it doesn't count. */
+  /**
+   * The people who own the account, according to `git.people`. Empty if its approval is ignored, for example because
+   * it is the requester's account.
+   */
   readonly owners: readonly string[];
-  /** Why the account doesn't count. */
+  /** Why the account's approval is ignored. */
   readonly reason: string;
 }
 

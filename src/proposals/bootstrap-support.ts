@@ -7,8 +7,9 @@ import { formatObjectName } from '../core/names.ts';
 import type { ProposalContext } from './services.ts';
 
 /**
- * Throws manifest-refused if Argo CD is the only deployer. Threat: it applies the encrypted text as the Secret's value,
- * or stops syncing the whole Application. With no deployer, a person decrypts and applies the file.
+ * Throws manifest-refused if the cluster runs Argo CD but not Flux. Threat: Argo CD can't decrypt SOPS files, so it
+ * applies the encrypted text as the Secret's value, or stops syncing the whole Application. A cluster with neither is
+ * accepted, because a person then decrypts and applies the file.
  */
 export async function assertCanDecrypt(
   { deployer, call }: Pick<ProposalContext, 'deployer' | 'call'>,

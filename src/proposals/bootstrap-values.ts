@@ -17,8 +17,9 @@ import { startProposal } from './propose.ts';
 import type { ProposalContext } from './services.ts';
 
 /**
- * A bootstrap secret's values are encrypted into the pull request, so they are needed before it is opened. Nothing
- * starts until they are entered, so an unused link leaves nothing behind.
+ * Returns a card with a link to the one-time page. A bootstrap secret's values are needed before its pull request is
+ * opened, because they are encrypted into its file. The proposal only starts once they are entered, so an unused link
+ * leaves nothing to clean up.
  */
 export async function askForValues(
   context: ProposalContext & { readonly valueRequests?: ValueRequests },
@@ -83,7 +84,10 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
   };
 }
 
-/** Nothing is written to Vault, so an open pull request counts as success. */
+/**
+ * Returns the result to show on the one-time page. It reports success as soon as the pull request is open, because
+ * the values are in that pull request and never go to Vault.
+ */
 function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnType<typeof outcomeOfCard> {
   if (card?.state !== 'waiting') return outcomeOfCard(card, answered);
   return writtenOutcome(

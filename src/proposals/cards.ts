@@ -99,7 +99,10 @@ export function describeStep({ words }: StepProgress): Text {
   return formatWords(sentence(words));
 }
 
-/** A change that was merged before this request needs no pull request. */
+/**
+ * Returns the card's "open a pull request" step. Undefined if the change was already in Git before this request, and
+ * so needs no pull request.
+ */
 function openStep({ proposal, merged }: ProposalProgress): StepProgress | undefined {
   if (proposal !== undefined) return { state: 'done', words: `pull request #${proposal.number} opened` };
   return merged === undefined ? waitingStep('open a pull request') : undefined;

@@ -1,8 +1,8 @@
 /**
  * Checks a new object against what already exists in the cluster.
  *
- * The repository alone is not enough: in public repositories, nine in ten encrypted Secrets are not in the directory
- * that their name suggests.
+ * Looking in the expected directory of the repository is not enough: in public GitOps repositories, nine in ten
+ * encrypted Secrets are not in the directory that their name suggests.
  *
  * Threat: an object in a missing namespace stops its Flux Kustomization from applying anything.
  *
@@ -31,7 +31,10 @@ type CollisionContext = Pick<
   'actor' | 'call' | 'permissions' | 'cluster' | 'secretSync' | 'workloads' | 'certificates'
 >;
 
-/** Also accepts a namespace that the repository is about to create. Throws manifest-refused. */
+/**
+ * Throws manifest-refused unless the object's namespace exists in the cluster, or will be created from the
+ * repository.
+ */
 export async function assertNamespaceExists(
   { actor, call, permissions, cluster, deployer }: CollisionContext & Pick<ProposalContext, 'deployer'>,
   { manifests }: Pick<ProposalServices, 'manifests'>,
@@ -58,7 +61,10 @@ export async function assertNamespaceExists(
   });
 }
 
-/** Talos secrets are not Kubernetes Secrets, and talhelper generates them. */
+/**
+ * The error for a new secret in the pseudo-namespace `talos`. Talos secrets are not Kubernetes Secrets, and must be
+ * generated with talhelper.
+ */
 function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
   const file = `${namespace}/${name}.sops.yaml`;
   return new ChatelaineError({
@@ -119,8 +125,9 @@ async function isInCluster(
 }
 
 /**
- * Lists the namespace's ExternalSecrets with the Secrets that they create. For a new certificate or encrypted file,
- * the list is empty while the cache isn't ready, because those must also work in a cluster without External Secrets.
+ * Lists the namespace's ExternalSecrets with the Secrets that they create. If the new object is a Certificate or an
+ * encrypted file and the cluster cache isn't ready, this returns an empty list instead of failing. Those two kinds
+ * must also work in a cluster without External Secrets.
  */
 function secretOwners(
   { cluster, secretSync }: Pick<CollisionContext, 'cluster' | 'secretSync'>,
@@ -149,7 +156,7 @@ export async function assertSecretIsFree(
   throw alreadyExists(`the Secret ${namespace}/${secret} already exists: ${reason}`, { kind, target });
 }
 
-/** Kinds that create Secrets, with the suffixes that they append to their own name to name them. */
+/** The kinds of object that create Secrets. Each Secret is named after the object, followed by one of the suffixes. */
 const secretKinds: readonly {
   readonly kind: string;
   readonly group: string;

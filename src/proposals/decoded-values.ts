@@ -6,7 +6,10 @@ import { createRecipe } from '../secrets/generate.ts';
 import type { ValueSource } from '../secrets/value-sources.ts';
 import { propertyNames } from '../secrets/value-sources.ts';
 
-/** Throws not-rotatable if a generated value can't arrive intact. Entered values are checked when they are entered. */
+/**
+ * Adjusts how the values are generated, so that External Secrets doesn't alter them by decoding them. Throws
+ * not-rotatable if that is impossible. Values that a person provides are checked later, when they are entered.
+ */
 export function adaptToDecoding(
   sources: readonly ValueSource[],
   {

@@ -20,7 +20,7 @@ export const DeletedPath = z.strictObject({
   requestId: z.string().max(64),
   actor: StoredActor,
   replyTo: KeptPlace,
-  /** The cluster and the mount of the removed secret. Absent for the default view. */
+  /** The cluster and the mount of the removed secret. Absent means the bot's own cluster and the main mount. */
   view: ViewName.optional(),
   target: z.string().max(360),
   path: VaultPath,

@@ -1,4 +1,4 @@
-/** Asks the deployer to apply the merge commit of a proposal. */
+/** Asks Flux or Argo CD to apply the merge commit of a proposal. */
 
 import { createHash } from 'node:crypto';
 import type { Call } from '../core/call.ts';
@@ -18,7 +18,7 @@ import { ApplyState } from './proposal.ts';
 import { requireGitHost } from './services.ts';
 import { waitForArrival } from './verify-live.ts';
 
-/** How long a merged pull request waits if a person may have to sync or apply it. */
+/** How long the bot waits for a merged change to reach the cluster, if a person may have to sync or apply it. */
 const manualApplyTimeoutMs = 14 * dayMs;
 
 /** The operation's step: applies the commit, and saves the outcome for the card. Safe to repeat. */
@@ -45,7 +45,7 @@ function saveApplied(context: StepContext<ApplyState>, { state, words }: StepPro
 async function deploy(context: StepContext<ApplyState>): Promise<StepProgress> {
   const { commit, progress, applyMs } = context.state;
   const target = await findDeployTarget(context, context.state, context.within(applyMs));
-  // Without a pull request, the requester's command is still waiting for the result.
+  // Without a pull request, use the short timeout, because the requester's command is still waiting for the result.
   const longMs = progress.proposal === undefined ? applyMs : manualApplyTimeoutMs;
   if (target.unit === undefined) {
     return target.isAppliedElsewhere
@@ -66,13 +66,17 @@ async function deploy(context: StepContext<ApplyState>): Promise<StepProgress> {
     onDelay: (delay: ApplyDelay) => showDelay(context, delay),
   };
   const outcome = await applyCommit(context, request, context.within(isFlux ? applyMs : longMs));
-  // An ApplicationSet deletes the Application of a directory whose last file was removed.
+  // The Application may be gone because of the change itself: an ApplicationSet deletes it when the last file in its
+  // directory is removed. So check the object instead.
   if (outcome.state === 'gone' && !isFlux)
     return awaitObject(context, `${outcome.what} no longer exists`, longMs);
   return describeOutcome(outcome, unit);
 }
 
-/** Waits for a change that no known unit applies. A person or a pipeline may apply it. */
+/**
+ * Waits for a change to appear in the cluster when no known Flux Kustomization or Argo CD Application applies it. A
+ * person or a pipeline may still do so.
+ */
 async function awaitObject(
   context: StepContext<ApplyState>,
   why: string,
@@ -92,7 +96,10 @@ export function describeManualApply(why: string, { path }: ApplyState['object'],
   return `${why}. Unless something else deploys ${path}, apply commit ${commit.slice(0, 7)} yourself`;
 }
 
-/** Shows the reason on the card. If a person has to act, it also notifies the requester, once for each reason. */
+/**
+ * Shows on the card why the change hasn't been applied yet. If a person has to act, it also notifies the requester,
+ * once for each reason.
+ */
 async function showDelay(context: StepContext<ApplyState>, { what, needsPerson }: ApplyDelay): Promise<void> {
   await saveApplied(context, { state: needsPerson ? 'waiting' : 'working', words: what });
   const { progress } = context.state;

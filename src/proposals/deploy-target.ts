@@ -1,4 +1,4 @@
-/** Finds the unit that has to apply a merged proposal. */
+/** Finds the Flux Kustomization or Argo CD Application that has to apply a merged proposal. */
 
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
@@ -15,7 +15,7 @@ export type DeployTarget =
   | { readonly unit: UnitName; readonly change: ObjectChange }
   | {
       readonly unit?: undefined;
-      /** A sentence without its full stop. */
+      /** Why no Kustomization or Application was found, as a sentence without its full stop. */
       readonly why: string;
       /** Whether to wait for the object anyway, because a person, a pipeline or an unknown Application may apply it. */
       readonly isAppliedElsewhere: boolean;
@@ -52,7 +52,8 @@ function chooseUnit(deployments: Deployments, { object }: MergedChange, change: 
   const applier = deployments.applierOf(change.object, change.file)?.covering?.id;
   const coverage = deployments.coverageOf(change.file);
   const isEncrypted = object.kind === 'Secret' || object.kind === 'File';
-  // Argo CD applies an encrypted file only through a plugin, and then an Application already lists the Secret.
+  // Argo CD can only apply an encrypted file through a plugin. If it had one, an Application would already list the
+  // Secret, and be found as `applier`. So don't choose any other Application for such a file, except for a removal.
   const canApply = (unit: UnitName | undefined): boolean =>
     unit !== undefined && (!isArgo(unit) || !isEncrypted || change.isRemoved);
   const unit = isArgo(applier) ? applier : candidates(coverage, object.builtBy).find(canApply);
@@ -63,7 +64,11 @@ function chooseUnit(deployments: Deployments, { object }: MergedChange, change: 
   };
 }
 
-/** An Application may not build everything under its path, so the one that the plan found is more reliable. */
+/**
+ * Lists the Kustomizations or Applications that may apply the file, most likely first. If the plan found an
+ * Application, only that one is returned. Matching by path (`coverage`) is less reliable, because an Application may
+ * not build everything under its path.
+ */
 function candidates(coverage: Coverage, planned: UnitName | undefined): readonly (UnitName | undefined)[] {
   return coverage.state === 'covered' && !isArgo(planned) ? [coverage.unit.id, planned] : [planned];
 }

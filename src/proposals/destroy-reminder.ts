@@ -20,7 +20,10 @@ import { DeletedPath } from './deleted-paths.ts';
 export interface DeletedPathOptions {
   readonly deletedPaths: DeletedPaths;
   readonly vault: Pick<Vault, 'mount' | 'metadata'>;
-  /** Returns the mount of a record that has a view, or undefined if that view is no longer configured. */
+  /**
+   * Returns the Vault client for the mount that a record names. Undefined if that mount or its cluster is no longer
+   * configured.
+   */
   readonly vaultOf?: (view: ViewName) => Pick<Vault, 'mount' | 'metadata'> | undefined;
   readonly surface: Pick<Surface, 'show'>;
   readonly role: () => Role;
@@ -86,7 +89,10 @@ async function isStillDeleted(
   }
 }
 
-/** Suggests no command, because the path may have been restored. */
+/**
+ * The reminder for a path whose cluster or mount is no longer configured. It suggests no delete command, because the
+ * bot can't check whether someone has restored the path.
+ */
 function uncheckedCard({ target, actor, requestId, path, view }: DeletedPath): Card {
   return {
     state: 'info',

@@ -1,4 +1,4 @@
-/** Guards the first value of a proposed key. */
+/** Checks whether the first value of a newly proposed key may be written to Vault. */
 
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';

@@ -7,7 +7,10 @@ import type { NewValues } from '../secrets/value-sources.ts';
 import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { ProposalProgress, ProposeState } from './proposal.ts';
 
-/** Shorter values occur in many texts by accident, and can be guessed anyway. */
+/**
+ * The minimum length of an entered value to search for. Shorter values occur in many texts by accident, and can be
+ * guessed anyway.
+ */
 const minSearchableLength = 8;
 
 /**
@@ -78,7 +81,7 @@ export function findLeaks(
 ): readonly string[] {
   const isIn = SecretValue.finder(values.values());
   const leaking = texts.filter(({ text }) => isIn(text));
-  // A label includes the file's name, which may itself contain the value.
+  // Don't return a label that contains a value. That can happen because a label includes the file's name.
   return [...new Set(leaking.map(({ name }) => (isIn(name) ? 'file name' : name)))];
 }
 

@@ -9,7 +9,10 @@ import type { ApplyDelay } from '../ports/deployer.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 
-/** The reason why a merge is held. */
+/**
+ * The reason why the bot doesn't act on a merged pull request, such as a missing approval. Such a merge is called
+ * "held".
+ */
 export interface MergeProblem {
   /** Completes "merged, but …": `not approved`. */
   readonly what: string;
@@ -19,7 +22,10 @@ export interface MergeProblem {
   readonly isFinal?: boolean;
 }
 
-/** After a merge, a comment is the only way left to approve. `head` is the commit that was merged. */
+/**
+ * Describes a merge that lacks approval, and asks for an `/approve` comment, which is the only way to approve after a
+ * merge. `head` is the commit that was merged.
+ */
 export function unapprovedMerge({ approvers }: ProposalProgress, head: string): MergeProblem {
   return {
     what: 'not approved',
@@ -77,8 +83,8 @@ function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): T
 }
 
 /**
- * Shown until the ExternalSecret is in the cluster. Values can't be entered before that. `delay` says what holds it
- * up, if that is known.
+ * Shown after the merge until the ExternalSecret is in the cluster, because nobody can enter its values before that.
+ * `delay` says why it hasn't been applied yet, if that is known.
  */
 export function awaitingDeployerCard(progress: ProposalProgress, deployer: string, delay?: ApplyDelay): Card {
   const needsPerson = delay?.needsPerson === true;

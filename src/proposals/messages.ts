@@ -67,7 +67,7 @@ export class ProposalMessages {
   async postMissing(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
     const { surface, gitops, operations } = this.#options;
     const { id, actor, requestId, replyTo, progress, expiresAt } = stored.record;
-    // Once the 'apply' operation exists, it owns the message.
+    // Don't post if the 'apply' operation has already started, because that operation shows its own message.
     if ((await operations.journalState(idAfterMerge(id), call)) !== 'missing') return undefined;
     const card = { ...waitingCard(progress, { expires: expiresAt }), askedBy: actor, requestId };
     const messageRef = await surface.show(replyTo, card, call, id).catch((error: unknown) => {
@@ -123,7 +123,7 @@ export class ProposalMessages {
   }
 }
 
-/** Retrying can't help if Slack refuses a message, for example because the channel is gone. */
+/** Ignores the error if Slack refuses a message, for example because the channel is gone. Retrying wouldn't help. */
 function ignoreRefusal(error: unknown): void {
   if (!isKnownError(error, 'slack-refused')) throw error;
 }

@@ -9,7 +9,10 @@ import { closedCard, frozenProposalCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking } from './watch-options.ts';
 
-/** Nothing is written to Vault before a merge, so only the bot's own branches need cleaning up. */
+/**
+ * Deletes the bot's branches, shows the final card and removes the stored proposal. Vault needs no cleanup, because
+ * nothing is written there before a merge.
+ */
 export async function endClosedProposal(
   options: ProposalWatchOptions,
   messages: ProposalMessages,
@@ -25,7 +28,7 @@ export async function endClosedProposal(
     await deleteOwnBranch(gitHost, record.branch, call);
     await discardRebase(gitHost, record, call);
   }
-  // A pull request that was closed before its expiry was closed by a person.
+  // The card says who closed the pull request: the bot if the proposal has expired, and otherwise a person.
   const isExpired = Date.parse(record.expiresAt) <= clock.now();
   await messages.showFinal(record, closedCard(progress, isExpired ? record.expiresAt : undefined), call);
   await gitops.proposals.forget(stored, call);

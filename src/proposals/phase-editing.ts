@@ -85,7 +85,10 @@ export class EditWatch {
     return problem;
   }
 
-  /** The warning stays on all later cards, because another push doesn't undo the exposure. */
+  /**
+   * Saves a problem with the pushed file as a note, so that all later cards show it too. A leaked value stays in the
+   * Git history even after the person pushes a fix.
+   */
   async #addNote(stored: StoredProposal, problem: string, call: Call): Promise<void> {
     const { approval: _outdated, ...progress } = stored.record.progress;
     const note = problem.slice(0, 500);
@@ -114,7 +117,10 @@ export async function readBranchStatus(
   return head === undefined ? { state: 'not-yet' } : { state: 'pushed', head };
 }
 
-/** Threat: a person commits the file in plaintext. Its values stay exposed even after another push. */
+/**
+ * Returns a warning if the file on the person's branch is missing, unreadable or not fully encrypted. Threat: they
+ * commit the file in plaintext, and its values stay in the Git history even after another push.
+ */
 export async function findPushedFileProblem(
   { gitHost, gitops: { manifests } }: Pick<EditWatchOptions, 'gitHost' | 'gitops'>,
   { object: { kind, path, ...target } }: ProposalRecord,

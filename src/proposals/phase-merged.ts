@@ -23,8 +23,9 @@ interface MergedProposal extends UnverifiedMerge {
 }
 
 /**
- * Returns the proposal with the merge recorded as verified. Returns undefined if the merge is held or abandoned, or if
- * someone else changed the record in the meantime.
+ * Returns the proposal with the merge recorded as verified. Returns undefined if verification failed, so that the
+ * proposal is waiting for a fix or was abandoned. Also returns undefined if someone else changed the record in the
+ * meantime.
  */
 export async function verifyMerge(
   options: ProposalWatchOptions,
@@ -116,7 +117,7 @@ function containsChange(text: string | undefined, { change, properties }: Propos
 }
 
 interface HeldMerge extends MergedProposal {
-  /** The record to save while the merge is held. */
+  /** The record to save while the bot waits for people to fix the problem. */
   readonly held: ProposalRecord;
   readonly problem: MergeProblem;
 }

@@ -30,7 +30,10 @@ export class OpenProposals {
     this.#edits = edits;
   }
 
-  /** Returns the updated proposal if a conflict made a new pull request replace this one. */
+  /**
+   * Handles expiry and merge conflicts, and updates the approval status and the card. Returns the updated proposal
+   * only if a conflict made the bot replace the pull request with a new one.
+   */
   async check(stored: StoredProposal, pull: Proposal, call: Call): Promise<StoredProposal | undefined> {
     const { record } = stored;
     if (isDueToExpire(this.#options, record)) {

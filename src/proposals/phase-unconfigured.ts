@@ -9,7 +9,10 @@ import type { ProposalRecord, StoredProposal } from './proposal.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking, idAfterMerge, isDueToExpire } from './watch-options.ts';
 
-/** The proposal is kept until it is closed or expires, so that it continues if the configuration is restored. */
+/**
+ * Warns on the card, and keeps the proposal until its pull request is closed or it expires. If the cluster or mount
+ * is configured again before that, the proposal continues.
+ */
 export async function holdUnconfigured(
   options: ProposalWatchOptions,
   messages: ProposalMessages,
@@ -18,7 +21,8 @@ export async function holdUnconfigured(
 ): Promise<void> {
   const { gitops, operations } = options;
   const { record } = stored;
-  // The 'apply' operation may already have written the values. It owns the message, and reports the problem itself.
+  // If the 'apply' operation has already started, only remove the stored proposal. That operation may have written
+  // the values, and it reports the missing configuration itself.
   const journal = await operations.journalState(idAfterMerge(record.id), call);
   if (journal === 'missing') await followPullRequest(options, messages, stored, call);
   else if (journal !== 'unknown') await gitops.proposals.forget(stored, call);

@@ -35,7 +35,7 @@ export class VerifiedProposals {
   readonly #deploying = new Set<string>();
   /** When an ExternalSecret was first seen in the cluster but not in the deployer's inventory, by proposal ID. */
   readonly #unlistedSince = new Map<string, number>();
-  /** What holds up an ExternalSecret that isn't in the cluster yet, by proposal ID. */
+  /** Why an ExternalSecret hasn't been applied to the cluster yet, by proposal ID. */
   readonly #delays = new Map<string, ApplyDelay>();
   /** The delays that the requester has been notified of. */
   readonly #notified = new WeakSet<ApplyDelay>();
@@ -51,8 +51,9 @@ export class VerifiedProposals {
   }
 
   /**
-   * Deletes a proposal whose operation has been waiting for a long time, such as for a manual sync. The journal has
-   * everything that is still needed, and a stored proposal would keep silencing the alerts for its secret.
+   * Deletes the stored proposal if its 'apply' operation has been waiting for a long time, for example for a manual
+   * sync. The operation can finish without it. Keeping it would suppress the alerts for the secret for that whole
+   * time.
    */
   async releaseIfWaiting(stored: StoredProposal, call: Call): Promise<void> {
     const { clock, applyMs, operations, gitops } = this.#options;
@@ -93,7 +94,10 @@ export class VerifiedProposals {
     this.#notified.add(delay);
   }
 
-  /** Returns why Vault is unavailable, if it is. Unsealing can take hours, which is longer than an operation waits. */
+  /**
+   * Returns why Vault is unavailable, if it is. This is checked before the 'apply' operation starts, because
+   * unsealing can take hours, and the operation would time out.
+   */
   async #findVaultOutage({ path }: ProposalRecord, call: Call): Promise<string | undefined> {
     if (path === undefined) return undefined;
     try {
@@ -101,7 +105,8 @@ export class VerifiedProposals {
       return undefined;
     } catch (error) {
       if (call.signal.aborted) throw error;
-      // The operation reports any other error.
+      // Only a temporary error delays the 'apply' operation. With any other error, the operation starts and reports
+      // that error itself.
       return isTransient(error) ? error.wrong : undefined;
     }
   }
@@ -168,7 +173,8 @@ export class VerifiedProposals {
       return this.#messages.show(record, frozenProposalCard(record.progress, freeze), call);
     const { operations, gitops, log } = this.#options;
     const { id, requestId, actor, replyTo, messageRef } = record;
-    // An unreadable journal doesn't show that the operation was started, so the proposal must be kept.
+    // If the operation's journal exists but can't be read, it is unknown whether the operation has started. Keep the
+    // proposal, and check again later.
     if ((await operations.journalState(idAfterMerge(id), call)) === 'unknown') return;
     const operationId = idAfterMerge(id);
     const request = { operations, operationId, actor, requestId, replyTo, replaces: { id, messageRef } };

@@ -23,10 +23,11 @@ export interface UnverifiedMerge {
 }
 
 /**
- * `pull` is the record's pull request as the Git host reports it now, or undefined if the record has none.
+ * Returns the phase of a proposal. `pull` is its pull request as the Git host reports it now, or undefined if it has
+ * none.
  *
- * Threat: a record is forged or replayed. So only the Git host decides whether a pull request is merged, and a
- * verification counts only for the exact commit that the host reports.
+ * Threat: a stored record is forged or replayed. So only the Git host decides whether a pull request is merged, and
+ * the record's verified commit (`merged`) is accepted only if it is the commit that the host reports.
  */
 export function phaseOfProposal(
   record: Pick<ProposalRecord, 'merged' | 'progress'>,

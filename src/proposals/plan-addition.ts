@@ -31,9 +31,10 @@ import { requireProposalServices } from './services.ts';
 import { plannedWrite } from './write-values.ts';
 
 /**
- * Changes nothing. Values are only written after the merge: an ExternalSecret that reads the whole path would
- * otherwise get them before approval, and closing the pull request would need a rollback. The plan has no files if
- * the base branch already contains the change.
+ * Plans the addition without changing anything. The plan has no files if the base branch already contains the change.
+ *
+ * The values are only written to Vault after the merge. Otherwise an ExternalSecret that reads the whole path would
+ * get them before approval, and closing the pull request would need a rollback.
  */
 export async function planAddition(
   context: ProposalContext,
@@ -50,7 +51,7 @@ export async function planAddition(
   const readers = context.secretSync.readersOf(path);
   const sources = adaptToDecoding(request.sources, { readers, path, doing: `adding to ${request.target}` });
   const userProvided = userProvidedNames(sources);
-  // The requester will be asked for these values.
+  // The requester will be asked to enter these values after the merge, so check now that they have permission to.
   if (userProvided.length > 0) permissions.require(actor, 'set', { namespace: target.namespace, path });
   const where = `${vault.mount}/${path}`;
   const [existing, base] = await Promise.all([

@@ -29,8 +29,9 @@ export interface AdoptionRequest {
 }
 
 /**
- * After adoption, the operator sets the password whenever the Secret changes, so one rotation updates both the app
- * and the database. Changes nothing. Throws if the password is already adopted, or if its user can't be determined.
+ * Plans the adoption without changing anything. Once it is merged, the database operator sets the password whenever
+ * the Secret changes, so one rotation updates both the app and the database. Throws if the password is already
+ * adopted, or if its user can't be determined.
  */
 export async function planAdoption(
   context: ProposalContext,
@@ -41,7 +42,8 @@ export async function planAdoption(
   const { secret, property, reason } = request;
   const path = singlePath(secret, vault.mount);
   const known = await existingProperties(vault, path, context.call);
-  // Threat: a template renders a missing key as an empty string, and the database sets that as the password.
+  // The key must exist in Vault. Threat: a template renders a missing key as an empty string, and the database sets
+  // that as the password.
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
       wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
@@ -89,7 +91,7 @@ async function findLogin(
 ): Promise<FoundLogin> {
   const { secretSync, databases, call } = context;
   const { secret, property, user } = request;
-  // The pull request changes only this cluster's manifests.
+  // Ignore ExternalSecrets in other clusters, because the pull request changes only this cluster's manifests.
   const own = secretSync.readersOf(path).filter(({ namespace }) => clusterOf(namespace) === undefined);
   const readers = readersForDatabases(context, { path, readers: own });
   const taken = await databases.databaseUsers({ readers, path, properties: [property] }, call);

@@ -15,8 +15,8 @@ import type { ProposalContext } from './services.ts';
 import { requireProposalServices } from './services.ts';
 
 /**
- * The app then alternates between two database users instead of using one. Changes nothing. Throws unless a Vault
- * admin has already created both static roles.
+ * Plans the conversion without changing anything. With a dual login, the app alternates between two database users
+ * instead of using one. Throws unless a Vault admin has already created the static roles for both.
  */
 export async function planDualLoginAdoption(
   context: ProposalContext,
@@ -50,7 +50,10 @@ export async function planDualLoginAdoption(
   };
 }
 
-/** Throws manifest-refused, listing what a Vault admin must create first. */
+/**
+ * Looks up the two database users, from the static roles `ROLE-a` and `ROLE-b`. Throws manifest-refused if Vault
+ * isn't set up for them, listing what an admin must create.
+ */
 async function findUsers(
   { vault, call }: Pick<ProposalContext, 'vault' | 'call'>,
   target: string,

@@ -11,7 +11,7 @@ import type { ProposalContext, ProposalServices } from './services.ts';
 import { requireGitHost, requireProposalServices } from './services.ts';
 
 export interface EditRequest {
-  /** `flux-system/github` */
+  /** The secret's namespace and name, such as `flux-system/github`. */
   readonly target: string;
   /** The keys to add or change. */
   readonly properties: readonly PropertyName[];
@@ -19,8 +19,9 @@ export interface EditRequest {
 }
 
 /**
- * The requester edits the file, not the bot: SOPS computes a checksum over all values, so only someone who can
- * decrypt them can change it. Returns undefined if the repository has no such file. Changes nothing.
+ * Plans a proposal in which the requester edits the file, and changes nothing yet. The bot can't make the edit: SOPS
+ * computes a checksum over all values, so only someone who can decrypt them can change the file. Returns undefined if
+ * the repository has no such file.
  */
 export async function planEdit(
   context: ProposalContext,
@@ -53,7 +54,10 @@ export async function planEdit(
   return { ...state, files: [], edit: { base, url: compare } };
 }
 
-/** Refuses a file that has plaintext where it should have encrypted values. Someone edited it without SOPS. */
+/**
+ * Throws manifest-refused if the file has plaintext where it should have encrypted values, as happens if someone
+ * edits it without SOPS.
+ */
 async function assertEncrypted(
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,

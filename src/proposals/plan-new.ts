@@ -40,8 +40,8 @@ import { requireProposalServices } from './services.ts';
 import { plannedWrite, withKeys } from './write-values.ts';
 
 /**
- * Reads Git, Vault and the cluster, and changes nothing. Throws if the secret can't be proposed. For an encrypted
- * file, `provided` must contain the values that a person enters.
+ * Plans a new secret from the current state of Git, Vault and the cluster, without changing anything. Throws if the
+ * secret can't be proposed. For an encrypted file, `provided` must contain the values that a person enters.
  */
 export async function planNewSecret(
   context: PlanningContext,
@@ -55,7 +55,7 @@ export async function planNewSecret(
     namespace: target.namespace,
     path,
   });
-  // The requester will be asked for these values.
+  // The requester will be asked to enter these values after the merge, so check now that they have permission to.
   if (path !== undefined && userProvidedNames(request.sources).length > 0)
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });
   const { commit: base, snapshot } = await readBase(context, gitops, target);
@@ -67,7 +67,8 @@ export async function planNewSecret(
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   if (path !== undefined) await assertPathIsFree(context, path);
-  // Check this before choosing a directory, so that a Secret that the deployer already uses is reported as existing.
+  // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
+  // error should say that it exists.
   if (category === 'bootstrap')
     await assertSecretIsFree(context, snapshot, { kind: 'Secret', target, secret: target.name });
   // Values for an encrypted file are generated now, and are kept only until they are encrypted.
@@ -109,7 +110,7 @@ export type PlanningContext = Pick<
  * when read back, because anyone with a signing key can forge a record.
  */
 export const NewSecretRequest = z.strictObject({
-  /** `media/jellyfin` */
+  /** The secret's namespace and name, such as `media/jellyfin`. */
   target: z.string(),
   category: z.enum(categories),
   sources: z.array(ValueSource).max(50),
@@ -137,7 +138,10 @@ export async function previewNewSecret(
   return (await planNewSecret(context, request, new Map(placeholders))).progress;
 }
 
-/** Parses `media/jellyfin`. The name may start with the view's cluster, which is removed. Throws bad-argument. */
+/**
+ * Parses a name such as `media/jellyfin`. A cluster prefix (`staging:`) is accepted and removed if it names the
+ * cluster that the pull request is for. Throws bad-argument.
+ */
 export function parseTarget(text: string, view?: ViewName): ObjectName {
   const plain = clusterOf(text) === view?.focus ? withoutCluster(text) : text;
   const [namespace = '', name = '', ...rest] = plain.split('/');
@@ -154,12 +158,18 @@ export function parseTarget(text: string, view?: ViewName): ObjectName {
   });
 }
 
-/** Bootstrap secrets are stored in an encrypted file instead, and cert-manager generates a certificate's key. */
+/**
+ * Whether secrets of this category keep their values in Vault. Bootstrap secrets are stored in an encrypted file
+ * instead, and cert-manager generates a certificate's key.
+ */
 export function isStoredInVault(category: Category): boolean {
   return category === 'infrastructure' || category === 'application';
 }
 
-/** Threat: someone uses `--path` to write a new secret's values to a path other than the configured one. */
+/**
+ * Returns the configured Vault path for a new secret, and throws bad-argument if `--path` names a different one.
+ * Threat: someone uses that flag to write a new secret's values to a path of their choice.
+ */
 function pathForNewSecret(
   gitops: ProposalServices,
   { path: chosen }: NewSecretRequest,

@@ -37,7 +37,7 @@ export interface Removal {
   readonly workloads: readonly Workload[];
 }
 
-/** Changes nothing. Throws if the secret can't be removed. */
+/** Plans the removal without changing anything. Throws if the secret can't be removed. */
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
   const gitops = requireProposalServices(context.gitops);
   const { actor, permissions, vault, cluster, secretSync, workloads } = context;
@@ -53,7 +53,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)
     throw refused(`nothing in Git would change. ${filePlan.notes.join(' ')}`.trim());
-  // If only some keys are removed, the path's other keys are still in use.
+  // The Vault path is deleted only if the whole secret is removed. Otherwise its remaining keys are still in use.
   const isWhole = request.properties.length === 0;
   const readingClusters = otherClustersReading(context, request, ownPath);
   const isOwn = request.properties.length + readingClusters.length === 0;
@@ -111,7 +111,10 @@ async function assertCanDelete(
   });
 }
 
-/** The path is checked again in every cluster before it is deleted. */
+/**
+ * Lists the other clusters in which an ExternalSecret reads the path, so that the plan can leave it in Vault.
+ * `softDelete` checks every cluster again after the merge.
+ */
 function otherClustersReading(
   { secretSync }: RequestContext,
   { properties }: RemovalRequest,

@@ -13,10 +13,16 @@ import type { ProposalServices } from './services.ts';
 
 export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
 
-/** For an 'edit', a person changes an encrypted file with `sops`, and writes the pull request's text. */
+/**
+ * The description of a change. For an 'edit', a person changes an encrypted file with `sops`, and writes the pull
+ * request's text.
+ */
 type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 'edit' };
 
-/** The caller adds the Vault path, the pull request's text and any values to write. */
+/**
+ * Builds the part of the state that all such changes share. The caller adds the Vault path, the pull request's text
+ * and any values to write.
+ */
 export function stateForChange(
   { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
   {
@@ -51,7 +57,10 @@ export function stateForChange(
   };
 }
 
-/** A long name is shortened, but never the request ID, which makes the branch unique. */
+/**
+ * Returns the name of a proposal's branch. A long name is truncated before the request ID is appended, because that
+ * ID makes it unique.
+ */
 export function branchFor(
   { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
   change: ChangeFacts['change'],

@@ -5,7 +5,10 @@ import { namespaceOf } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { ProposalRecord } from './proposal.ts';
 
-/** Freezes are checked against these names before each operation starts, and before each of its changes. */
+/**
+ * Lists the secrets, namespaces, Vault path and database that a proposal changes. If any of them is frozen, the
+ * proposal's operations can't start or make changes.
+ */
 export function touchedByProposal({
   progress,
   object,
@@ -24,7 +27,10 @@ export function touchedByProposal({
   ];
 }
 
-/** A single grant must cover both the namespace and the path. The same applies in the database's namespace. */
+/**
+ * Throws unless the requester has permission for the change. A single grant must cover both the secret's namespace
+ * and its Vault path. If a database is involved, a grant must also cover its namespace together with that path.
+ */
 export function checkProposer({
   state: { object, path, progress },
   permissions,

@@ -1,4 +1,7 @@
-/** Relates stored proposals and deleted paths to clusters and mounts. A record without a view has the default view. */
+/**
+ * Works out which cluster and Vault mount a stored proposal or deleted path belongs to. A record names both in its
+ * `view` (ports/fleet.ts). Without one, it belongs to the bot's own cluster and the main mount.
+ */
 
 import { clusterOf, inCluster, withoutCluster } from '../core/cluster-names.ts';
 import { isKnownError } from '../core/errors.ts';
@@ -10,7 +13,10 @@ import type { FleetLayout, ViewName } from '../ports/fleet.ts';
 import { defaultView, mountOf } from '../ports/fleet.ts';
 import type { ProposalRecord } from './proposal.ts';
 
-/** The view in which a record is looked at. Both fields are absent if only one cluster and one mount are configured. */
+/**
+ * The cluster and mount that the caller is working in (`view`), and all configured ones (`fleet`). Both are absent if
+ * only one cluster and one mount are configured.
+ */
 export interface Viewpoint {
   readonly view?: ViewName | undefined;
   readonly fleet?: FleetLayout | undefined;
@@ -18,31 +24,45 @@ export interface Viewpoint {
 
 type WithView = Pick<ProposalRecord, 'view'>;
 
-/** Returns a target with its cluster. Records from before clusters were configured belong to the bot's own. */
+/**
+ * Prefixes a secret's name with the record's cluster: `staging:media/jellyfin`. A record that was stored before
+ * clusters were configured belongs to the bot's own cluster.
+ */
 export function qualifiedTarget({ fleet }: Viewpoint, { view }: WithView, target: string): string {
   return inCluster(view?.focus ?? fleet?.home, target);
 }
 
-/** Returns a proposal's target as the ports of this view name it. */
+/**
+ * Returns the name of a proposal's secret, with a cluster prefix unless it is in the cluster that the caller is
+ * working in.
+ */
 export function targetInView(from: Viewpoint, record: ProposalRecord): string {
   const target = qualifiedTarget(from, record, record.progress.target);
   return clusterOf(target) === from.view?.focus ? withoutCluster(target) : target;
 }
 
-/** Whether the record's path is in the view's mount. The same path in another mount is another secret. */
+/**
+ * Whether a record belongs to the Vault mount that the caller is working in. The same path in another mount is a
+ * different secret.
+ */
 export function isInMount({ view, fleet }: Viewpoint, record: WithView): boolean {
   if (fleet === undefined) return record.view === undefined;
   const [own, other] = [view ?? fleet.main, record.view ?? fleet.main];
   return own.vault === other.vault && own.mount === other.mount;
 }
 
-/** Also true if the record's mount is no longer configured, because its Vault may only have been renamed. */
+/**
+ * Like `isInMount`, but also true if the record's mount is no longer configured. Its Vault may just have been renamed
+ * in the configuration, so it could still be the same mount.
+ */
 export function mayBeInMount(from: Viewpoint, record: WithView): boolean {
   if (isInMount(from, record)) return true;
   return record.view !== undefined && (from.fleet && mountOf(from.fleet, record.view)) === undefined;
 }
 
-/** Opens a record's view. Returns undefined if its cluster or mount is no longer configured. */
+/**
+ * Returns the clients and permissions for a record's cluster and mount. Undefined if either is no longer configured.
+ */
 export function viewOfRecord(home: DefaultView, { view }: WithView): View | undefined {
   try {
     return openStoredView(home, view ?? (home.fleet && defaultView(home.fleet)));

@@ -103,8 +103,9 @@ export const ProposedObject = z.strictObject({
   name: ResourceName,
   path: z.string().refine((text) => RepoPath.safeParse(text).success, 'is not a valid repository path'),
   /**
-   * The deployer's unit that builds the file, if the plan found it. The file may be outside that unit's path. A Flux
-   * unit has no `kind`, so that releases without Argo CD support can read the record.
+   * The Flux Kustomization or Argo CD Application that builds the file, if the plan found it. The file may be outside
+   * its path. `kind` is omitted for Flux, so that older releases of the bot, which don't support Argo CD, can read
+   * the record.
    */
   builtBy: z
     .strictObject({
@@ -155,7 +156,7 @@ export const ProposalRecord = z.strictObject({
   replyTo: KeptPlace,
   /** The message that shows its progress; absent if none could be posted. */
   messageRef: KeptPlace.optional(),
-  /** The cluster and the mount that the change is for. Absent for the default view. */
+  /** The cluster and the mount that the change is for. Absent means the bot's own cluster and the main mount. */
   view: ViewName.optional(),
   branch: BranchName,
   ...changeFields,
@@ -163,9 +164,15 @@ export const ProposalRecord = z.strictObject({
   commit: CommitId.optional(),
   /** The base branch's head when the change was last proposed again because of a conflict. */
   rebasedOnto: CommitId.optional(),
-  /** The replacement branch. Set from its push until its pull request is the one being followed. */
+  /**
+   * The branch that replaces the current one after a merge conflict. Set once it is pushed, and cleared when the bot
+   * switches to its pull request.
+   */
   rebasing: z.strictObject({ branch: BranchName, commit: CommitId, base: CommitId }).optional(),
-  /** The replaced pull request. Set until it is closed. */
+  /**
+   * The earlier pull request that the current one replaces because of a merge conflict. Cleared once the bot has
+   * closed it.
+   */
   replaces: z.strictObject({ branch: BranchName, commit: CommitId, proposal: PullRequest }).optional(),
   /** The files that the proposal changes. */
   files: z.array(RepoPath).max(20).optional(),
@@ -257,10 +264,13 @@ export const ApplyState = z.strictObject({
 
 export type ApplyState = z.infer<typeof ApplyState>;
 
-/** Flux often polls every ten minutes, so applying can take that long if a webhook is lost. */
+/**
+ * How long to wait for a merged commit to be applied. It allows for a lost webhook, after which Flux only notices the
+ * commit at its next poll, often ten minutes later.
+ */
 export const defaultApplyTimeoutMs = 15 * 60_000;
 
-/** `api-key of media/jellyfin`, or just `media/jellyfin` if no properties are named. */
+/** Returns `api-key in media/jellyfin`, or just `media/jellyfin` if no properties are named. */
 export function proposalSubject({
   properties,
   target,

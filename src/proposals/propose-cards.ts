@@ -25,7 +25,8 @@ export function proposeCard(state: ProposeState, status: OperationStatus): Card 
 
 export function lastingCard(state: ProposeState): Card {
   const { progress } = state;
-  // The person still needs the commands for editing the file.
+  // For a manual edit without a pull request, keep showing the commands, because the person still needs them to edit
+  // the file.
   if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
   const { number, url } = progress.proposal;
   return {

@@ -25,7 +25,10 @@ const proposeType = { kind: 'propose', state: ProposeState };
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo'> &
   SharingContext;
 
-/** Returns the final card, or undefined if another bot pod is handling the same request. */
+/**
+ * Runs the operation that opens the pull request. Returns its final card, or undefined if another bot pod is handling
+ * the same request.
+ */
 export async function startProposal(
   request: ProposeRequest,
   plan: ProposeState,
@@ -40,8 +43,8 @@ export async function startProposal(
 }
 
 /**
- * The operation ends once the pull request is open. Nothing is written to Vault before the approval and the merge, so
- * closing it needs no rollback.
+ * The operation that pushes a branch, opens its pull request, and stores the proposal for `ProposalWatch` to follow.
+ * It writes nothing to Vault, so closing the pull request needs no rollback.
  */
 export function proposeOperation(gitops: ProposalServices | undefined): Operation {
   return defineOperation({
@@ -84,8 +87,9 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
 }
 
 /**
- * Runs a step, unless other pods have taken over the operation too often. The limit is half of the engine's, so that
- * some attempts are left for deleting the branch. It doesn't apply once the pull request is open.
+ * Runs a step, or throws if other pods have taken over the operation too often. The limit is half of `maxTakeOvers`,
+ * at which the engine abandons an operation, so that some attempts are left for deleting the branch. It doesn't apply
+ * once the pull request is open.
  */
 function unlessTakenOverTooOften(
   context: StepContext<ProposeState>,
@@ -168,7 +172,8 @@ async function openPullRequest(context: StepContext<ProposeState>, gitops: Propo
   // The pull request doesn't need to start as a draft, because the leak check ran before anything was sent.
   const reviewers = findReviewers(gitops, context.state.progress);
   const request = { branch, title: text.title, body: text.body, labels: gitops.labels, reviewers };
-  // Search only on a retry. On Gitea, searching closed pull requests gets slower as the repository's history grows.
+  // Look for an existing pull request only on a retry. On Gitea, searching closed pull requests gets slower as the
+  // repository's history grows.
   let mayExist = context.takenOver > 0;
   const { number, url } = await retryWhileUnavailable(context.clock, call, async () => {
     // An earlier attempt may have opened a pull request that is now closed or merged. ProposalWatch handles that.

@@ -33,7 +33,10 @@ export interface RebaseOptions {
   readonly vault: Pick<Vault, 'properties'>;
 }
 
-/** Returns the proposal with its new pull request, or undefined if people must resolve the conflict. Safe to repeat. */
+/**
+ * Plans the change again on the latest base branch, and opens a new pull request for it. Returns the updated
+ * proposal, or undefined if people must resolve the conflict. Safe to repeat.
+ */
 export async function rebase(
   options: RebaseOptions,
   stored: StoredProposal,
@@ -47,8 +50,8 @@ export async function rebase(
   // If someone else pushed to the branch, a new plan would lose their changes.
   if (pushed === undefined || pushed !== proposal.head || base === undefined || base === record.rebasedOnto)
     return undefined;
-  // Database changes were planned from the state of the cluster and Vault, which may have changed. A person must ask
-  // again.
+  // Don't plan a database change again automatically. It depends on the state of the cluster and Vault, which may
+  // have changed since the request, so a person must request it again.
   if (progress.database !== undefined || progress.change === 'overlap') return undefined;
   const plan = await planAgain(options, record, { base, pushed }, call);
   if (plan === undefined || plan.files.length === 0) return undefined;
@@ -114,8 +117,8 @@ async function finishRebase(
 }
 
 /**
- * Closes the replacement, which a bot pod may have opened just before it died. Returns it if it was already merged,
- * because that merge counts.
+ * Closes the replacement pull request, which a bot pod may have opened just before it died. If someone has already
+ * merged it, returns it, because the bot must then follow that merge.
  */
 async function withdrawSuccessor(
   gitHost: GitHost,
@@ -184,14 +187,14 @@ export async function discardRebase(
   await deleteOwnBranch(gitHost, nextBranch(branch), call);
 }
 
-/** Ignores a refusal by the Git host, because a leftover branch is harmless. */
+/** Deletes one of the bot's branches. Ignores a refusal by the Git host, because a leftover branch is harmless. */
 export async function deleteOwnBranch(gitHost: GitHost, branch: BranchName, call: Call): Promise<void> {
   await gitHost.deleteBranch(branch, call).catch((error: unknown) => {
     if (!isKnownError(error, 'forge-denied', 'forge-archived', 'forge-conflict')) throw error;
   });
 }
 
-/** `chatelaine/new-media-jellyfin-7f3a9c12`, then the same with `-r2`, `-r3`, … */
+/** Returns the name of the replacement branch, by appending `-r2` to the original name, then `-r3`, and so on. */
 function nextBranch(branch: BranchName): BranchName {
   const [, stem = branch, round = '1'] = /^(.+?)(?:-r(\d{1,4}))?$/.exec(branch) ?? [];
   return BranchName.parse(`${stem}-r${Number(round) + 1}`);

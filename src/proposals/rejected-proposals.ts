@@ -29,7 +29,10 @@ function outlineOf({ readContent }: RejectedRecord): z.infer<typeof Progress> & 
 
 const categoriesOutsideVault: readonly (string | undefined)[] = ['bootstrap', 'certificate'];
 
-/** Returns false only if the record shows that it concerns another path, or nothing in Vault. */
+/**
+ * Whether a rejected proposal may concern a Vault path. False only if its content names another path, or a category
+ * that isn't stored in Vault.
+ */
 export function mayConcernPath(rejected: RejectedRecord, path: VaultPath): boolean {
   const outline = outlineOf(rejected);
   if (outline.path === undefined) return !categoriesOutsideVault.includes(outline.category);

@@ -63,7 +63,7 @@ export async function assertNotProposed(
   );
   for (const { record } of same) {
     const { proposal } = record.progress;
-    // A manual edit doesn't count until its pull request is open.
+    // Skip proposals that are already merged, and manual edits that have no pull request yet.
     if (record.merged !== undefined || proposal === undefined) continue;
     // The record lags behind the Git host, so check whether the pull request is still open.
     if (record.id === ownId || (await host.proposal(proposal.number, context.call)).state !== 'open')
@@ -78,7 +78,10 @@ export async function assertNotProposed(
   }
 }
 
-/** The repository at one commit, with the units that deploy it. The deployer is asked once, when first needed. */
+/**
+ * Returns access to the repository at one commit, and to the Flux Kustomizations and Argo CD Applications that deploy
+ * it. Those are fetched from the cluster once, when first needed.
+ */
 export function snapshotAt(
   host: GitHost,
   deployer: Pick<Deployer, 'deployments'>,
@@ -133,8 +136,8 @@ export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> 
 const maxConcurrentRequests = 8;
 
 /**
- * Paths that are unsafe in a Git host URL, such as one with a space, count as missing instead of failing the plan.
- * Each path is read once, with limited concurrency.
+ * Reads files and directories at one commit, each only once and with limited concurrency. A path that is unsafe in a
+ * Git host URL, such as one with a space, is treated as missing instead of failing the plan.
  */
 function repositoryView(host: GitHost, commit: CommitId, call: Call): RepositoryView {
   const limit = pLimit(maxConcurrentRequests);

@@ -32,7 +32,7 @@ export interface ProposalServices extends Viewpoint {
   readonly graceDays: number;
   /** Returns the Vault path for a new secret's values. */
   pathFor(target: ObjectName): VaultPath;
-  /** `Chatelaine 0.1.0`. */
+  /** The bot's name and version, such as `Chatelaine 0.1.0`. */
   readonly generatedBy: string;
   /** The secret store that the configuration names for new ExternalSecrets. */
   readonly store?: { readonly kind: string; readonly name: string };
@@ -40,7 +40,7 @@ export interface ProposalServices extends Viewpoint {
   readonly inView?: ((view: ViewName) => ProposalServices) | undefined;
 }
 
-/** Returns the services for a view's cluster and mount. The view must be configured. */
+/** Returns the services with the settings for the cluster and mount in `view`, which must still be configured. */
 export function servicesInView(
   gitops: ProposalServices | undefined,
   view: ViewName | undefined,

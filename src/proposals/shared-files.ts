@@ -21,7 +21,7 @@ export type SharingContext = Pick<ProposalContext, 'fleet' | 'view' | 'gitHost' 
 export interface OtherCluster {
   readonly name: ClusterName;
   readonly view: View;
-  /** 'unknown' if the cluster can't be asked. */
+  /** Whether this cluster applies the file. 'unknown' if the bot can't query the cluster. */
   readonly applies: boolean | 'unknown';
 }
 
@@ -32,10 +32,10 @@ interface FileAtCommit {
   readonly files?: Plan['files'];
 }
 
-/** A slow cluster must not hold up a pull request for another one. */
+/** The timeout for querying one cluster. A slow cluster must not delay a pull request that is meant for another. */
 const clusterTimeoutMs = 15_000;
 
-/** Asks every cluster except the view's own whether it applies the file. */
+/** Checks which other clusters apply the file, besides the one that the proposal is for. */
 export function askOtherClusters(
   context: SharingContext,
   file: FileAtCommit,
@@ -89,7 +89,8 @@ export async function withSharingClusters(
   state: ProposeState,
 ): Promise<ProposeState> {
   const { object, base, progress, text } = state;
-  // A removed object is looked up before its removal.
+  // For a removal, search the repository without the planned changes, because the object is no longer there with
+  // them.
   const isRemoval = progress.change === 'remove';
   const others = await askOtherClusters(context, {
     object,

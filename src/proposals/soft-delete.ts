@@ -71,7 +71,8 @@ async function findUseInCluster(
   const readers = secretSync.possibleReadersOf(path);
   if (readers.length > 0) return `it is still referenced by ${readers.map(formatObjectName).join(', ')}`;
   if (others.length === 0) return undefined;
-  // An entry without a kind stands for objects that couldn't be listed, and its reason contains the fix.
+  // An entry without a kind stands for objects that the bot couldn't list. Its `why` tells the user how to fix that,
+  // so it is appended.
   const unlisted = others.find(({ kind }) => kind === '');
   const reason = `${nameHolders(others.map(otherHolder))} may still read it`;
   return unlisted === undefined ? reason : `${reason}. ${unlisted.why}`;
@@ -95,7 +96,9 @@ async function findUseInGit(
   return isComplete ? undefined : 'the repository couldn’t be searched completely, and may refer to it';
 }
 
-/** Returns when the grace period ends. */
+/**
+ * Stores the record that triggers the reminder to destroy the path. Returns the time at which the grace period ends.
+ */
 async function scheduleReminder(
   context: StepContext<ApplyState>,
   { deletedPaths, graceDays }: ProposalServices,

@@ -9,7 +9,10 @@ import { ProposalRecord } from './proposal.ts';
 import { qualifiedTarget } from './proposal-views.ts';
 import type { ProposalServices } from './services.ts';
 
-/** Returns nothing if Git is not configured. Throws if the Leases can't be read. */
+/**
+ * Lists the stored proposals, including those that can't be read. The lists are empty if Git is not configured.
+ * Throws if the Leases can't be listed.
+ */
 export async function scanProposals(
   gitops: Pick<ProposalServices, 'proposals'> | undefined,
   call: Call,

@@ -35,8 +35,8 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
 }
 
 /**
- * Waits until the object in the cluster shows the change, for as long as the call lasts. 'invisible' means that the
- * object looks the same with and without the change.
+ * Waits until the object in the cluster shows the change. Returns 'late' if the call times out first, and 'invisible'
+ * if the bot can't tell, because the object looks the same with and without the change.
  */
 export async function waitForArrival(
   context: StepContext<ApplyState>,
@@ -258,7 +258,10 @@ async function checkCertificate(context: StepContext<ApplyState>, call: Call): P
   return { state: 'done', words: `${formatObjectName(certificate)} was issued${until}` };
 }
 
-/** The bot can't read Secrets, so it only checks that the deployer's inventory lists the object. */
+/**
+ * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one
+ * among the objects that it has applied (its inventory).
+ */
 async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
   const appliedBy = await findSecretApplier(context, call);
   const { progress, object } = context.state;

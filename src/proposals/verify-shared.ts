@@ -13,7 +13,10 @@ import type { OtherCluster } from './shared-files.ts';
 import { askOtherClusters } from './shared-files.ts';
 import { waitForArrival } from './verify-live.ts';
 
-/** Asks the clusters again, because one may have been unreachable or added since the plan. Safe to repeat. */
+/**
+ * Saves the outcome in each other cluster that applies the file. It checks again which clusters do, because one may
+ * have been unreachable during planning, or added since. Safe to repeat.
+ */
 export async function verifyInOtherClusters(
   context: StepContext<ApplyState>,
   gitops: ProposalServices | undefined,
@@ -51,7 +54,8 @@ async function verifyIn(
       `it applies the same file, but uses another Vault. Create its own values with ${command}`,
     );
   }
-  // Permissions and freezes were only checked for the clusters that the plan found.
+  // Verifying forces a sync, so only do it in clusters that were found during planning. The requester's permissions
+  // and the freezes weren't checked for any others.
   const canCheck = isSameMount && progress.sharedWith?.includes(name) === true && isCheckable(context.state);
   return canCheck ? checkExternalSecret(context, name) : unverified(name, `it also applies ${object.path}`);
 }
@@ -66,7 +70,10 @@ function isCheckable({ object, progress: { live, database } }: ApplyState): bool
   return object.kind === 'ExternalSecret' && database === undefined && live?.state === 'done';
 }
 
-/** The other cluster's deployer isn't triggered, so that it keeps its own schedule for rolling out changes. */
+/**
+ * Waits for the change to reach the ExternalSecret in another cluster, and verifies that it syncs. The bot doesn't
+ * trigger Flux or Argo CD there, so that the cluster keeps its own schedule for rolling out changes.
+ */
 async function checkExternalSecret(
   context: StepContext<ApplyState>,
   cluster: ClusterName,

@@ -1,4 +1,4 @@
-/** What the parts of the proposal watch share. */
+/** The options and helpers shared by `ProposalWatch` and the code that handles each phase of a proposal. */
 
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
@@ -32,7 +32,7 @@ export interface ProposalWatchOptions {
   readonly freezes: Pick<Freezes, 'readRecent'>;
   /** Tells which clusters a proposal affects. Without it, the freeze of any cluster applies. */
   readonly changeView?: ChangeView | undefined;
-  /** Returns the options that depend on a record's view, or undefined if that view is no longer configured. */
+  /** Returns the clients for a proposal's cluster and mount. Undefined if either is no longer configured. */
   readonly inView?: (view: ViewName) => ViewOptions | undefined;
   readonly role: () => Role;
   /** Whether it is quiet hours now. */
@@ -43,11 +43,11 @@ export interface ProposalWatchOptions {
   readonly pollMs: number;
   /** How often to look for requests for an immediate check. Absent if no webhook is configured to make them. */
   readonly requestPollMs?: number;
-  /** How long the Git host must keep reporting a conflict before it counts. */
+  /** How long the Git host must keep reporting a merge conflict before the bot acts on it. */
   readonly conflictMs: number;
   /** The timeout for the deployer to apply a merged proposal. */
   readonly applyMs: number;
-  /** The timeout for External Secrets to sync it. */
+  /** The timeout for External Secrets to sync the changed secret. */
   readonly syncMs: number;
 }
 
@@ -72,7 +72,7 @@ export async function freezeBlocking(
   );
 }
 
-/** Expiry notifies the requester, so it is postponed during quiet hours. */
+/** Whether a proposal should expire now. Expiry is postponed during quiet hours, because it notifies the requester. */
 export function isDueToExpire(
   { clock, isQuiet }: Pick<ProposalWatchOptions, 'clock' | 'isQuiet'>,
   { expiresAt }: Pick<ProposalRecord, 'expiresAt'>,

@@ -23,7 +23,7 @@ const roundTimeoutMs = 60 * proposalCheckTimeoutMs;
 export class ProposalWatch {
   readonly #options: ProposalWatchOptions;
   readonly #messages: ProposalMessages;
-  /** One for each view, by the view's name as JSON. */
+  /** One for each combination of cluster and mount, keyed by its `ViewName` as JSON. */
   readonly #lifecycles = new Map<string, ProposalLifecycle>();
   /** The latest request for an immediate check that was handled, by proposal ID. */
   readonly #handledRequests = new Map<string, string | undefined>();
@@ -108,7 +108,7 @@ export class ProposalWatch {
     await holdUnconfigured({ ...this.#options, changeView: undefined }, this.#messages, stored, call);
   }
 
-  /** Returns undefined if the view is no longer configured. */
+  /** Returns the lifecycle for a proposal's cluster and mount. Undefined if either is no longer configured. */
   #lifecycleOf(view: ViewName | undefined): ProposalLifecycle | undefined {
     const key = JSON.stringify(view ?? {});
     const known = this.#lifecycles.get(key);
@@ -124,7 +124,10 @@ export class ProposalWatch {
     return lifecycle;
   }
 
-  /** A proposal that can't be checked is retried at the next poll, and doesn't hold up the others. */
+  /**
+   * Logs an error and keeps it for `problems`, instead of throwing it. The other proposals are thus still checked,
+   * and this one is retried at the next poll.
+   */
   #recordError(error: unknown, signal: AbortSignal): undefined {
     if (signal.aborted) return undefined;
     if (!isKnownError(error)) throw error;

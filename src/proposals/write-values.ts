@@ -33,8 +33,8 @@ export function plannedWrite(sources: readonly ValueSource[], where: string): St
 const writeTimeoutMs = 10 * 60_000;
 
 /**
- * Entered values are already in Vault by now. The other values are generated here, added to the path's existing keys,
- * and never stored anywhere else.
+ * Generates the proposal's values and adds them to the Vault path's existing keys. They are never stored anywhere
+ * else. Values that a person enters aren't written here, because they are already in Vault by now.
  */
 export async function writeApproved(context: StepContext<ApplyState>, random: Random): Promise<void> {
   const { path, sources, object, write = { state: 'waiting' } } = context.state;
@@ -188,7 +188,7 @@ export function withKeys(progress: ProposalProgress, keys: readonly PublicKey[])
 export async function recordApproved(context: StepContext<ApplyState>): Promise<void> {
   const { path, write, sources, progress } = context.state;
   const generated = generatedSources(sources);
-  // Entered values were recorded with their author when they were entered.
+  // Only record generated values. The author of an entered value was already recorded when they entered it.
   if (path === undefined || write === undefined || generated.length === 0) return;
   const reason = await recordAuthor(context, {
     path,

@@ -1,8 +1,8 @@
 /**
- * Decides whether the operation behind an unsigned journal has stopped.
+ * Decides whether an operation has stopped, if its journal is unsigned, as those of older releases are.
  *
- * This release never resumes such an operation, so its locks would be held forever. But during an upgrade, a pod of
- * the older release may still be working on it.
+ * This release never resumes such an operation, so its locks would be held forever. But they can't simply be taken:
+ * during an upgrade, a pod of the older release may still be working on it.
  */
 
 import type { Call } from '../core/call.ts';
@@ -13,7 +13,10 @@ import type { Lease, Leases } from '../ports/leases.ts';
 /** The assumed maximum difference between the clocks of two machines. */
 const maxClockSkewMs = 10 * 60_000;
 
-/** The longest Lease duration that is waited out, because a user is waiting for the answer. */
+/**
+ * The longest time to watch a Lease for renewals, because a user is waiting for the answer. A recently renewed Lease
+ * with a longer duration is assumed to be in use.
+ */
 const maxWaitMs = 60_000;
 
 const pollMs = 500;

@@ -4,14 +4,20 @@ import { createHash } from 'node:crypto';
 import type { RequestContext } from './operation.ts';
 
 /**
- * A cancellation is a closed journal with this ID, so it is signed and cleaned up like any other. `subject` is what
- * the caller's permission was checked for. Threat: someone with permission for one secret cancels work on another.
+ * Returns the ID under which a cancellation is stored. It is stored as a closed journal, so that it is signed and
+ * cleaned up like any other.
+ *
+ * The ID includes `subject`, the secret for which the caller's permission was checked, and an operation only looks
+ * for its own subject. Threat: someone with permission for one secret cancels work on another.
  */
 export function cancellationId(operationId: string, subject: string): string {
   return `${operationId}-cancel-${createHash('sha256').update(subject).digest('hex').slice(0, 16)}`;
 }
 
-/** Returns false if the operation isn't running. Only an operation that calls `isCancelled` stops. Safe to repeat. */
+/**
+ * Asks an operation to stop, and returns false if it isn't running. The request only has an effect if the operation
+ * checks `isCancelled`. Safe to repeat.
+ */
 export async function requestCancellation(
   { operations, actor, requestId, replyTo, call }: RequestContext,
   operationId: string,

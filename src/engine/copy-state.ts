@@ -3,8 +3,8 @@
 const longList = 50;
 
 /**
- * Returns a deep copy in which long lists are copied only when they are read. A batch has a list of up to a thousand
- * items, and reads its other fields dozens of times for each of them.
+ * Returns a deep copy in which long lists are copied only when they are read. That keeps batch operations fast: their
+ * state has a list of up to a thousand items, and for each item they read the state's other fields dozens of times.
  */
 export function copyState(state: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const lists = Object.keys(state).filter(

@@ -22,7 +22,10 @@ export function checkOf<T>(kind: RecordKind<T>): RecordCheck {
   return { role: kind.role, check: (records, lease) => records.read(kind, lease).rejected };
 }
 
-/** Without `operations`, the state inside a journal is not checked. */
+/**
+ * Returns the check for journals. If `operations` is given, it also checks that this release could resume each
+ * unfinished operation.
+ */
 export function checkOfJournals(operations: readonly Operation[] | undefined): RecordCheck {
   return {
     role: journals.role,

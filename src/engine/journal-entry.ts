@@ -40,7 +40,7 @@ export const JournalEntry = z.strictObject({
     .optional(),
   messageRef: strings.optional(),
   continues: z.string().optional(),
-  /** Absent if the operation runs in the default view. */
+  /** The cluster and Vault mount that the operation works on. Absent means the bot's own cluster and the main mount. */
   view: ViewName.optional(),
   state: z.record(z.string(), z.unknown()),
 });
@@ -67,7 +67,7 @@ export function withPhaseLabel<L extends NewLease>(lease: L, { phase }: JournalE
 /** `open`: the operation hasn't shown its final card yet. `unknown`: its journal is unsigned or unreadable. */
 export type JournalState = 'open' | 'closed' | 'missing' | 'unknown';
 
-/** Throws Kubernetes errors. */
+/** Reads whether an operation's journal is open, closed, missing or unusable. Throws Kubernetes errors. */
 export async function readJournalState(records: RecordStore, id: string, call: Call): Promise<JournalState> {
   const lease = await records.leases.get(journalName(id), call);
   if (lease === undefined) return 'missing';
@@ -79,8 +79,8 @@ export async function readJournalState(records: RecordStore, id: string, call: C
 const FinishedEntry = z.object({ phase: z.enum(['ended', 'closed']) });
 
 /**
- * Returns undefined for a rejected journal, unless it is signed and its phase is `ended` or `closed`. Those two
- * phases keep their meaning in every record format.
+ * Returns a journal's phase, or undefined if the journal can't be used. A signed journal in a format that this
+ * release can't read still gives `ended` or `closed`, because those two phases mean the same in every format.
  */
 export function phaseOf({ record, rejected }: ReadRecord<JournalEntry>): JournalEntry['phase'] | undefined {
   if (rejected?.problem !== 'unreadable') return record?.phase;

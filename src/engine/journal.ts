@@ -24,7 +24,10 @@ export interface JournalOptions {
 interface WaitingSave {
   readonly changes: Partial<JournalEntry>;
   readonly saved: Promise<void>;
-  /** Only saves that are aborted together can share a request. */
+  /**
+   * The signal of the save's caller. A later save only joins this one if it has the same signal, because aborting the
+   * shared request would abort both.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -181,7 +184,8 @@ export class Journal {
     const saved = this.#enqueue(async () => {
       if (this.#waiting?.changes === changes) this.#waiting = undefined;
       await this.#write({ ...this.#entry, ...changes }, call);
-      // The entry is read again, because `updateUnsaved` can be called during the write.
+      // Merge into the current entry, not the one that was written, because `updateUnsaved` may have changed it
+      // during the write.
       this.#entry = { ...this.#entry, ...changes };
     });
     this.#waiting = { changes, saved, signal: call.signal };
@@ -247,7 +251,8 @@ export class Journal {
     const at = clock.monotonic();
     this.#unansweredSince ??= at;
     const lease = withPhaseLabel({ ...this.#lease, holder, renewTime: records.timestamp() }, entry);
-    // Only a journal that another pod has written can have fields of a newer release, which must be kept.
+    // If the journal was taken over, a pod of a newer release may have added fields to it. Pass the stored Lease in
+    // that case, so that they are kept.
     const wanted = records.encode(journals, lease, entry, entry.takenOver > 0 ? this.#lease : undefined);
     try {
       this.#lease = await records.leases.replace(wanted, call);
@@ -279,8 +284,9 @@ export class Journal {
     const { current } = read;
     if (current === undefined) throw this.#loseDeleted();
     if (!this.#isOurs(current, wanted)) throw this.#lose('another bot pod has taken over the operation');
-    // The write counts as a success only if `renewTime` changed. A plain renewal changes nothing else, so equal
-    // annotations don't show that it was stored, and other pods take over if the Lease stays the same.
+    // Treat our write as stored only if `renewTime` changed too. Equal annotations aren't proof, because a plain
+    // renewal doesn't change them. If this pod wrongly assumed success, it would keep working while other pods saw an
+    // unchanged Lease and took over.
     const isRenewed = current.renewTime !== this.#lease.renewTime;
     const isSame = isDeepStrictEqual(current.annotations, wanted.annotations);
     this.#lease = current;
@@ -346,7 +352,7 @@ export class Journal {
   }
 }
 
-/** The timeout is short because a user is waiting. */
+/** How long to retry creating a journal. It is short because a user is waiting. */
 const defaultCreateTimeoutMs = 5_000;
 
 const createPauseMs = 200;
@@ -366,7 +372,8 @@ async function createOrFind(
       const found = isRetry ? await findOwnLease(records, lease, call) : undefined;
       return found ?? (await records.leases.create(lease, call));
     } catch (error) {
-      // An earlier attempt may reach the API server after the lookup.
+      // On a retry, a conflict may mean that our own earlier attempt reached the API server just after the lookup.
+      // The next lookup will find that Lease.
       const canRetry = isTransient(error) || (isRetry && isKnownError(error, 'kubernetes-conflict'));
       if (!canRetry || clock.monotonic() > until) throw error;
     }
@@ -374,7 +381,10 @@ async function createOrFind(
   }
 }
 
-/** Finds a Lease that this process created. No other process has this holder, and no other request has this content. */
+/**
+ * Returns the stored Lease if an earlier attempt of this request created it. The same holder shows that this process
+ * wrote it, and the same annotations show that it was for this request.
+ */
 async function findOwnLease(
   { leases }: RecordStore,
   lease: NewLease,

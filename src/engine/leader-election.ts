@@ -45,7 +45,7 @@ export class Leadership {
     this.#answeredAt = options.clock.monotonic();
   }
 
-  /** Check this before every action that only the leader may take. */
+  /** Returns this pod's current role. Check it before every action that only the leader may take. */
   role(): Role {
     const now = this.#options.clock.monotonic();
     if (this.#lease !== undefined && now - this.#renewedAt <= this.#durationMs() * 0.7) return 'leader';
@@ -132,7 +132,10 @@ export class Leadership {
     }
   }
 
-  /** The API server rejects this write (409) if anyone has written since `lease` was read. */
+  /**
+   * Acquires or renews the Lease. The API server rejects the write (409) if anyone else has written since `lease` was
+   * read.
+   */
   async #write(lease: Lease, transitions: number, call: Call): Promise<void> {
     const at = this.#options.clock.monotonic();
     this.#setLease(
@@ -155,7 +158,10 @@ export class Leadership {
     return now - this.#observed.since;
   }
 
-  /** Threat: a duration of 0 would let this pod take the Lease from a healthy leader. */
+  /**
+   * Returns a Lease's duration in milliseconds, or this pod's own setting if that duration is 0. Threat: a duration
+   * of 0 would let this pod take the Lease from a healthy leader.
+   */
   #durationOf({ durationSeconds }: Lease): number {
     return durationSeconds > 0 ? durationSeconds * 1000 : this.#durationMs();
   }

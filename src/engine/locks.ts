@@ -87,8 +87,8 @@ async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, cal
 }
 
 /**
- * The key is hashed, because a Vault path has characters that a Lease name can't have, and reveals more than a name
- * should.
+ * Returns the name of a lock's Lease. The key is hashed, because a Vault path can contain characters that a Lease
+ * name can't, and shouldn't be revealed to everyone who can list Leases.
  */
 function lockName(key: string): string {
   return `lock-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;

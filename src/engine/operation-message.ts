@@ -70,10 +70,10 @@ async function tryToRemove(
 const lastCardBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 /**
- * Shows the final card of an operation, by editing its message if it has one. Retries while the surface is down, for
- * as long as the call lasts. If the surface refuses the edit, this posts a new message. If it refuses that too, this
- * gives up, because an operation must end even if its message was deleted. Returns whether the card was shown. Throws
- * the call's abort reason.
+ * Shows the final card of an operation, by editing its message if it has one. While Slack is down, it retries until
+ * the call is aborted. If Slack refuses the edit, this posts a new message. If Slack refuses that too, this gives up,
+ * because an operation must end even if its message was deleted. Returns whether the card was shown. Throws the
+ * call's abort reason.
  */
 export async function showLastCard(
   { surface, clock, log, fields, id, fence }: CardOptions & { readonly fence: EditFence },
@@ -82,8 +82,8 @@ export async function showLastCard(
   call: Call,
 ): Promise<boolean> {
   let { messageRef } = entry;
-  // Posting under an existing name edits that message instead. So if the message is known, post without a name: this
-  // post is only made after an edit of that message was refused.
+  // A post with the name of an earlier one edits that message instead of creating a new one. If the message is
+  // already known, a post only happens after Slack has refused to edit it, so the post must not have that name.
   const name = messageRef === undefined ? continues : undefined;
   for (let retry = 0; ; retry += 1) {
     try {
@@ -105,8 +105,8 @@ export async function showLastCard(
 const firstCardTimeoutMs = 10_000;
 
 /**
- * Posts an operation's first card, and saves the message reference. If the surface is down, the operation runs
- * without a card; only the final card waits for the surface. Never throws.
+ * Posts an operation's first card, and saves the message reference. If Slack is down, the operation runs without a
+ * card, and only the final card is retried until Slack is back. Never throws.
  */
 export async function showFirstCard(
   { surface, log, fields, id }: CardOptions,

@@ -29,7 +29,9 @@ import { safeParseStored } from './unknown-fields.ts';
 export interface OperationType<State extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly state: State;
-  /** Set if the card covers several mounts, so that it isn't about the Vault of the current view. */
+  /**
+   * Set if the operation works on several Vault mounts. Its card then isn't labelled with the name of a single Vault.
+   */
   readonly spansMounts?: true;
   /** Describes the state for the `result` of JSON output. */
   facts?(state: z.infer<State>): ResultFacts;
@@ -46,11 +48,15 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> extends Oper
    * step, because the permission may have been revoked, and an attacker can restore an old version of the journal.
    */
   check(context: StepContext<z.infer<State>>): void;
-  /** The scopes that the operation changes. A freeze of any of them stops it. With 'no secret', no freeze does. */
+  /**
+   * Returns the secrets, namespaces and paths that the operation changes. A freeze of any of them stops it. An
+   * operation with 'no secret' is never stopped by a freeze.
+   */
   readonly touches: 'no secret' | ((state: z.infer<State>) => Touched);
   /**
-   * Whether the operation hasn't started its real work yet. If so, it expires after an hour without a pod, because
-   * the requester no longer expects it. Without this method it never expires.
+   * Whether the operation hasn't started its real work yet. A pending operation expires an hour after the request,
+   * for example if no pod was running, because the requester no longer expects it. Without this method, an operation
+   * never expires.
    */
   isPending?(state: z.infer<State>): boolean;
   /** A step may run again after a crash, so it checks the current state before it acts. */
@@ -96,7 +102,10 @@ export interface OperationEnd extends Pick<OperationStatus, 'maySee'> {
   readonly requestId: string;
 }
 
-/** The context of a step. During a freeze, every change through its ports throws frozen without sending anything. */
+/**
+ * The context of a step. During a freeze, any call that would change Vault, the cluster or Git throws the error
+ * `frozen` without sending anything.
+ */
 export interface StepContext<State> extends Context {
   readonly id: string;
   /** A copy of the current state; only `save` and `show` change it. */
@@ -117,8 +126,9 @@ export interface StepContext<State> extends Context {
    */
   lock(locks: readonly Lock[]): Promise<void>;
   /**
-   * Saves a state change together with a move to another view, and returns the context for that view. The old context
-   * must not be used any more. The operation's locks are released first. Throws config-invalid if the view is no longer configured.
+   * Switches the operation to another cluster or Vault mount (`view`), saves that together with a state change, and
+   * returns the new context. The old context must not be used any more. The operation's locks are released first.
+   * Throws config-invalid if that cluster or mount is no longer configured.
    */
   moveTo<Whole>(
     this: StepContext<Whole>,
@@ -171,7 +181,9 @@ export interface Lock {
   readonly what: string;
 }
 
-/** Features build this with `start` in start.ts, which checks the state's type. */
+/**
+ * The request to start an operation. Don't build it directly: use `start` in start.ts, which checks the state's type.
+ */
 export interface StartRequest {
   /** Derived from the request, so that a request that is delivered twice has the same id and runs once. */
   readonly id: string;
@@ -187,7 +199,7 @@ export interface StartRequest {
    * that operation's final card.
    */
   readonly continues?: string | undefined;
-  /** The view in which the steps run (default: the default view). */
+  /** The cluster and Vault mount that the steps work on (default: the bot's own cluster and the main mount). */
   readonly view?: ViewName | undefined;
   readonly locks: readonly Lock[];
   /** Receives the final state, if the operation ends in this process. */
@@ -292,7 +304,7 @@ export interface Ports {
   readonly gitHost?: GitHost;
 }
 
-/** The ports and permissions for one KV mount and the clusters that read it (ports/fleet.ts). */
+/** The clients and permissions for one KV mount and the clusters that read it (see ports/fleet.ts). */
 export interface View extends Ports {
   readonly permissions: Permissions;
   /** Absent if only one cluster and one mount are configured. */
@@ -300,7 +312,10 @@ export interface View extends Ports {
 }
 
 export interface Fleet extends FleetLayout {
-  /** Returns the same object for equal names. Throws config-invalid if the mount or a cluster is no longer configured. */
+  /**
+   * Returns the clients and permissions for a mount and its clusters. Equal names give the same object. Throws
+   * config-invalid if the mount or a cluster is no longer configured.
+   */
   viewOf(view: ViewName): View;
 }
 
@@ -319,7 +334,10 @@ export interface Context extends View {
 
 /** Keeps an operation from changing anything while it is frozen. */
 export interface Gate {
-  /** Throws frozen if a freeze stops the operation. Returns only when it is certain that no freeze does. */
+  /**
+   * Checks the freezes, and throws the error `frozen` if one of them stops the operation. Returns only when it is
+   * certain that none does.
+   */
   pass(call: Call): Promise<void>;
   /** Starts reading the freezes, so that the next `pass` is faster. Reuses a read that is newer than `reuseMs`. */
   prefetch(reuseMs?: number): void;
@@ -330,9 +348,9 @@ export interface Gate {
 /**
  * Creates an operation's gate: the freeze check that runs before each step and each change.
  *
- * `touches` returns the scopes that the operation changes in its current state. `assertHeld` throws lease-lost if
- * another pod may have taken over. The gate calls it too, because of this threat: a paused pod wakes up right before
- * a change, and makes it after another pod has taken over.
+ * `touches` returns the secrets, namespaces and paths that the operation changes in its current state. `assertHeld`
+ * throws lease-lost if another pod may have taken over, and the gate calls it on every check. Threat: a paused pod
+ * wakes up right before a change, and makes it after another pod has taken over.
  */
 export type CreateGate = (touches: () => Touched, assertHeld: () => void, view?: View) => Gate;
 

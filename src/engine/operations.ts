@@ -240,8 +240,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   }
 
   /**
-   * Starts an operation in the journal of its request. That journal already exists, so saving and locking can
-   * overlap.
+   * Starts an operation in the journal that was created when its request was received. Because that journal already
+   * exists, the locks can be acquired while the new entry is being saved.
    */
   async function continueRequest(journal: Journal, entry: JournalEntry, call: Call): Promise<Journal> {
     const saving = journal.save({ ...entry, startedAt: journal.entry.startedAt }, call);
@@ -310,7 +310,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   };
 }
 
-/** Slack waits three seconds for an acknowledgement, which is sent once the request is saved or refused. */
+/**
+ * The timeout for saving a request. The bot only acknowledges a request once it is saved or refused, and Slack waits
+ * three seconds for that.
+ */
 const receiveTimeoutMs = 1_500;
 
 /** How long the API server may be unavailable before the user is told that nothing was started. */
@@ -331,7 +334,10 @@ function withShortTimeout(call: Call): Call {
   return { ...call, signal: AbortSignal.timeout(2000) };
 }
 
-/** No operation starts without its journal. But if only the responses were lost, the journal may exist. */
+/**
+ * The error for a journal that couldn't be created. After a temporary failure, the journal may exist anyway because
+ * only the responses were lost, so the error warns that the operation may still start.
+ */
 function journalNotWritten(error: ChatelaineError): ChatelaineError {
   const { code, wrong } = error;
   return new ChatelaineError({
@@ -390,7 +396,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   });
 }
 
-/** Only a bot pod takes operations over. Any other process is a CLI or an MCP server. */
+/** The error with which running work is aborted at shutdown. `isBotPod` is false for the CLI and the MCP server. */
 function stoppingError(isBotPod: boolean): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',

@@ -29,9 +29,11 @@ export function isFromTerminal({ actor }: { readonly actor: Actor }, signer: Ter
 export type SigningKeys = Readonly<Record<Signer, readonly string[]>>;
 
 /**
- * Returns the text that a signature covers. The API server assigns a new Lease its uid, so the first signature can't
- * cover the uid. It covers the time instead, and is only valid in a Lease created at that time. Nobody can reuse it
- * later in another Lease with the same name. The next save covers the uid.
+ * Returns the text that a signature covers. It includes the Lease's uid, so that nobody can reuse the signature in a
+ * later Lease with the same name.
+ *
+ * A new Lease has no uid until the API server has created it. Its first signature therefore covers `renewTime`
+ * instead, and is only valid in a Lease created at about that time. The next save covers the uid.
  */
 export function signedText(role: string, lease: NewLease, uid: string | undefined, text: string): string {
   const { name, renewTime } = lease;

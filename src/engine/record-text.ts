@@ -43,7 +43,7 @@ export function hasRoomToGrow(content: unknown): boolean {
   return gzipSync(json).toString('base64').length <= maxStoredBytes / 2;
 }
 
-/** Never throws. */
+/** Parses a record's text. Never throws: `content` is undefined if the text is invalid. */
 export function parseRecordText(text: string): RecordText {
   const [prefix = '', format = firstFormat] = formatPrefix.exec(text) ?? [];
   return { format: Number(format), content: parseBody(text.slice(prefix.length)) };

@@ -30,13 +30,16 @@ export interface RecordKind<T> {
   readonly schema: z.ZodType<T>;
   /** Absent if there is only one record of this kind. */
   readonly id?: (record: T) => string;
-  /** For a kind without `id` that has one record for each Vault or mount: the ID of this one. The main one has none. */
+  /**
+   * For a kind that has no `id`, but one record for each Vault or mount: the name suffix that selects the record.
+   * Absent for the main Vault or mount.
+   */
   readonly instance?: string | undefined;
   /** Whether a terminal or agent key may sign this record. Default: no. */
   readonly terminalMaySign?: (record: T, signer: TerminalSigner) => boolean;
   /**
-   * Absent while the kind has only its first format. `of` returns the oldest format that can express a record,
-   * so that older releases can read every record that doesn't use the newer feature.
+   * The format versions of this kind. Absent if it has only one. `of` returns the oldest format that can express a
+   * record, so that older releases can still read every record that doesn't use a newer feature.
    */
   readonly formats?: { readonly newest: number; readonly of: (record: T) => number };
   /** Whether an unsigned record may be overwritten. This is for bookkeeping that contains no user input. */
@@ -54,7 +57,10 @@ export interface RecordStoreOptions {
 
 const roleLabel = 'chatelaine.dev/role';
 
-/** Labels are not signed, so this one only saves work. The journal's own phase decides whether it is closed. */
+/**
+ * Marks closed journals, so that lists can leave them out. Labels aren't signed, so this is only an optimization: the
+ * journal's own phase decides whether it is closed.
+ */
 export const closedLabel = 'chatelaine.dev/closed';
 
 const recordAnnotation = 'chatelaine.dev/record';
@@ -212,8 +218,9 @@ export class RecordStore {
   }
 
   /**
-   * Returns the stored text whose unknown fields the next save keeps, or undefined for a rejected record. Threat: the
-   * next save would copy fields from a forged record, and sign them.
+   * Returns a Lease's record text, so that the next save can keep the fields that this release doesn't know.
+   * Undefined if the record is unsigned or unreadable. Threat: the next save would copy fields from a forged record,
+   * and sign them.
    */
   #trustedText<T>(kind: RecordKind<T>, lease: Lease): RecordText | undefined {
     if (this.read(kind, lease).rejected !== undefined) return undefined;

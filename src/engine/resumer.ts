@@ -27,8 +27,9 @@ const closedRetentionMs = 10 * 60_000;
 const fullListMs = 5 * 60_000;
 
 /**
- * A pod counts as gone when its Lease hasn't changed for the lease duration, by this process's own clock. The clocks
- * of different machines are never compared.
+ * Periodically looks for journals whose pod is gone, and takes them over. A pod is considered gone when its journal's
+ * Lease hasn't changed for the lease duration, by this process's own clock. The clocks of different machines are
+ * never compared.
  */
 export class Resumer {
   readonly #options: ResumerOptions;
@@ -101,7 +102,8 @@ export class Resumer {
     const byName = new Map(all.map((lease) => [lease.name, lease]));
     for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
       const name = journalName(lock.holder);
-      // The list may have left out the journal because of a label, which anyone who can write Leases can add.
+      // If the journal isn't in the list, fetch it by name. The list omits journals with the "closed" label, and
+      // anyone who can write Leases could add that label to an open one.
       const journal = byName.get(name) ?? (await records.leases.get(name, call));
       const isHeld = journal !== undefined && phaseOf(records.readAndLog(journals, journal)) !== 'closed';
       if (!isHeld) await records.leases.remove(lock, call).catch(() => undefined);
@@ -124,7 +126,8 @@ export class Resumer {
       if (unchangedMs >= closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
-    // Threat: a duration of 0 would let this pod take the journal from a healthy one.
+    // Use this pod's own setting if the Lease's duration is 0. Threat: that duration would let this pod take the
+    // journal from a healthy one.
     const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
     const isAbandoned = lease.holder === '' || unchangedMs >= seconds * 1000;
     if (!isAbandoned || this.#takenOver.has(lease.name)) return;
@@ -136,7 +139,8 @@ export class Resumer {
     // taking the journal away from a pod that can run it.
     this.#options.assertKnown(this.#options.records.decode(journals, lease));
     const journal = await Journal.takeOver(this.#options, lease, call);
-    // If the operation has already ended, only its final card is left to show.
+    // End an operation that has been taken over too often. One that has already ended keeps its result, because only
+    // its final card is left to show.
     const { phase, takenOver } = journal.entry;
     if (phase === 'working' && takenOver > maxTakeOvers)
       await journal.save({ phase: 'ended', fault: takenOverTooOften(maxTakeOvers) }, call);

@@ -103,7 +103,10 @@ class OperationRun {
   readonly #startedAt: number;
   /** The freeze check. It runs before each step, and the ports run it before each change. */
   #gate: Gate = openGate;
-  /** The operation's view, with ports that pass the gate. Steps run only after `#enter` has set it. */
+  /**
+   * The clients and permissions for the operation's cluster and mount. The clients check the freezes before each
+   * change. `#enter` sets this before any step runs.
+   */
   #view: View;
   /** The saved state, plus progress that is only shown. */
   #state: State;
@@ -135,7 +138,10 @@ class OperationRun {
     this.#view = options;
   }
 
-  /** Throws config-invalid if the view is no longer configured. */
+  /**
+   * Sets up the clients and the freeze check for a cluster and mount. Throws config-invalid if either is no longer
+   * configured.
+   */
   #enter(name: ViewName | undefined): void {
     const { touches } = this.#operation;
     const view = openStoredView(this.#options, name, () =>
@@ -161,7 +167,10 @@ class OperationRun {
     return this.#stepContext();
   }
 
-  /** An error ends the operation. A lost lease or a shutdown only ends this pod's run of it. */
+  /**
+   * Runs the remaining steps, and saves the operation as ended. An error in a step becomes the operation's result. A
+   * lost lease or a shutdown is thrown instead, so that another pod can resume the operation.
+   */
   async runSteps(): Promise<void> {
     this.#firstCard = this.#showFirst();
     let fault: JournalEntry['fault'];
@@ -192,15 +201,18 @@ class OperationRun {
     );
   }
 
-  /** Steps never see the fields that a newer release added to the state, but the journal keeps them. */
+  /**
+   * Returns the state, plus any fields that a newer release added to the stored one. Steps never see those fields,
+   * but the journal must keep them.
+   */
   #stateToSave(): State {
     if (!this.#hasUnknownFields) return this.#state;
     return keepUnknownFields(this.#operation.state, this.#journal.entry.state, this.#state);
   }
 
   /**
-   * Waits for the cache if needed: a pod that has just started doesn't know yet which ExternalSecrets read a path,
-   * and the permission may depend on that.
+   * Checks the requester's permission, waiting for the cluster cache if needed. A pod that has just started doesn't
+   * know yet which ExternalSecrets read a path, and the permission may depend on that.
    */
   async #checkPermission(): Promise<void> {
     const { clock } = this.#options;
@@ -216,7 +228,10 @@ class OperationRun {
     });
   }
 
-  /** Safe to repeat, because the card is edited in place and each lock is released only once. */
+  /**
+   * Releases the locks, shows the final card and closes the journal. Safe to repeat, because the card is edited in
+   * place and each lock is released only once.
+   */
   async finish(): Promise<OperationResult> {
     const card = this.#card();
     let shown = true;
@@ -298,7 +313,10 @@ class OperationRun {
     await waitUntil({ clock, call }, { intervalMs: 1_000 }, async () => !(await isOpen()));
   }
 
-  /** Safe to repeat, because an existing reply is found by its name. */
+  /**
+   * Posts the operation's final replies in its Slack thread. Safe to repeat, because a reply with the same name isn't
+   * posted twice.
+   */
   async #replyAtEnd(card: Card): Promise<void> {
     const { actor, requestId } = this.#journal.entry;
     const maySee = visibleInView(this.#options, this.#journal.entry);
@@ -373,8 +391,8 @@ class OperationRun {
   }
 
   /**
-   * Saves the locks before acquiring them, so that a pod that takes over acquires them too and releases them at the
-   * end.
+   * Replaces the operation's locks. The new list is saved in the journal before the locks are acquired, so that a pod
+   * that takes over acquires them too, and releases them at the end.
    */
   async #lock(locks: Parameters<StepContext<State>['lock']>[0]): Promise<void> {
     const sorted = [...locks].toSorted((a, b) => a.key.localeCompare(b.key));
@@ -392,8 +410,8 @@ class OperationRun {
   }
 
   /**
-   * Batches the changes of one event-loop turn, because building a card for each of a thousand ExternalSecrets takes
-   * seconds.
+   * Schedules an update of the card. All changes in one turn of the event loop share one update, because rebuilding
+   * the card for each of a thousand ExternalSecrets would take seconds.
    */
   #showProgress(): void {
     if (this.#isDrawScheduled) return;
@@ -417,7 +435,10 @@ class OperationRun {
     await this.#options.surface.update(messageRef, card, change, this.#call);
   }
 
-  /** Edits wait in a queue. This drops them once another pod may have taken over the message. */
+  /**
+   * Returns the callbacks that keep this pod's queued Slack edits from overwriting those of a pod that has taken
+   * over. An unsent edit is dropped. After one that was already sent, the final card is restored.
+   */
   #onlyWhileHeld(): EditFence {
     return {
       isStillWanted: () => this.#journal.isHeld || this.#journal.removed,

@@ -41,8 +41,9 @@ export function keepUnknownFields<T>(schema: z.ZodType<T>, stored: unknown, next
 }
 
 /**
- * Returns the value itself if it has no unknown field. A field that any option of a plain union declares is
- * known. Otherwise removing it could make the value pass for another option.
+ * Removes the fields that the schemas don't declare, and returns the same object if there are none. In a union
+ * without a discriminator, a field is kept if any option declares it. Removing it could make the value match a
+ * different option.
  */
 function withoutUnknown(schemas: readonly Schema[], value: unknown): unknown {
   if (schemas.length === 0) return value;
@@ -85,8 +86,9 @@ function mergeFields(schemas: readonly Schema[], stored: Fields, next: Fields): 
 }
 
 /**
- * Elements are never paired by position, because they get added, removed and reordered. An unchanged element
- * is paired by its content, and a changed one by its identifying fields, if those are unambiguous.
+ * Copies unknown fields from the elements of a stored list to the matching elements of its new version. An unchanged
+ * element is matched by its content, and a changed one by its identifying fields, if those are unambiguous. Positions
+ * aren't used, because elements get added, removed and reordered.
  */
 function mergeElements(
   schemas: readonly Schema[],

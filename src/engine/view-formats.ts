@@ -1,8 +1,11 @@
-/** The record formats of journals and value requests. */
+/** The format versions of stored records that can name a cluster and Vault mount, such as journals and proposals. */
 
 import type { ViewName } from '../ports/fleet.ts';
 
-/** Records that name a view need format 2, because an older release would run them against its only Vault. */
+/**
+ * A record that names a cluster or mount (`view`) is written in format 2, which older releases refuse to read. They
+ * would otherwise ignore the field, and run the work against their only Vault.
+ */
 export const viewFormats = {
   newest: 2,
   of: ({ view }: { readonly view?: ViewName | undefined }): number => (view === undefined ? 1 : 2),

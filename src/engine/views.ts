@@ -1,4 +1,7 @@
-/** Ties stored work to the view in which it was requested (ports/fleet.ts). */
+/**
+ * Makes stored work run against the Vault mount and clusters for which it was requested. That combination is called a
+ * view (see ports/fleet.ts).
+ */
 
 import { clusterOf, inCluster } from '../core/cluster-names.ts';
 import { amendError, ChatelaineError } from '../core/errors.ts';
@@ -10,12 +13,13 @@ import type { ViewName } from '../ports/fleet.ts';
 import { defaultView, viewOfMount } from '../ports/fleet.ts';
 import type { Fleet, Operations, View } from './operation.ts';
 
-/** The default view, from which the others can be opened. */
+/** The clients for the bot's own cluster and the main mount. `fleet` gives access to any others. */
 export type DefaultView = View & { readonly fleet?: Fleet | undefined };
 
 /**
- * Opens the view that a record names. A record without one belongs to the default view. Throws config-invalid if the
- * view is no longer configured. The error names the clusters of `touched`, the objects that the work changes.
+ * Returns the clients and permissions for the view that a record names, or the default ones if it names none. Throws
+ * config-invalid if that mount or cluster is no longer configured. `touched` lists the objects that the work changes,
+ * so that the error can name their clusters.
  */
 export function openStoredView(
   home: DefaultView,
@@ -27,7 +31,10 @@ export function openStoredView(
   return home.fleet.viewOf(name);
 }
 
-/** The configuration no longer says which of the clusters is the bot's own, so the error names all of them. */
+/**
+ * The error for stored work that names a view, when only one cluster and mount are configured now. It names every
+ * cluster involved, because the configuration no longer says which of them is the bot's own.
+ */
 function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineError {
   const clusters = [...new Set([name.focus, name.only, ...touched.map(clusterOf)])].filter(
     (each) => each !== undefined,
@@ -54,7 +61,7 @@ export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterN
   });
 }
 
-/** Makes every operation that is started through the result run in this view, unless it names its own. */
+/** Wraps `operations` so that `start` uses this cluster and mount by default. */
 export function operationsInView<T extends Pick<Operations, 'start'>>(
   operations: T,
   view: ViewName | undefined,
@@ -65,13 +72,16 @@ export function operationsInView<T extends Pick<Operations, 'start'>>(
   return { ...operations, start };
 }
 
-/** Whether the actor may see the objects in a namespace, as a record in this view names it. Never throws. */
+/**
+ * Returns a test for whether the actor may see the objects in a namespace. A namespace without a cluster prefix is
+ * taken to be in the cluster that `view` names, by default the bot's own. Never throws.
+ */
 export function visibleInView(
   { fleet, permissions }: DefaultView,
   { actor, view }: { readonly actor: Actor; readonly view?: ViewName | undefined },
 ): (namespace: string) => boolean {
   if (fleet === undefined) return visibleNamespaces(permissions, actor);
-  // An operation's card can have objects from several mounts.
+  // Permission in any mount is enough, because an operation's card can show objects from several mounts.
   const tests = fleet.mounts.map((mount) =>
     visibleNamespaces(fleet.viewOf(viewOfMount(mount)).permissions, actor),
   );

@@ -79,14 +79,18 @@ export class Acknowledger {
     }
     this.#isRefused = this.#answer === undefined;
     this.#acknowledged = Promise.resolve(false);
-    // Without an acknowledgement, Slack itself tells the person that the app didn't respond.
+    // If the acknowledgement can't carry a message, send none at all. Slack then tells the user that the app didn't
+    // respond.
     if (this.#render !== undefined)
       await this.#send(this.#render(this.#answer ?? tooSlow)).catch(() => undefined);
     this.#outcome.resolve(false);
   }
 }
 
-/** Replaces the form with a card, without its buttons: a modal has no message to reply to. */
+/**
+ * Returns the acknowledgement that replaces a form with a card. The card's buttons are removed, because a modal has
+ * no message for their commands to reply to.
+ */
 export function replaceForm(card: Card, names: CommandNames): Acknowledgement {
   return { response_action: 'update', view: toModal({ ...card, actions: [] }, 'Not run', names) };
 }

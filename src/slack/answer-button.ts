@@ -68,7 +68,10 @@ async function runButton(
   ]);
 }
 
-/** A confirmed preview is out of date: it says that nothing has changed, and its button would repeat the change. */
+/**
+ * Replaces a preview message after the user has confirmed it. It would otherwise still say that nothing has changed,
+ * and its button would repeat the change.
+ */
 function replacePreview(context: SlackContext, interaction: Interaction, line: string): Promise<void> {
   const { claimedUser, responseUrl } = interaction;
   const card: Card = {
@@ -79,7 +82,10 @@ function replacePreview(context: SlackContext, interaction: Interaction, line: s
   return context.notify({ user: claimedUser.user, responseUrl, replacesMessage: true }, card, context.signal);
 }
 
-/** Needs no permission check: the details are stored in the message, which the user can already see. */
+/**
+ * Opens a modal with a card's details. This needs no permission check: the details are stored in the message, which
+ * the user can already see.
+ */
 async function showDetails(context: SlackContext, interaction: Interaction, value: string): Promise<void> {
   await interaction.acknowledger.acknowledge();
   const text = unpackDetails(value);
@@ -99,7 +105,8 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
   const found = commandFromForm(context, view);
   if (found === undefined) return;
   const { command, rawArgs, channel, thread } = found;
-  // If the form contains a pasted key, don't update it: that would send the key to Slack again.
+  // If the form contains a pasted unseal key or age key, don't update it, because the update would send that key to
+  // Slack again.
   if (refusalForPastedKeys(rawArgs) !== undefined) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';

@@ -44,8 +44,8 @@ export async function answerLine(
   line: string,
 ): Promise<void> {
   await reportErrors(context, interaction, async () => {
-    // Look for a pasted key before splitting the line into words, because a line that fails to split may contain one
-    // too.
+    // Look for a pasted unseal key or age key before splitting the line into words, because a line that fails to
+    // split may contain one too.
     const refusal = pastedKeyRefusal(line);
     if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
     const actor = await context.members.check(interaction.claimedUser);

@@ -14,8 +14,8 @@ import { EventCallback } from './payloads.ts';
 import { readSlackText } from './tokenize-input.ts';
 
 /**
- * `slashCommands` maps a slash command to its command group. The bot receives no messages other than mentions and
- * direct messages.
+ * Passes an event to its handler. Every message event is a mention or a direct message, because the bot subscribes to
+ * no others. `slashCommands` maps each slash command to its command group.
  */
 export async function answerEvent(
   context: SlackContext,
@@ -66,8 +66,8 @@ async function answerMessage(
 }
 
 /**
- * Returns the text only if the message starts with the mention. Threat: a user tells others about a command (“don’t
- * ask @chatelaine secret remove …”) and runs it by accident.
+ * Returns the text after the bot's mention, or undefined if the message doesn't start with that mention. Threat: a
+ * user tells others about a command (“don’t ask @chatelaine secret remove …”) and runs it by accident.
  */
 function textAfterMention(text: string, botUserId: string | undefined): string | undefined {
   const mention = `@${botUserId}`;

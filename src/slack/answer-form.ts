@@ -22,8 +22,9 @@ import { reportErrors } from './reply.ts';
 import { runCommand } from './run-command.ts';
 
 /**
- * Reads a submitted form, acknowledges it and runs its command. Reading the fields needs no calls, so the
- * acknowledgement can already say what is wrong. A form that is delivered twice is read twice but runs once.
+ * Reads a submitted form, acknowledges it and runs its command. The fields are validated first, so that the
+ * acknowledgement can show any errors in the form. If Slack delivers the form twice, it is validated twice but runs
+ * once.
  */
 export async function answerSubmission(
   context: SlackContext,
@@ -63,7 +64,9 @@ interface ReadSubmission {
   readonly thread?: string | undefined;
 }
 
-/** Slack waits three seconds for the acknowledgement, and the membership check comes first. */
+/**
+ * The timeout for the membership check. It runs before the acknowledgement, for which Slack waits only three seconds.
+ */
 const memberCheckTimeoutMs = 2_000;
 
 async function readSubmission(

@@ -51,7 +51,8 @@ export async function findChoices(
 }
 
 /**
- * If some names are too long to be options, the last option counts them, so that users don't think they are missing.
+ * Converts choices to menu options. If some names are too long for Slack, a last option says how many were left out,
+ * so that users don't think that they don't exist.
  */
 function toOptions(choices: readonly { value: string; label: string }[]): unknown[] {
   const options = choices

@@ -20,7 +20,10 @@ export type SlackCall = (method: SlackMethod, args: Record<string, unknown>) => 
 
 export type SlackMethod = keyof typeof methodScopes;
 
-/** The token is held in this closure and nowhere else. */
+/**
+ * Returns a function that calls Slack's Web API with this token. The token stays inside the function's closure, where
+ * other code can't read it.
+ */
 export function createSlackCall(options: ClientOptions): SlackCall {
   const client = new WebClient(options.token, clientOptions(options));
   return async (method, args) => {

@@ -30,7 +30,10 @@ export function toSlackError(error: unknown): SlackError {
  */
 export type SlackErrorKind = 'limited' | 'unsent' | 'unanswered' | 'refused';
 
-/** Keeps nothing of the library's error, which has headers, bodies and a `cause`. */
+/**
+ * A failed Slack call. It keeps no reference to the library's error, whose headers, bodies and `cause` could
+ * otherwise end up in a log.
+ */
 export class SlackError extends Error {
   override readonly name = 'SlackError';
   readonly kind: SlackErrorKind;
@@ -66,7 +69,10 @@ function platformError(error: unknown): SlackError {
   return new SlackError(serverErrorCodes.has(code) || code === 'not_json' ? 'unanswered' : 'refused', code);
 }
 
-/** If a body isn't JSON, web-api puts all of it where the code should be. Only a single word may pass. */
+/**
+ * Returns the error code if it is a single word, and `otherwise` if not. When a response isn't JSON, @slack/web-api
+ * puts its whole body in place of the code.
+ */
 function safeCode(code: unknown, otherwise: string): string {
   return typeof code === 'string' && /^\w{1,60}$/.test(code) ? code : otherwise;
 }

@@ -86,7 +86,10 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   };
 }
 
-/** A field that has a value is shown even if it might not apply, because the value would otherwise be lost. */
+/**
+ * Whether a field appears in the form. If it is still unclear whether the field applies, it is shown only if it has a
+ * value, which would otherwise be lost.
+ */
 function isShown(field: FormField, { rawArgs, problems }: Form, all: readonly FormField[]): boolean {
   if (field.isAskedLater && rawArgs[field.key] === undefined && problems[field.key] === undefined)
     return false;
@@ -141,14 +144,14 @@ function inputBlock(field: FormField, { rawArgs }: Form, fields: readonly FormFi
     ...(field.hint === '' ? {} : { hint: plainTextElement(field.hint, 300) }),
     optional: !field.required && !field.requiredIfApplicable,
     element: { action_id: `${fieldPrefix}${field.key}`, ...inputElement(field, value) },
-    // Slack reports this choice at once, so that the fields that depend on it can be updated.
+    // Ask Slack to report a change of this field at once, so that the bot can update the fields that depend on it.
     ...(hasProperties || field.hasDependents ? { dispatch_action: true } : {}),
   };
 }
 
 /**
- * The block ID of a property field includes a hash of the secret, so that Slack clears the field when another secret
- * is chosen.
+ * Returns a field's block ID. For a property field, the ID includes a hash of the selected secret's name. Choosing
+ * another secret thus changes the ID, which makes Slack clear the field.
  */
 export function fieldBlockId(field: FormField, fields: readonly FormField[], rawArgs: RawArguments): string {
   const target = field.kind === 'property' ? fields.find(({ kind }) => kind === 'target') : undefined;

@@ -44,7 +44,7 @@ export interface SlackOptions {
   readonly commands: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly log: Log;
-  /** The limit for all cards together. Slack allows about 50. */
+  /** The maximum number of message edits per minute, for all cards together. Slack allows about 50. */
   readonly editsPerMinute?: number;
   /** How long `close` waits for running work before it aborts it. */
   readonly drainTimeoutMs?: number;

@@ -25,7 +25,10 @@ export interface SlackContext {
   readonly members: MemberCheck;
   readonly deliveries: Deliveries;
   readonly notify: NotifyPerson;
-  /** Has a short timeout, because Slack waits three seconds for an answer. */
+  /**
+   * Calls Slack's Web API with a short timeout, because Slack waits only three seconds for the bot's answer to a
+   * request.
+   */
   readonly call: SlackCall;
   readonly clock: Clock;
   readonly log: Log;
@@ -34,8 +37,9 @@ export interface SlackContext {
   /** The bot's own user ID. Undefined until Slack has reported it. */
   readonly botUserId: () => string | undefined;
   /**
-   * Response URLs, which reach a user in any channel. The URL of the command that opened a form is stored by view ID,
-   * and that of a user's latest command in a channel by `channelUserKey`.
+   * Slack's response URLs, through which the bot can answer a user even in a channel that it hasn't joined. The URL
+   * of a command that opened a form is stored under the modal's ID. The URL of a user's latest command in a channel
+   * is stored under `channelUserKey`.
    */
   readonly responseUrls: LRUCache<string, string>;
   /** The last published content of each user's Home tab, by user ID. */

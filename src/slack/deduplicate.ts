@@ -10,8 +10,8 @@ export interface Deliveries {
 }
 
 /**
- * Longer than a signed request stays valid (five minutes before and after now), and longer than Slack keeps
- * redelivering.
+ * How long a delivery is remembered. That is longer than Slack keeps redelivering, and longer than a signed request
+ * stays valid (five minutes either side of its timestamp).
  */
 const deliveryMemoryMs = 15 * 60_000;
 

@@ -100,7 +100,10 @@ function tokenFinding(which: string, error: SlackError, fix: string): Finding {
   );
 }
 
-/** `commands` is for the slash commands and the shortcuts. No method needs it. */
+/**
+ * The OAuth scopes that the bot needs: those of its API methods and events, plus `commands` for the slash commands
+ * and shortcuts.
+ */
 const requiredScopes = new Set([
   'commands',
   ...Object.values({ ...methodScopes, ...eventScopes }).filter((scope) => scope !== undefined),
@@ -136,7 +139,8 @@ function checkScopes(scopes: readonly string[] | undefined): readonly Finding[] 
 }
 
 /**
- * An open connection shows that the token is valid. Without one, this requests a connection URL but doesn't connect.
+ * Checks the app-level token for Socket Mode. An open connection proves that it is valid. If there is none, this
+ * tests the token by requesting a connection URL, but doesn't connect.
  */
 async function inspectAppToken(
   { mode, appToken, connectionCount }: SlackCheckOptions,
@@ -154,7 +158,10 @@ async function inspectAppToken(
   return [findings.ok('the app token can open Socket Mode connections', 'apps.connections.open succeeded')];
 }
 
-/** Slack allows about 100 of these calls a minute. */
+/**
+ * The maximum number of users to check. Each takes one `users.info` call, and Slack allows about 100 of those a
+ * minute.
+ */
 const maxPeople = 30;
 
 async function inspectPeople(

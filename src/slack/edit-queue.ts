@@ -186,7 +186,7 @@ interface Edit {
   card: Card;
   last: boolean;
   change: EditChange;
-  /** On the monotonic clock. Final states ignore it. */
+  /** The earliest time to send the edit, on the monotonic clock. A final state is sent without waiting for it. */
   readonly notBefore: number;
   readonly waiters: Waiter[];
 }

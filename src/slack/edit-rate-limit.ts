@@ -50,7 +50,8 @@ export function createEditRateLimit(perMinute: number, now: () => number): EditR
     msUntilFree(last) {
       refill();
       const missing = (last ? 1 : 1 + reserved) - tokens;
-      // One more millisecond: a wait that was rounded down would end too early, again and again.
+      // Add a millisecond, so that rounding can't make the wait end just before the token is available, again and
+      // again.
       const forToken = missing <= 0 ? 0 : Math.ceil((missing * 60_000) / rate) + 1;
       return Math.max(forToken, Math.ceil(pausedUntil - now()), 0);
     },

@@ -28,7 +28,10 @@ export function errorsAt(
 
 const InputBlock = z.object({ type: z.literal('input'), block_id: z.string() });
 
-/** Slack rejects errors for blocks that the view doesn't have, and shows the person an error of its own. */
+/**
+ * Lists the IDs of a form's input blocks. Errors may only be attached to these: Slack rejects any other ID, and shows
+ * the user an error of its own.
+ */
 function inputBlockIds(view: FormView): readonly string[] {
   return view.blocks
     .map((block) => InputBlock.safeParse(block))

@@ -33,8 +33,9 @@ export async function refreshHomes(context: SlackContext, call: Call): Promise<v
 }
 
 /**
- * `since` is when the user opened the page, and is set for a refresh. A refresh skips an unchanged page, unless the
- * user has reopened it: another bot pod may then have published an older version.
+ * Publishes a user's Home tab. `since` is only set for a refresh, and is the time when the user opened the tab. A
+ * refresh skips an unchanged page, unless the user has reopened the tab: another bot pod may then have published an
+ * older version.
  */
 async function publishHome(
   context: SlackContext,

@@ -42,7 +42,7 @@ export function createHttpReceiver(options: {
       response.writeHead(401).end();
       return;
     }
-    // Bolt compares the whole header, and would answer 400 to one that names a charset.
+    // Remove the charset from the content type. Bolt compares the whole header, and would otherwise answer 400.
     const type = request.headers['content-type'];
     if (type?.startsWith('application/x-www-form-urlencoded;') === true) {
       request.headers['content-type'] = 'application/x-www-form-urlencoded';

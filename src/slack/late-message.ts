@@ -15,15 +15,18 @@ type LateRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 const maxAgeMs = 60_000;
 
 /**
- * Returns when a message was sent if it is too old to run, otherwise undefined. A time far in the future counts too,
- * because the bot's clock is then wrong and the message's age is unknown.
+ * Returns the time at which a message was sent, if it is too old to run, and otherwise undefined. A time far in the
+ * future is treated as too old, because the bot's clock is then wrong and the message's age is unknown.
  */
 export function sentAtIfLate(clock: Clock, ts: string): string | undefined {
   const sentAt = Number(ts) * 1_000;
   return Math.abs(clock.now() - sentAt) > maxAgeMs ? new Date(sentAt).toISOString() : undefined;
 }
 
-/** Says nothing if this is a redelivery of a request that a bot pod has already received. */
+/**
+ * Replies with a button that runs the late command. Sends no reply if this is a redelivery of a request that a bot
+ * pod has already received.
+ */
 export async function offerToRun(
   context: SlackContext,
   interaction: Interaction,
@@ -54,7 +57,11 @@ function lateCard(request: LateRequest, sentAt: string): Card {
   };
 }
 
-/** A value typed after `secret set` looks like the name of a key, so that button keeps only the target. */
+/**
+ * Returns the button that runs the command. For `secret set`, it keeps only the secret's name and opens the form
+ * instead. The other words may include a secret value that the user typed by mistake, which can't be told from a key
+ * name.
+ */
 function runAction({ command, rawArgs }: LateRequest): Action {
   if (command.name !== 'secret set')
     return { label: 'Run now', command: typedCommand(command, rawArgs).slice(1) };

@@ -17,7 +17,8 @@ export const lightFetch: Fetch = async (url, { method = 'GET', headers, body, si
     .catch((cause: unknown) => {
       throw new TypeError('fetch failed', { cause });
     });
-  // The body is always read, so that the connection can be reused. Only a caller that wants it gets its error.
+  // Always read the body, so that the connection can be reused. If reading fails, the error is only thrown to a
+  // caller that asks for the body.
   const content = response.body.arrayBuffer();
   content.catch(() => undefined);
   const text = async (): Promise<string> => Buffer.from(await content).toString();

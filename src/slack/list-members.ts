@@ -32,7 +32,7 @@ const Page = z.object({
   response_metadata: z.object({ next_cursor: z.string().catch('') }).catch({ next_cursor: '' }),
 });
 
-/** In a workspace with thousands of members, the list is incomplete and admins are entered by ID. */
+/** The maximum number of pages to fetch. In a workspace with thousands of members, the list is therefore incomplete. */
 const maxPages = 10;
 
 /** Slack's own account, which isn't flagged as a bot. */

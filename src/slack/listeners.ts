@@ -57,8 +57,8 @@ interface HandleOptions {
 }
 
 /**
- * After three seconds Slack tells the person that the app didn't respond, and people retype a command that
- * seems to have failed.
+ * The bot acknowledges or refuses a request within this time. After three seconds, Slack would tell the user that the
+ * app didn't respond, and they would retype a command that may still be running.
  */
 const acknowledgeWithinMs = 2_300;
 
@@ -67,7 +67,10 @@ export function listen(app: App, options: ListenOptions): void {
   const { slackContext, log } = options;
   const { clock } = slackContext;
 
-  /** Never throws, because Bolt would log the raw error. */
+  /**
+   * Wraps a handler as a Bolt listener that validates the payload and acknowledges it in time. The listener never
+   * throws, because Bolt would log the raw error.
+   */
   function handle<Schema extends z.ZodType>(
     schema: Schema,
     work: (body: z.infer<Schema>, acknowledger: Acknowledger) => Promise<void>,

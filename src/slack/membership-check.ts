@@ -24,7 +24,10 @@ export interface ClaimedUser {
   readonly team?: string | undefined;
 }
 
-/** One action causes several requests: a command, its form, and one for each letter typed into a select. */
+/**
+ * How long a successful check is cached. One action causes several requests: a command, its form, and one for each
+ * letter typed into a select menu.
+ */
 const memberCacheMs = 10_000;
 
 /** From this age, a request renews the cached check in the background, so that an active user never waits for one. */
@@ -33,7 +36,10 @@ const refreshAfterMs = 7_000;
 /** How long an earlier successful membership check is still accepted while Slack doesn't respond. */
 const memberFallbackMs = 5 * 60_000;
 
-/** A form has to be acknowledged within three seconds, so we don't wait for a slow answer. */
+/**
+ * How long to wait for Slack before falling back to an earlier successful check. It is short because a form has to be
+ * acknowledged within three seconds.
+ */
 const slowAnswerMs = 1_000;
 
 /**
@@ -58,9 +64,9 @@ const UserInfo = z.object({
 });
 
 /**
- * Serves only full members of our own team: external people in a shared channel can press buttons, and Bolt
- * doesn't check who they are. Fails closed. Refusals are not cached, so a guest who becomes a member is let
- * in.
+ * Creates a check that accepts only full members of the bot's workspace. It is needed because external people in a
+ * shared channel can press buttons, and Bolt doesn't check who they are. A user whose membership can't be confirmed
+ * is refused. Refusals are not cached, so a guest who becomes a member gets access at once.
  */
 export function createMemberCheck(options: {
   readonly call: SlackCall;
@@ -105,7 +111,8 @@ export function createMemberCheck(options: {
       if (known === undefined) return lookUp(user, teamId);
       const ageMs = options.clock.monotonic() - known.at;
       if (ageMs < memberCacheMs) {
-        // A refusal removes the user from the cache, so their next request reports it.
+        // Refresh in the background, and ignore the result. If the user is no longer a member, the lookup removes
+        // them from the cache, and their next request is refused.
         if (ageMs >= refreshAfterMs) lookUp(user, teamId).catch(() => undefined);
         return known.actor;
       }
@@ -120,7 +127,10 @@ export function createMemberCheck(options: {
   };
 }
 
-/** An unknown ID is not a member. After any other error, membership is unknown, so this throws. */
+/**
+ * Returns undefined if Slack doesn't know the user, who then isn't a member. Throws for any other error, because
+ * membership is then unknown.
+ */
 function ignoreUnknownUser(error: unknown): undefined {
   const slackError = toSlackError(error);
   if (isUnknownPerson(slackError)) return undefined;
@@ -141,7 +151,10 @@ function unconfirmedError(what: string): ChatelaineError {
   });
 }
 
-/** On Enterprise Grid a user can belong to several workspaces. `team_id` is then just one of them, or missing. */
+/**
+ * Whether the user is in this workspace. On Enterprise Grid, a user can belong to several, and `team_id` is then just
+ * one of them, or missing.
+ */
 function belongsTo({ user }: z.infer<typeof UserInfo>, teamId: string): boolean {
   return [user.team_id, ...(user.teams ?? []), ...(user.enterprise_user?.teams ?? [])].includes(teamId);
 }

@@ -86,7 +86,7 @@ function renderPerson({
   return surface === 'slack' && /^[UW][A-Z0-9]{2,30}$/.test(id) ? [`<@${id}>`] : renderString(name);
 }
 
-/** Slack shows the time in the reader's own time zone. */
+/** Renders a time as Slack's date markup, which each user sees in their own time zone. */
 function renderTime(time: string): string {
   const at = Date.parse(time);
   if (!Number.isFinite(at)) return renderString(time).join('');
@@ -97,7 +97,10 @@ function renderTime(time: string): string {
 /** Enough for a command with all its flags. */
 const maxCodeLength = 300;
 
-/** Returned as a single piece, so that cutting never leaves the code span open. */
+/**
+ * Renders text as a code span. The caller treats it as a single piece, so that truncating a message never leaves the
+ * span open.
+ */
 function renderCode(code: string): string {
   const inside = joinUpTo(
     Array.from(toOneLine(code).trim().replaceAll('`', lookAlike('`'))).map(escape),

@@ -120,7 +120,10 @@ export function createNotifyPerson(options: {
   };
 }
 
-/** Threat: a forged URL would receive what only this person may see. */
+/**
+ * Whether a response URL points to Slack. Threat: a forged URL would receive an answer that only the requester may
+ * see.
+ */
 function isSlackResponseUrl(url: string, apiUrl: string | undefined): boolean {
   if (!URL.canParse(url)) return false;
   const { origin, hostname, protocol } = new URL(url);

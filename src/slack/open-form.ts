@@ -23,8 +23,9 @@ export const nothingMissing: Omit<FormRequest, 'command' | 'rawArgs'> = {
 };
 
 /**
- * The button's command: the target and the valid choices. Threat: other typed text may be a secret value, and Slack
- * would store it in the message. Flags such as `--confirm` are dropped too, because they applied to the whole line.
+ * Returns the command for the "Fill in the form" button, keeping only the secret's name and the valid choices.
+ * Threat: other typed text may be a secret value, and Slack would store it in the message. Flags such as `--confirm`
+ * are dropped too, because the user gave them for the original command.
  */
 function formCommand({ command, rawArgs, problems }: FormRequest): string {
   const kept = fieldsOf(command)
@@ -39,9 +40,9 @@ function formCommand({ command, rawArgs, problems }: FormRequest): string {
 const OpenedView = z.object({ view: z.object({ id: z.string() }) });
 
 /**
- * Opens a form for the missing arguments. All its content is already known, so it needs no loading state. A trigger
- * ID works only once and for three seconds, and messages have none. Without one, the user gets a card with a button
- * that opens the form.
+ * Opens a form for the missing arguments. Slack requires a trigger ID for that, which works only once and for three
+ * seconds, and which a mention or direct message doesn't have. If the form can't be opened, the user gets a card with
+ * a button that opens it.
  */
 export async function openForm(
   context: SlackContext,

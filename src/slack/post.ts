@@ -93,7 +93,10 @@ const Opened = z.object({ channel: z.object({ id: z.string() }) });
 export function createPoster(call: SlackCall, clock: Clock): Poster {
   const turns = new Map<string, Promise<unknown>>();
 
-  /** A post that is aborted before its turn is neither sent nor waited for. */
+  /**
+   * Runs `work` once the earlier posts to this channel have finished. If the signal aborts before then, this rejects
+   * at once, and the work never runs.
+   */
   async function inTurn<T>(channel: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const givenUp = Promise.withResolvers<never>();
     let started = false;
@@ -150,7 +153,7 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
         return await send(target, card, id);
       } catch (error) {
         const slackError = toSlackError(error);
-        // Someone has deleted the message with this ID.
+        // The message with this ID was posted earlier and has since been deleted, so post it again with a new ID.
         const isDeleted = slackError.code === 'duplicate_message_not_found' && failures === 0;
         if (isDeleted) {
           id = messageId(target);
@@ -195,8 +198,8 @@ const refusedBlocksCodes = new Set([
 ]);
 
 /**
- * Sends a card, or its fallback if Slack refuses the blocks: an undocumented limit must not cost anybody the
- * answer. Throws what `send` throws.
+ * Sends a card. If Slack refuses its blocks, sends it again as plain text, so that an undocumented limit can't leave
+ * the user without an answer. Throws the errors of `send`.
  */
 export async function sendCard(
   card: Card,

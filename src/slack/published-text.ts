@@ -10,8 +10,9 @@ const emojiByCode: Readonly<Record<string, string>> = {
 };
 
 /**
- * Slack also alters some punctuation, so only letters, digits and emoji are compared. A text with any other emoji
- * counts as different, which costs one unnecessary edit.
+ * Whether Slack's copy of a message has the text that the bot sent. Slack alters some punctuation, so only letters,
+ * digits and emoji are compared. An emoji that isn't in `emojiByCode` makes the texts differ, which only causes one
+ * unnecessary edit.
  */
 export function isSameText(sent: string, published: string): boolean {
   return normalise(sent) === normalise(published);

@@ -9,7 +9,7 @@ import type { FormMetadata } from './build-form.ts';
 import { fieldPrefix } from './build-form.ts';
 import type { FormView } from './payloads.ts';
 
-/** "Automatic", the third choice, has no value. */
+/** The values of a yes-or-no field. Its third choice, "Automatic", leaves the argument unset. */
 const answerValues: ReadonlyMap<string, boolean> = new Map([
   ['yes', true],
   ['no', false],
@@ -46,8 +46,8 @@ const InitialBlock = z.object({
 });
 
 /**
- * When Slack asks for options, it may omit preselected values that nobody has touched. The block itself still
- * has them.
+ * Reads the preselected secret from the form's blocks. When Slack asks for a menu's options, it may leave that value
+ * out of the form's state if the user hasn't touched it.
  */
 function initialTarget(fields: readonly FormField[], view: FormView): Record<string, RawValue> {
   const target = fields.find(({ kind }) => kind === 'target');

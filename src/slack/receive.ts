@@ -101,9 +101,8 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
 }
 
 /**
- * Bolt parses requests and finds their listener. It gets no bot token: our own clients make the calls, and
- * Bolt can't log what it doesn't have. `authorize` only lets Bolt recognise and ignore the bot's own
- * messages.
+ * Creates the Bolt app, which only parses requests and routes them to listeners. It gets no bot token, so that it
+ * can't log it: our own clients make the API calls. `authorize` only tells Bolt the bot's IDs.
  */
 function createApp(options: ReceiveOptions, receiver: Receiver): App {
   const { identity, logger } = options;
@@ -172,8 +171,9 @@ function receiveOverHttp(options: ReceiveOptions, mode: Extract<SlackMode, { mod
 }
 
 /*
- * Threat: anyone who can reach the port could fill the memory with large or slow requests, even without a signature.
- * A signature covers the whole body, so the body has to be read first.
+ * Limits on how long a request may take, and on the number of connections. Threat: anyone who can reach the port
+ * could fill the memory with large or slow requests. They need no valid signature, because the body has to be read
+ * before its signature can be checked.
  */
 const requestTimeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
 

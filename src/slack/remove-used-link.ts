@@ -1,4 +1,4 @@
-/** Replaces the message with a one-time link once that link no longer works. */
+/** Replaces a message that contains a one-time link, once the link has been used or has expired. */
 
 import type { Card } from '../core/card.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
@@ -8,7 +8,10 @@ import type { SlackContext } from './context.ts';
 
 const intervalMs = 2_000;
 
-/** Longer than a link lives, and shorter than the 30 minutes for which Slack accepts a response URL. */
+/**
+ * How long to watch a link. That is longer than a link is valid, and shorter than the 30 minutes for which Slack
+ * accepts a response URL.
+ */
 const timeoutMs = 15 * 60_000;
 
 const replacements: Readonly<Record<Exclude<LinkState, 'open'>, Card>> = {
@@ -34,9 +37,12 @@ export interface PressedLink {
 }
 
 /**
- * Slack lets the bot edit a private message only through the response URL of a button press, and any bot pod may
- * receive the submitted page. So the pod that received the press watches the link's record. If that pod stops, the
- * message keeps a link that no longer works. Never throws.
+ * Polls a one-time link after the user has pressed its button, and replaces the message once the link no longer
+ * works. Never throws.
+ *
+ * The pod that received the press has to do this, because Slack lets the bot edit a private message only through that
+ * press's response URL. It has to poll, because the user may submit the page to a different pod. If this pod stops,
+ * the message keeps its dead link.
  */
 export async function removeLinkAfterUse(
   context: SlackContext,

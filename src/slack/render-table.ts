@@ -37,8 +37,9 @@ export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: 
 }
 
 /**
- * Cleans and returns at least the rows that fit, so that a table with ten thousand rows is cheap to render. The
- * estimate relies on a column never being narrowed below an equal share of the line.
+ * Returns the first rows, cleaned, and stops once they certainly exceed `maxTotal`. That keeps a table with ten
+ * thousand rows cheap to render. Each cell is measured as at most an equal share of the line, because a column is
+ * never narrowed below that.
  */
 function rowsThatMayFit({ columns, rows }: Table, maxTotal: number): readonly (readonly string[])[] {
   const fitting: (readonly string[])[] = [];
@@ -57,7 +58,7 @@ function cleanCell(cell: string): string {
   return toOneLine(cell).trim().replaceAll('`', 'ˋ');
 }
 
-/** Slack wraps longer lines of a code block on a laptop's screen. */
+/** The maximum line width. On a laptop's screen, Slack wraps longer lines in a code block. */
 const maxWidth = 76;
 
 const gap = '  ';

@@ -104,12 +104,15 @@ function titleBlock(card: Card): HeaderBlock | SectionBlock {
   return card.isQuiet === true && card.state === 'failure' ? { ...block, block_id: 'refusal' } : block;
 }
 
-/** `verbatim` keeps Slack from turning words into links and channels. */
+/** Returns a section of mrkdwn text. `verbatim` keeps Slack from turning words into links or channel mentions. */
 function section(text: string): SectionBlock {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true }, ...expandIfLong(text) };
 }
 
-/** Slack folds a tall section behind "See more", which could hide a warning. The height depends on the screen. */
+/**
+ * Asks Slack to show a long section in full. Slack would otherwise fold it behind "See more", which could hide a
+ * warning. The threshold is low, because the height at which Slack folds depends on the screen.
+ */
 function expandIfLong(text: string): Pick<SectionBlock, 'expand'> {
   return text.length > 150 || text.split('\n').length > 3 ? { expand: true } : {};
 }
@@ -337,13 +340,16 @@ export function textLength(value: unknown): number {
   );
 }
 
-/** Many lines are split into several sections, because Slack limits the length of each. */
+/** Renders a card's lines, split into several sections if needed, because Slack limits the length of each. */
 function lineBlocks({ lines = [] }: Card, room: number): SectionBlock[] {
   const { literal, text } = renderTexts(lines, room);
   return splitLines(text, maxLengths.section).flatMap(literal ? plainSectionOf : sectionOf);
 }
 
-/** `literal`: every line is a plain string, so the text needs no markup and is shown exactly as it is. */
+/**
+ * Renders lines as one text. `literal` is true if every line is a plain string, and the result is then plain text
+ * instead of mrkdwn.
+ */
 export function renderTexts(
   texts: readonly Text[],
   maxLength: number,

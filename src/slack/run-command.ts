@@ -77,9 +77,9 @@ export async function runCommand(
 }
 
 /**
- * Returns the "not started" card for a request that couldn't be acknowledged. Only a journaled command gets one,
- * because its journal stops other bot pods from running it. Any other command may be running in a pod that received a
- * duplicate, so the card could be wrong.
+ * Returns the "not started" card for a request that couldn't be acknowledged. Only a command with a journal gets one,
+ * because the journal stops other bot pods from running it. Any other command may be running in a pod that received a
+ * duplicate delivery, so the card could be wrong.
  */
 function unacknowledgedCard(request: DispatchRequest): Card | undefined {
   const { command, deliveryId } = request;
@@ -89,9 +89,9 @@ function unacknowledgedCard(request: DispatchRequest): Card | undefined {
 }
 
 /**
- * Used when the answer must be sent as a message, whatever the acknowledgement was. Threat: this bot pod stored a
- * request but couldn't acknowledge it, while another pod acknowledged a duplicate. Slack then shows no failure, and
- * only this pod can answer.
+ * A stand-in that always allows the answer to be sent as a message, whatever happened to the real acknowledgement.
+ * Threat: this bot pod stored a request but couldn't acknowledge it, while another pod acknowledged a duplicate.
+ * Slack then shows no failure, and only this pod can answer.
  */
 const noAcknowledger: Interaction['acknowledger'] = {
   acknowledge: async () => true,
@@ -207,7 +207,10 @@ export async function resumeStoredRequest(context: SlackContext, stored: StoredR
   await showAnswer(context, interaction, stored, card);
 }
 
-/** Sends the answer privately to the requester. An operation shows its own card. */
+/**
+ * Sends the answer privately to the requester, and closes the stored request. `card` is undefined if there is nothing
+ * to send, for example because an operation shows its own card.
+ */
 async function showAnswer(
   context: SlackContext,
   interaction: Interaction,

@@ -4,10 +4,11 @@ import type { ModalView } from '@slack/types';
 import type { Interaction, SlackContext } from './context.ts';
 
 /**
- * Returns Slack's response, and throws if the modal can't be shown. From inside a modal, `views.open` may report
- * success and show nothing, so the open modal is replaced or covered instead.
+ * Shows a modal and returns Slack's response, or throws if it can't be shown. If the user already has a modal open,
+ * it is replaced or covered, because `views.open` may then report success and show nothing.
  *
- * A modal holds at most three views. Use `cover` only for a view without buttons, from which the user can only go back.
+ * Slack stacks at most three views in a modal. So use `cover` only for a view without buttons, from which the user
+ * can't open another.
  */
 export async function showModal(
   { call }: Pick<SlackContext, 'call'>,

@@ -39,13 +39,15 @@ export interface OpenConnection {
   close(): Promise<void>;
 }
 
-/** A connection that ends sooner counts as failed. */
+/** A connection that closes sooner than this is treated as a failure, so the next attempt is delayed. */
 const minUptimeMs = 10_000;
 
 /** How long requests may still arrive over a connection that Slack is about to close. */
 const lingerMs = 10_000;
 
-/** Slack refuses the app or its token. At startup, trying again won't help. */
+/**
+ * The error codes with which Slack refuses the app or its token. They make startup fail, because retrying won't help.
+ */
 const permanentErrorCodes = new Set([
   'invalid_auth',
   'not_authed',
@@ -103,7 +105,10 @@ export function superviseConnection(options: SuperviseOptions): Connection {
     return clock.monotonic() - since < minUptimeMs ? backoffMs(failures + 1) : 0;
   }
 
-  /** Requests that Slack sent over the old connection before it knew of the new one still arrive. */
+  /**
+   * Closes a replaced connection after a delay, because Slack may still deliver requests over it until it has
+   * switched to the new one.
+   */
   async function closeLater(connection: OpenConnection): Promise<void> {
     await waitAtMost(clock, lingerMs, Promise.race([connection.closed, stopped]));
     await connection.close();

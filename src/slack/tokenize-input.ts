@@ -65,10 +65,13 @@ const singleQuotes = "'‘’‚‛";
  */
 const opening = new RegExp(`([-–—―‒]+[\\p{L}\\p{N}-]+=)?([${doubleQuotes}${singleQuotes}])`, 'uy');
 
-/** Phones turn the two dashes of a flag into one. */
+/** Matches the long dash into which phones turn the two dashes of a flag. */
 const phoneDash = /^[–—―‒]+-*(?=\p{L}|$)/u;
 
-/** A quote closes with one of the same kind before a space or the end: `'it's late'` is one word. */
+/**
+ * Reads a quoted word, or returns undefined if none starts here. A closing quote must be of the same kind (single or
+ * double), and be followed by a space or the end: `'it's late'` is one word.
+ */
 function readQuoted(text: string, from: number): Word | undefined {
   opening.lastIndex = from;
   const found = opening.exec(text);

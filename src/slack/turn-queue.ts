@@ -6,7 +6,10 @@ export type WaitForTurn = () => Promise<void>;
 /** A burst of requests has ended if none arrives for this long. */
 const quietMs = 2;
 
-/** The most pauses until the queue has been emptied, so that constant traffic can't keep work from starting. */
+/**
+ * The maximum number of pauses before the queue is next empty. Without it, constant traffic could keep work from ever
+ * starting.
+ */
 const maxPauses = 25;
 
 /**

@@ -77,7 +77,11 @@ export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace'
  * out.
  */
 export function touchedByDelivery({ target, readers, consumers }: TargetedDelivery): readonly string[] {
-  const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
+  // An ExternalSecret that is live without a duration was already up to date, and isn't synced.
+  const synced = readers.filter(
+    ({ state, tookMs }) => state !== 'skipped' && (state !== 'live' || tookMs !== undefined),
+  );
+  const names = synced.map(formatObjectName);
   const heldBack = new Set(readers.filter(({ isHeldBack }) => isHeldBack).map(formatObjectName));
   const restarted = consumers
     .filter((each) => each.by !== 'nobody' && !each.readers.some((name) => heldBack.has(name)))

@@ -101,7 +101,7 @@ function append(node) {
 /** Screen readers get the top-level text, and only the first state of a message that is in progress. */
 let lastAnnounced = '';
 function announce(entry) {
-  if (entry.text.startsWith('●') && entry.version > 1) return;
+  if (entry.text.startsWith('🔄') && entry.version > 1) return;
   if (entry.text === lastAnnounced) return;
   lastAnnounced = entry.text;
   byId('announcer').textContent = `${entry.authorName}: ${entry.text}`;

@@ -24,7 +24,7 @@ you can view.
 |---|---|---|
 ${overview.join('\n')}
 
-In a terminal, the exit code is 0 if the command succeeded, 1 if it failed or changed nothing, 2 if the arguments are invalid, and 3 if it
+In a terminal, the exit code is 0 if the command succeeded, 1 if it failed or was refused, 2 if the arguments are invalid, and 3 if it
 partly succeeded or the result couldn't be verified.
 
 ${commands.map(section).join('\n')}

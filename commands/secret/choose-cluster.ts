@@ -164,7 +164,11 @@ export function targetOfChange({ view, vault }: CommandContext, { target, mount 
   return inCluster(view?.focus, target);
 }
 
-/** For a new secret, returns the context for the Vault mount behind the store that its ExternalSecret will use. */
+/**
+ * Chooses the Vault mount for a new secret, and returns the context for that mount. Prefers a mount that the
+ * configured secret store reads, then one that any store available in the namespace reads. Returns `context` unchanged
+ * if the user named a mount, or if no choice is needed or possible.
+ */
 export function inMountOfStore(
   context: CommandContext,
   { target, mount, category }: ChangeArguments,

@@ -15,7 +15,7 @@ export const remove = defineCommand({
   name: 'secret remove',
   aliases: ['delete', 'rm'],
   notDone: (target) => `Couldn’t open a pull request to remove ${target}`,
-  summary: 'Open a pull request that removes a secret or keys',
+  summary: 'Open a pull request that removes a secret or some of its keys',
   details:
     'Shows a preview first. Add --confirm to open the pull request. After the merge, Chatelaine deletes the secret’s data from Vault, unless something else in Git or the cluster still uses it. This is a soft delete, so you can restore the data.',
   examples: [

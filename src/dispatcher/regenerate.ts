@@ -9,12 +9,12 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'Continue even if the ExternalSecret also generates values, such as random passwords. Syncing replaces those values, and they can’t be recovered',
+      'Allow the sync to replace values that the ExternalSecret generates, such as random passwords. Syncing replaces those values, and they can’t be recovered',
     isAskedLater: true,
   });
 }
 
-/** A button that repeats the command with the flag, if the error asked for it. */
+/** Returns a button that reruns the command with `--regenerate`, if the error says that this flag is needed. */
 export function regenerateButton(
   { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
   error: ChatelaineError,

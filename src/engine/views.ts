@@ -32,8 +32,8 @@ export function openStoredView(
 }
 
 /**
- * The error for stored work that names a view, when only one cluster and mount are configured now. It names every
- * cluster involved, because the configuration no longer says which of them is the bot's own.
+ * The error for work that was saved while several clusters or mounts were configured, now that only one of each is. It
+ * lists all the clusters in the saved work, because the bot can no longer tell which name meant its own cluster.
  */
 function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineError {
   const clusters = [...new Set([name.focus, name.only, ...touched.map(clusterOf)])].filter(

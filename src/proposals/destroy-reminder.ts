@@ -99,7 +99,7 @@ function uncheckedCard({ target, actor, requestId, path, view }: DeletedPath): C
     askedBy: actor,
     title: `The grace period of ${target} has ended`,
     lines: [
-      `Its cluster or mount is no longer configured, so Chatelaine can’t check whether ${view?.mount}/${path} in Vault ${view?.vault} is still deleted. If it is, you can now delete it permanently.`,
+      `Its cluster or mount is no longer configured, so Chatelaine can’t check whether ${view?.mount}/${path} in Vault ${view?.vault} is still deleted. If it is still soft-deleted, you can now destroy it.`,
     ],
     requestId,
   };

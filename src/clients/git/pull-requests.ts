@@ -119,7 +119,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       throw gitHostError(host.describe(openRequest(branch, {})), {
         code: 'forge-missing',
         wrong: `there is no branch ${branchHead === undefined ? branch : base}`,
-        next: 'Check the repository’s branches, and `git.base`.',
+        next: 'Check that `git.base` names an existing branch.',
       });
     }
     if (await dialect.isDescendant({ ancestor: branchHead, of: baseHead }, call)) {

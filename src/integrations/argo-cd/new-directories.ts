@@ -50,9 +50,10 @@ function isGenerated({ directories }: GitGenerator, folder: string): boolean {
 }
 
 /**
- * Whether the bot can predict the generated Application from the ApplicationSet's template. It can if the template
- * targets this cluster and nothing else, such as another generator or a `templatePatch`, affects the result.
- * Otherwise the set must already have generated an Application for this cluster whose path matches the template.
+ * Whether the bot can predict the Application that the ApplicationSet will generate for a new directory. It never can
+ * if several sources have a templated path or value file. Otherwise, one of these must hold:
+ * - The template targets this cluster, and no other setting (such as a `templatePatch`) affects the result.
+ * - The set has already generated an Application for this cluster, with a path that matches the template.
  */
 function isPredictable(
   { applications, isLocal }: LocalObjects,

@@ -66,7 +66,10 @@ export function viewSecret(
   };
 }
 
-/** The references that read values. With the `openBao` provider, that includes those that ask for metadata. */
+/**
+ * The references that read secret values rather than metadata. The `openBao` provider ignores `metadataPolicy: Fetch`,
+ * so its references always read values.
+ */
 export function valueReferences(
   { references, referencesWithMetadata }: SecretSummary,
   layoutOf: (store: StoreRef) => VaultLayout | undefined,

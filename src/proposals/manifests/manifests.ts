@@ -252,7 +252,10 @@ export interface AdoptedPassword extends Omit<PropertyChange, 'properties'> {
 export interface DualLoginRequest extends Pick<PropertyChange, 'target' | 'path'> {
   /** The static role whose password the ExternalSecret currently reads. */
   readonly role: string;
-  /** Each user's `key` is the value stored in the path's metadata while that user is active. */
+  /**
+   * The two database users that the login alternates between. The custom_metadata of the KV path `path` records which
+   * one is active, by storing that user's `key`.
+   */
   readonly users: readonly [DualLoginUser, DualLoginUser];
 }
 

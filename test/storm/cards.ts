@@ -60,3 +60,8 @@ export function quote({ title, requestId, at }: Card): string {
 export function timeOf(at: number): string {
   return new Date(at).toISOString().slice(11, 23);
 }
+
+/** The secret that a pull request's title ends with, without its cluster. */
+export function secretOfPull(title: string): string {
+  return title.split(/[ :]/).at(-1) ?? '';
+}

@@ -1,10 +1,13 @@
 import { receivedPlaces } from '../bot/everywhere.ts';
-import { hunt, type Quarry } from '../bot/hunt.ts';
-import { type Card, quote, readCards, timeOf } from './cards.ts';
+import type { Quarry } from '../bot/hunt.ts';
+import { hunt } from '../bot/hunt.ts';
+import type { Card } from './cards.ts';
+import { quote, readCards, secretOfPull, timeOf } from './cards.ts';
 import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
 import { inEveryCluster, stagesOutOfOrder } from './judge-clusters.ts';
 import { batchesThatWentOn, earlyDeletions, falseSuccess, greenApps, isInBatch } from './judge-pods.ts';
-import { readWrites, type Write } from './writes.ts';
+import type { Write } from './writes.ts';
+import { readWrites } from './writes.ts';
 
 /*
  * Compares what the bot said with what the servers recorded. Nothing here comes from the bot: neither its code nor its
@@ -184,7 +187,7 @@ function proposalsLeft({
   const names = new Set(asked.filter(({ what }) => what === 'new').flatMap((each) => each.names));
   const found: Contradiction[] = [];
   for (const name of names) {
-    const own = pulls.filter(({ title }) => title.endsWith(` ${name}`));
+    const own = pulls.filter(({ title }) => secretOfPull(title) === name);
     const live = versions.filter(({ path, state }) => path === name && state === 'live');
     const isMerged = own.some(({ state }) => state === 'merged');
     const evidence = own.map(({ number, state }) => `#${number} ${state}`).join(', ') || 'no pull request';
@@ -212,7 +215,7 @@ function falseProposalCard(
   const number = Number(/\/pulls?\/(\d+)/.exec(card.text)?.[1]);
   const pull = pulls.find((each) => each.number === number);
   if (pull === undefined || card.isReply) return [];
-  const name = pull.title.split(' ').at(-1);
+  const name = secretOfPull(pull.title);
   const written = versions.filter(({ path }) => path === name).flatMap(({ data }) => Object.values(data));
   const isLive = delivered.some(({ value, at }) => written.includes(value) && at <= card.at + toleranceMs);
   const claims: readonly (readonly [RegExp, boolean, string])[] = [

@@ -1,6 +1,8 @@
-import { channels, homelab, people, type SlackSeed } from '../../playground/slack/seed.ts';
+import type { SlackSeed } from '../../playground/slack/seed.ts';
+import { channels, homelab, people } from '../../playground/slack/seed.ts';
 import type { StoredMessage } from '../../playground/slack/shapes.ts';
 import { stateOf } from '../../playground/text-client.ts';
+import { secretOfPull } from './cards.ts';
 import type { Dice } from './dice.ts';
 import type { App, Asked } from './evidence.ts';
 import type { Stage } from './stage.ts';
@@ -76,12 +78,12 @@ export class Person {
 
   /** Proposes a secret, and has somebody else approve and merge it, or close it. */
   async propose(name: string, end: 'merge' | 'close'): Promise<void> {
-    if ((await this.#insist('new', [name], `/secret new ${name} api-key --category application`)) === 'none')
-      return;
+    const command = `/secret new ${this.#stage.clusterPrefix ?? ''}${name} api-key --category application`;
+    if ((await this.#insist('new', [name], command)) === 'none') return;
     const since = Date.now();
     while (Date.now() < since + patience) {
       const pulls = await this.#stage.git.openPulls();
-      const pull = pulls.find(({ title }) => title.endsWith(` ${name}`));
+      const pull = pulls.find(({ title }) => secretOfPull(title) === name);
       if (pull === undefined) return;
       await pause(this.#common.dice.between(0, 1_500));
       const isStuck = Date.now() > since + mergeable;

@@ -25,6 +25,8 @@ export interface Stage {
   readonly troubles: Readonly<Record<string, () => () => void | Promise<void>>>;
   /** The ways in which a remote cluster can become unreachable. */
   readonly outages?: Stage['troubles'];
+  /** What a new secret's name starts with, to select the bot's own cluster among several. */
+  readonly clusterPrefix?: string;
   /** Those of the bot, as they are now. */
   leases(): Promise<Evidence['leases']>;
   /** Writes the data of an earlier version as a new one, like `kv rollback`. */
@@ -140,6 +142,7 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
       ),
     },
     troubles: troublesOf(world),
+    clusterPrefix: clusters > 1 ? 'production:' : '',
     outages: Object.fromEntries(remotes.flatMap((remote) => Object.entries(outagesOf(remote)))),
     leases: async () => leases(),
     rollBack: async (path, version) => void vault.write(path, dataOf(path, version), reviewer),

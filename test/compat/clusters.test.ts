@@ -105,7 +105,7 @@ describe.each(frozenShapes)('%s', (shape: FleetShape) => {
           ),
         );
         await installation.run('/secret activity --since 3650d');
-        expect(JSON.stringify(installation.messages())).toContain('staging:media/ombi');
+        await expect.poll(() => JSON.stringify(installation.messages())).toContain('staging:media/ombi');
       });
 
       test('a freeze in one cluster still applies only there', async () => {

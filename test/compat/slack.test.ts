@@ -22,7 +22,7 @@ describe.each(releases)('release $name', (release) => {
       buttonsOf(message).map(({ action_id: actionId, value }) => ({ message, actionId, value })),
     );
   const commandButtons = buttons.filter(
-    ({ actionId, value }) => value !== undefined && actionId !== 'details',
+    ({ actionId, value }) => value !== undefined && actionId !== 'details' && !actionId.startsWith('link:'),
   );
   let installation: Installation;
 

@@ -22,6 +22,7 @@ function clusterOfReader({ view }: RefusalContext, { namespace }: ObjectName): C
  */
 export function assertNoBlockedStage(context: RefusalContext, doing: string, plan: DeliveryState): void {
   if (context.view?.only !== undefined) return;
+  assertEarlierClustersLoaded(context, doing, plan);
   const stages = clustersInTurn(plan, context.view?.focus, plan.clusters).map((cluster) => ({
     cluster,
     readers: plan.readers.filter((each) => clusterOfReader(context, each) === cluster),
@@ -43,6 +44,24 @@ export function assertNoBlockedStage(context: RefusalContext, doing: string, pla
     wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
     state: 'Nothing changed.',
     next: `Fix that, then try again. To skip ${first}, put \`${later}:\` in front of the secret’s name.`,
+  });
+}
+
+/** A cluster whose objects were never listed has no stage in the plan, so the later clusters wouldn't wait for it. */
+function assertEarlierClustersLoaded(context: RefusalContext, doing: string, plan: DeliveryState): void {
+  const { clusters = [], unloaded = [] } = context.cluster.health();
+  const first = clusters.find((name) => unloaded.includes(name));
+  if (first === undefined) return;
+  const waiting = plan.readers.filter(isUnfinished).map((each) => clusterOfReader(context, each));
+  const later = clusters.slice(clusters.indexOf(first) + 1).find((name) => waiting.includes(name));
+  if (later === undefined) return;
+  const problem = context.cluster.health().problems.find((each) => each.startsWith(`${first}: `));
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing,
+    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem?.slice(first.length + 2)})`,
+    state: 'Nothing changed.',
+    next: `Try again when cluster ${first} is available. To skip it, put \`${later}:\` in front of the secret’s name.`,
   });
 }
 

@@ -86,6 +86,11 @@ describe('a token that staging rejects', () => {
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
     expectProblem(await ask(world, '/secret status media/jellyfin'), 'staging');
+
+    expectProblem(await ask(world, rotate), 'staging must be updated before production', 'token');
+    expect(appState(world.production)).toMatchObject({ version: 7, ...untouched });
+    expectProblem(await ask(world, '/secret rotate production:media/jellyfin api-key'), 'staging');
+    expect(appState(world.production)).toMatchObject({ version: 8, restarts: 1 });
   });
 
   it('is reported when it expires during a rotation, and a new token needs no restart', async () => {

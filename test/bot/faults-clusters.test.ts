@@ -139,6 +139,8 @@ describe('two entries that are the same cluster', () => {
       (await ask(world, '/secret status preview:media/jellyfin')).text;
     await expect.poll(status, patiently).toContain('preview and staging are the same cluster');
     expectProblem(await ask(world, rotate), 'preview and staging are the same cluster');
+    expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
+    await ask(world, '/secret rotate staging:media/jellyfin api-key');
     expect(appState(world.staging)).toMatchObject(delivered);
   });
 });

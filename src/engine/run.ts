@@ -1,20 +1,14 @@
-/** Runs one operation from its journal, on the bot pod that holds the journal. */
+/** Runs the steps of one operation from its journal, on the bot pod that holds the journal. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../core/call.ts';
 import { withDeadline } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { withVault } from '../core/card.ts';
-import type { Clock } from '../core/clock.ts';
 import { internalError } from '../core/error-card.ts';
-import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
-import type { Log } from '../core/log.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { waitUntil } from '../core/poll.ts';
-import { retryWhileUnavailable } from '../core/retry.ts';
 import { describeDuration } from '../core/time.ts';
 import type { ViewName } from '../ports/fleet.ts';
-import { shownVaultName } from '../ports/fleet.ts';
-import type { OperationSurface } from '../ports/surface.ts';
 import { cancellationId } from './cancellation.ts';
 import { copyState } from './copy-state.ts';
 import type { Journal } from './journal.ts';
@@ -27,25 +21,18 @@ import type {
   FinalState,
   Gate,
   Operation,
-  OperationStatus,
   Ports,
   StepContext,
   View,
 } from './operation.ts';
 import { openGate } from './operation.ts';
-import type { CardOptions, EditFence } from './operation-message.ts';
-import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-message.ts';
-import type { RecordStore } from './records.ts';
+import type { RunMessageOptions } from './run-message.ts';
+import { RunMessage } from './run-message.ts';
 import { hasUnknownFields, keepUnknownFields, parseStored } from './unknown-fields.ts';
-import type { DefaultView } from './views.ts';
-import { openStoredView, visibleInView } from './views.ts';
+import { openStoredView } from './views.ts';
 
-export interface RunOptions extends DefaultView {
-  readonly records: RecordStore;
+export interface RunOptions extends RunMessageOptions {
   readonly createGate: CreateGate;
-  readonly surface: OperationSurface;
-  readonly clock: Clock;
-  readonly log: Log;
   readonly onEnd?: (ended: EndedOperation) => void;
 }
 
@@ -72,7 +59,7 @@ export async function runOperation(
     return await run.finish();
   } catch (error) {
     if (journal.removed) return await run.endWithoutJournal(error);
-    await run.removeUnsavedCard();
+    await run.message.removeUnsavedCard();
     throw error;
   } finally {
     journal.stopRenewing();
@@ -88,11 +75,6 @@ const cachePauseMs = 250;
 /** The dispatcher reads the freezes just before an operation starts. A read this recent isn't repeated. */
 const dispatcherReadMs = 100;
 
-/** A card with more steps than this takes milliseconds to build, so it is updated less often. */
-const longCardSteps = 50;
-
-const longCardPauseMs = 1_000;
-
 class OperationRun {
   readonly #options: RunOptions;
   readonly #operation: Operation;
@@ -101,6 +83,7 @@ class OperationRun {
   readonly #shutdownCall: Call;
   readonly #call: Call;
   readonly #startedAt: number;
+  readonly message: RunMessage;
   /** The freeze check. It runs before each step, and the ports run it before each change. */
   #gate: Gate = openGate;
   /**
@@ -112,13 +95,7 @@ class OperationRun {
   #state: State;
   /** Whether a newer release has added fields to the stored state. */
   readonly #hasUnknownFields: boolean;
-  #isDrawScheduled = false;
-  #isCardLong = false;
   #heldLocks: JournalEntry['locks'];
-  /** True if this operation reuses the message of a finished one, until that message has been reopened. */
-  #reopens: boolean;
-  /** Resolves when the first card was posted. Steps don't wait for it, unless they need the message. Never rejects. */
-  #firstCard: Promise<void> = Promise.resolve();
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
     this.#options = options;
@@ -127,8 +104,7 @@ class OperationRun {
     this.#journal = journal;
     // The locks were acquired when the operation was started or taken over.
     this.#heldLocks = journal.entry.locks;
-    const { actor, requestId, startedAt, state, messageRef } = journal.entry;
-    this.#reopens = messageRef !== undefined;
+    const { actor, requestId, startedAt, state } = journal.entry;
     this.#shutdownCall = { signal: shutdownCall.signal, requestId, actor };
     this.#call = { ...this.#shutdownCall, signal: AbortSignal.any([shutdownCall.signal, journal.signal]) };
     // Only the wall clock can measure a duration that began in another process. It is for display only.
@@ -136,6 +112,13 @@ class OperationRun {
     this.#state = parseStored(operation.state, state);
     this.#hasUnknownFields = hasUnknownFields(operation.state, state);
     this.#view = options;
+    this.message = new RunMessage(options, operation, journal, {
+      call: this.#call,
+      shutdownCall: this.#shutdownCall,
+      state: () => this.#state,
+      elapsedMs: () => this.#elapsedMs(),
+      logFields: () => this.#fields(),
+    });
   }
 
   /**
@@ -163,7 +146,7 @@ class OperationRun {
     this.#state = { ...this.#state, ...change };
     this.#enter(view);
     await this.#journal.save({ view, state: this.#stateToSave() }, this.#call);
-    this.#showProgress();
+    this.message.showProgress();
     return this.#stepContext();
   }
 
@@ -172,7 +155,7 @@ class OperationRun {
    * lost lease or a shutdown is thrown instead, so that another pod can resume the operation.
    */
   async runSteps(): Promise<void> {
-    this.#firstCard = this.#showFirst();
+    this.message.showFirst();
     let fault: JournalEntry['fault'];
     try {
       this.#enter(this.#journal.entry.view);
@@ -189,7 +172,7 @@ class OperationRun {
     } catch (error) {
       fault = this.#toStoredErrorOrRethrow(error);
     }
-    const tookMs = Math.round(this.#options.clock.monotonic() - this.#startedAt);
+    const tookMs = this.#elapsedMs();
     await this.#journal.save(
       {
         phase: 'ended',
@@ -233,16 +216,16 @@ class OperationRun {
    * place and each lock is released only once.
    */
   async finish(): Promise<OperationResult> {
-    const card = this.#card();
+    const card = this.message.card();
     let shown = true;
     if (this.#journal.entry.phase !== 'closed') {
       // These can run in parallel, because a lock counts as free as soon as its operation has ended.
       const releasing = this.#release(this.#call);
-      const showing = this.#showLast(card, this.#call);
+      const showing = this.message.showLast(card, this.#call);
       const [isReleased, isShown] = await Promise.all([releasing, showing]);
       shown = isShown;
       if (!isReleased) await this.#release(this.#call);
-      await this.#replyAtEnd(card);
+      await this.message.replyAtEnd(card);
       await this.#journal.save({ phase: 'closed' }, this.#call);
     }
     this.#reportEnd(card);
@@ -261,17 +244,11 @@ class OperationRun {
       next: 'Check the current status, then try again if you still need to.',
     };
     const endedBy = this.#journal.entry.phase === 'working' ? fault : undefined;
-    const card = this.#card(endedBy);
+    const card = this.message.card(endedBy);
     await this.#release(this.#shutdownCall);
-    const shown = await this.#showLast(card, this.#shutdownCall);
+    const shown = await this.message.showLast(card, this.#shutdownCall);
     this.#reportEnd(card);
     return { card, shown, state: this.#state, fault: endedBy ?? this.#journal.entry.fault };
-  }
-
-  /** Called when another pod resumes the operation without knowing about the card that this pod posted. */
-  async removeUnsavedCard(): Promise<void> {
-    await this.#firstCard;
-    await removeUnsavedCard(this.#cardOptions(), this.#journal, this.#shutdownCall);
   }
 
   /**
@@ -287,64 +264,6 @@ class OperationRun {
       this.#options.log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'lock not released');
       return false;
     }
-  }
-
-  async #showLast(card: Card, call: Call): Promise<boolean> {
-    await this.#firstCard;
-    await this.#awaitEarlierCard(call);
-    return showLastCard(
-      { ...this.#cardOptions(), fence: this.#onlyWhileHeld() },
-      this.#journal.entry,
-      card,
-      call,
-    );
-  }
-
-  /**
-   * Waits until the previous operation in this message has shown its final card, which could otherwise arrive later
-   * and replace ours.
-   */
-  async #awaitEarlierCard(call: Call): Promise<void> {
-    const { records, clock } = this.#options;
-    const { continues } = this.#journal.entry;
-    if (continues === undefined) return;
-    const isOpen = () =>
-      readJournalState(records, continues, call).then((state) => state === 'open', isTransient);
-    await waitUntil({ clock, call }, { intervalMs: 1_000 }, async () => !(await isOpen()));
-  }
-
-  /**
-   * Posts the operation's final replies in its Slack thread. Safe to repeat, because a reply with the same name isn't
-   * posted twice.
-   */
-  async #replyAtEnd(card: Card): Promise<void> {
-    const { actor, requestId } = this.#journal.entry;
-    const maySee = visibleInView(this.#options, this.#journal.entry);
-    const replies = this.#operation.repliesAtEnd?.(this.#state, { card, actor, requestId, maySee }) ?? [];
-    for (const [index, each] of replies.entries())
-      await this.#reply(each, index === 0 ? 'has ended' : `has ended, ${index + 1}`);
-  }
-
-  async #reply(card: Card, name: string): Promise<void> {
-    const { surface, clock, log } = this.#options;
-    const { messageRef } = this.#journal.entry;
-    if (messageRef === undefined) return;
-    const reply = (): Promise<void> => surface.reply(messageRef, card, this.#call, `${this.#id} ${name}`);
-    await retryWhileUnavailable(clock, this.#call, reply).catch((error: unknown) => {
-      if (this.#call.signal.aborted) throw this.#call.signal.reason as Error;
-      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'reply not shown');
-    });
-  }
-
-  #showFirst(): Promise<void> {
-    if (this.#journal.entry.messageRef !== undefined) {
-      // This operation reuses the message of a finished one.
-      if (this.#journal.entry.takenOver === 0) this.#showProgress();
-      return Promise.resolve();
-    }
-    const showing = showFirstCard(this.#cardOptions(), this.#journal, this.#card(), this.#call);
-    // Show any progress made while the card was being posted.
-    return showing.then(() => this.#showProgress());
   }
 
   #stepContext(): StepContext<State> {
@@ -365,21 +284,21 @@ class OperationRun {
       fleet,
       requestId,
       replyTo,
-      messageRef: () => this.#firstCard.then(() => this.#journal.entry.messageRef),
+      messageRef: () => this.message.reference(),
       moveTo: ((view, change) => this.#moveTo(view, change)) as StepContext<State>['moveTo'],
       save: async (change) => {
         this.#state = { ...this.#state, ...change };
         // The next call may be a write, so read the freezes while saving.
         this.#gate.prefetch();
         await this.#journal.save({ state: this.#stateToSave() }, this.#call);
-        this.#showProgress();
+        this.message.showProgress();
       },
       lock: (locks) => this.#lock(locks),
       show: (change) => {
         this.#state = { ...this.#state, ...change };
-        this.#showProgress();
+        this.message.showProgress();
       },
-      reply: (card, name) => this.#firstCard.then(() => this.#reply(card, name)),
+      reply: (card, name) => this.message.reply(card, name),
       isCancelled: async (subject) =>
         (await readJournalState(this.#options.records, cancellationId(this.#id, subject), this.#call)) ===
         'closed',
@@ -409,84 +328,6 @@ class OperationRun {
     }
   }
 
-  /**
-   * Schedules an update of the card. All changes in one turn of the event loop share one update, because rebuilding
-   * the card for each of a thousand ExternalSecrets would take seconds.
-   */
-  #showProgress(): void {
-    if (this.#isDrawScheduled) return;
-    this.#isDrawScheduled = true;
-    const draw = (): void => {
-      this.#isDrawScheduled = false;
-      this.#draw().catch(() => undefined);
-    };
-    if (this.#isCardLong) this.#options.clock.sleep(longCardPauseMs, this.#call.signal).then(draw, draw);
-    else setImmediate(draw);
-  }
-
-  async #draw(): Promise<void> {
-    const { messageRef, phase } = this.#journal.entry;
-    if (messageRef === undefined || phase !== 'working' || this.#call.signal.aborted) return;
-    const reopen = this.#reopens;
-    this.#reopens = false;
-    const change = { ...this.#onlyWhileHeld(), final: false, reopen };
-    const card = this.#card();
-    this.#isCardLong = (card.steps?.length ?? 0) > longCardSteps;
-    await this.#options.surface.update(messageRef, card, change, this.#call);
-  }
-
-  /**
-   * Returns the callbacks that keep this pod's queued Slack edits from overwriting those of a pod that has taken
-   * over. An unsent edit is dropped. After one that was already sent, the final card is restored.
-   */
-  #onlyWhileHeld(): EditFence {
-    return {
-      isStillWanted: () => this.#journal.isHeld || this.#journal.removed,
-      onOutdated: () => void this.#restoreLastCard().catch(() => undefined),
-    };
-  }
-
-  /**
-   * Shows the final card again after a delayed edit from this pod may have overwritten it.
-   *
-   * Threat: a pod is paused while it sends an edit, and wakes up after another pod has ended the operation. The card
-   * would then say "working" forever. If the other pod is still running the operation, it will edit the card again
-   * itself.
-   */
-  async #restoreLastCard(): Promise<void> {
-    const { messageRef } = this.#journal.entry;
-    const stored = await this.#journal.readStored(this.#shutdownCall);
-    if (messageRef === undefined || stored === undefined || stored.phase === 'working') return;
-    const state = parseStored(this.#operation.state, stored.state);
-    const lasting = stored.fault === undefined ? this.#operation.lastingCard?.(state) : undefined;
-    const card =
-      lasting === undefined
-        ? this.#cardOf(stored, state)
-        : { askedBy: stored.actor, requestId: stored.requestId, ...lasting };
-    await this.#options.surface.update(messageRef, card, { final: true }, this.#shutdownCall);
-  }
-
-  /** If `endedBy` is given, the card shows the operation as ended by that error, regardless of the journal. */
-  #card(endedBy?: JournalEntry['fault']): Card {
-    return this.#cardOf(this.#journal.entry, this.#state, endedBy);
-  }
-
-  #cardOf(entry: JournalEntry, state: State, endedBy?: JournalEntry['fault']): Card {
-    const fault = endedBy ?? entry.fault;
-    const status: OperationStatus = {
-      phase: entry.phase === 'working' && endedBy === undefined ? 'working' : 'ended',
-      tookMs: entry.tookMs ?? Math.round(this.#options.clock.monotonic() - this.#startedAt),
-      takenOver: entry.takenOver,
-      maySee: visibleInView(this.#options, entry),
-      requestId: entry.requestId,
-      fault,
-    };
-    const card = this.#operation.card(state, status);
-    const view = this.#operation.spansMounts === true ? undefined : entry.view;
-    const vault = view && shownVaultName(this.#options.fleet, view.vault);
-    return withVault({ askedBy: entry.actor, requestId: entry.requestId, ...card }, vault, fault?.code);
-  }
-
   #reportEnd({ state: outcome }: Card): void {
     const { fault, tookMs = 0 } = this.#journal.entry;
     const { kind } = this.#operation;
@@ -512,8 +353,8 @@ class OperationRun {
     };
   }
 
-  #cardOptions(): CardOptions {
-    return { ...this.#options, id: this.#id, fields: this.#fields() };
+  #elapsedMs(): number {
+    return Math.round(this.#options.clock.monotonic() - this.#startedAt);
   }
 
   #fields(): { requestId: string; operation: string; kind: string; actor: string } {

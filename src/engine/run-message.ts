@@ -1,0 +1,231 @@
+/** Keeps the message of a running operation up to date, from its first card to its final replies. */
+
+import type { Call } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { withVault } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
+import { describeUnknown, isTransient } from '../core/errors.ts';
+import type { Log, LogFields } from '../core/log.ts';
+import { waitUntil } from '../core/poll.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
+import { shownVaultName } from '../ports/fleet.ts';
+import type { OperationSurface } from '../ports/surface.ts';
+import type { Journal } from './journal.ts';
+import type { JournalEntry } from './journal-entry.ts';
+import { readJournalState } from './journal-entry.ts';
+import type { Operation, OperationStatus } from './operation.ts';
+import type { CardOptions, EditFence } from './operation-message.ts';
+import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-message.ts';
+import type { RecordStore } from './records.ts';
+import { parseStored } from './unknown-fields.ts';
+import type { DefaultView } from './views.ts';
+import { visibleInView } from './views.ts';
+
+export interface RunMessageOptions extends DefaultView {
+  readonly records: RecordStore;
+  readonly surface: OperationSurface;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+type State = JournalEntry['state'];
+
+/** What the message needs to know about the run that it shows. */
+interface ShownRun {
+  /** Aborts at shutdown, and when this pod loses the journal. */
+  readonly call: Call;
+  /** Aborts only at shutdown. */
+  readonly shutdownCall: Call;
+  state(): State;
+  elapsedMs(): number;
+  logFields(): LogFields;
+}
+
+/** A card with more steps than this takes milliseconds to build, so it is updated less often. */
+const longCardSteps = 50;
+
+const longCardPauseMs = 1_000;
+
+export class RunMessage {
+  readonly #options: RunMessageOptions;
+  readonly #operation: Operation;
+  readonly #journal: Journal;
+  readonly #run: ShownRun;
+  #isDrawScheduled = false;
+  #isCardLong = false;
+  /** True if this operation reuses the message of a finished one, until that message has been reopened. */
+  #reopens: boolean;
+  /** Resolves when the first card was posted. Steps don't wait for it, unless they need the message. Never rejects. */
+  #firstCard: Promise<void> = Promise.resolve();
+
+  constructor(options: RunMessageOptions, operation: Operation, journal: Journal, run: ShownRun) {
+    this.#options = options;
+    this.#operation = operation;
+    this.#journal = journal;
+    this.#run = run;
+    this.#reopens = journal.entry.messageRef !== undefined;
+  }
+
+  /** Posts the first card in the background. */
+  showFirst(): void {
+    this.#firstCard = this.#showFirst();
+  }
+
+  /** Waits for the first card. Returns undefined if it couldn't be posted. */
+  reference(): Promise<JournalEntry['messageRef']> {
+    return this.#firstCard.then(() => this.#journal.entry.messageRef);
+  }
+
+  /** Waits for the first card, and replies in its thread. */
+  reply(card: Card, name: string): Promise<void> {
+    return this.#firstCard.then(() => this.#reply(card, name));
+  }
+
+  /** Called when another pod resumes the operation without knowing about the card that this pod posted. */
+  async removeUnsavedCard(): Promise<void> {
+    await this.#firstCard;
+    await removeUnsavedCard(this.#cardOptions(), this.#journal, this.#run.shutdownCall);
+  }
+
+  async showLast(card: Card, call: Call): Promise<boolean> {
+    await this.#firstCard;
+    await this.#awaitEarlierCard(call);
+    return showLastCard(
+      { ...this.#cardOptions(), fence: this.#onlyWhileHeld() },
+      this.#journal.entry,
+      card,
+      call,
+    );
+  }
+
+  /**
+   * Waits until the previous operation in this message has shown its final card, which could otherwise arrive later
+   * and replace ours.
+   */
+  async #awaitEarlierCard(call: Call): Promise<void> {
+    const { records, clock } = this.#options;
+    const { continues } = this.#journal.entry;
+    if (continues === undefined) return;
+    const isOpen = () =>
+      readJournalState(records, continues, call).then((state) => state === 'open', isTransient);
+    await waitUntil({ clock, call }, { intervalMs: 1_000 }, async () => !(await isOpen()));
+  }
+
+  /**
+   * Posts the operation's final replies in its Slack thread. Safe to repeat, because a reply with the same name isn't
+   * posted twice.
+   */
+  async replyAtEnd(card: Card): Promise<void> {
+    const { actor, requestId } = this.#journal.entry;
+    const maySee = visibleInView(this.#options, this.#journal.entry);
+    const replies =
+      this.#operation.repliesAtEnd?.(this.#run.state(), { card, actor, requestId, maySee }) ?? [];
+    for (const [index, each] of replies.entries())
+      await this.#reply(each, index === 0 ? 'has ended' : `has ended, ${index + 1}`);
+  }
+
+  async #reply(card: Card, name: string): Promise<void> {
+    const { surface, clock, log } = this.#options;
+    const { messageRef } = this.#journal.entry;
+    if (messageRef === undefined) return;
+    const reply = (): Promise<void> =>
+      surface.reply(messageRef, card, this.#run.call, `${this.#journal.id} ${name}`);
+    await retryWhileUnavailable(clock, this.#run.call, reply).catch((error: unknown) => {
+      if (this.#run.call.signal.aborted) throw this.#run.call.signal.reason as Error;
+      log.warn({ ...this.#run.logFields(), reason: describeUnknown(error) }, 'reply not shown');
+    });
+  }
+
+  #showFirst(): Promise<void> {
+    if (this.#journal.entry.messageRef !== undefined) {
+      // This operation reuses the message of a finished one.
+      if (this.#journal.entry.takenOver === 0) this.showProgress();
+      return Promise.resolve();
+    }
+    const showing = showFirstCard(this.#cardOptions(), this.#journal, this.card(), this.#run.call);
+    // Show any progress made while the card was being posted.
+    return showing.then(() => this.showProgress());
+  }
+
+  /**
+   * Schedules an update of the card. All changes in one turn of the event loop share one update, because rebuilding
+   * the card for each of a thousand ExternalSecrets would take seconds.
+   */
+  showProgress(): void {
+    if (this.#isDrawScheduled) return;
+    this.#isDrawScheduled = true;
+    const draw = (): void => {
+      this.#isDrawScheduled = false;
+      this.#draw().catch(() => undefined);
+    };
+    if (this.#isCardLong) this.#options.clock.sleep(longCardPauseMs, this.#run.call.signal).then(draw, draw);
+    else setImmediate(draw);
+  }
+
+  async #draw(): Promise<void> {
+    const { messageRef, phase } = this.#journal.entry;
+    if (messageRef === undefined || phase !== 'working' || this.#run.call.signal.aborted) return;
+    const reopen = this.#reopens;
+    this.#reopens = false;
+    const change = { ...this.#onlyWhileHeld(), final: false, reopen };
+    const card = this.card();
+    this.#isCardLong = (card.steps?.length ?? 0) > longCardSteps;
+    await this.#options.surface.update(messageRef, card, change, this.#run.call);
+  }
+
+  /**
+   * Returns the callbacks that keep this pod's queued Slack edits from overwriting those of a pod that has taken
+   * over. An unsent edit is dropped. After one that was already sent, the final card is restored.
+   */
+  #onlyWhileHeld(): EditFence {
+    return {
+      isStillWanted: () => this.#journal.isHeld || this.#journal.removed,
+      onOutdated: () => void this.#restoreLastCard().catch(() => undefined),
+    };
+  }
+
+  /**
+   * Shows the final card again after a delayed edit from this pod may have overwritten it.
+   *
+   * Threat: a pod is paused while it sends an edit, and wakes up after another pod has ended the operation. The card
+   * would then say "working" forever. If the other pod is still running the operation, it will edit the card again
+   * itself.
+   */
+  async #restoreLastCard(): Promise<void> {
+    const { messageRef } = this.#journal.entry;
+    const stored = await this.#journal.readStored(this.#run.shutdownCall);
+    if (messageRef === undefined || stored === undefined || stored.phase === 'working') return;
+    const state = parseStored(this.#operation.state, stored.state);
+    const lasting = stored.fault === undefined ? this.#operation.lastingCard?.(state) : undefined;
+    const card =
+      lasting === undefined
+        ? this.#cardOf(stored, state)
+        : { askedBy: stored.actor, requestId: stored.requestId, ...lasting };
+    await this.#options.surface.update(messageRef, card, { final: true }, this.#run.shutdownCall);
+  }
+
+  /** If `endedBy` is given, the card shows the operation as ended by that error, regardless of the journal. */
+  card(endedBy?: JournalEntry['fault']): Card {
+    return this.#cardOf(this.#journal.entry, this.#run.state(), endedBy);
+  }
+
+  #cardOf(entry: JournalEntry, state: State, endedBy?: JournalEntry['fault']): Card {
+    const fault = endedBy ?? entry.fault;
+    const status: OperationStatus = {
+      phase: entry.phase === 'working' && endedBy === undefined ? 'working' : 'ended',
+      tookMs: entry.tookMs ?? this.#run.elapsedMs(),
+      takenOver: entry.takenOver,
+      maySee: visibleInView(this.#options, entry),
+      requestId: entry.requestId,
+      fault,
+    };
+    const card = this.#operation.card(state, status);
+    const view = this.#operation.spansMounts === true ? undefined : entry.view;
+    const vault = view && shownVaultName(this.#options.fleet, view.vault);
+    return withVault({ askedBy: entry.actor, requestId: entry.requestId, ...card }, vault, fault?.code);
+  }
+
+  #cardOptions(): CardOptions {
+    return { ...this.#options, id: this.#journal.id, fields: this.#run.logFields() };
+  }
+}

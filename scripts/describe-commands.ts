@@ -1,10 +1,13 @@
 /** Generates docs/commands.md. */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { commands } from '../commands/index.ts';
+import { capitalise } from '../src/core/card.ts';
 import type { Command } from '../src/dispatcher/command.ts';
 import type { FormField } from '../src/dispatcher/fields.ts';
 import { fieldsOf } from '../src/dispatcher/fields.ts';
-import { describeConditions, usageOf } from '../src/dispatcher/help.ts';
+import { hasExplainedChoices, summariseField, usageOf } from '../src/dispatcher/help.ts';
 
 /** Returns the help for every command, built from the same schemas as the argument parser and the modals. */
 export function commandsPage(): string {
@@ -14,8 +17,10 @@ export function commandsPage(): string {
   );
   return `# Commands
 
-In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](cli.md), run \`chatelaine secret list\`, and add
-\`--output json\` for machine-readable output. If an argument is missing or ambiguous, Slack shows a form and the CLI prints what to specify.
+In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](cli.md), the same command is
+\`chatelaine secret list\`. Add \`--output json\` for machine-readable output.
+
+If an argument is missing or ambiguous, Chatelaine opens a form in Slack. In a terminal, it tells you which argument to add.
 
 Identify a secret by the \`namespace/name\` of its ExternalSecret. You can omit the namespace if the name is unique among the secrets that
 you can view.
@@ -24,8 +29,14 @@ you can view.
 |---|---|---|
 ${overview.join('\n')}
 
-In a terminal, the exit code is 0 if the command succeeded, 1 if it failed or was refused, 2 if the arguments are invalid, and 3 if it
-partly succeeded or the result couldn't be verified.
+In a terminal, commands return the following exit codes:
+
+| Exit code | Meaning |
+|---|---|
+| 0 | The command succeeded. |
+| 1 | The command failed or was refused. |
+| 2 | The arguments are invalid. |
+| 3 | The command partly succeeded, or its result couldn't be verified. |
 
 ${commands.map(section).join('\n')}
 ---
@@ -34,44 +45,55 @@ This page is generated from the command schemas by \`npm run docs\`.
 }
 
 function section(command: Command): string {
-  const { name, summary, details, permission, writes, examples } = command;
+  const { name, summary, details = [], guide, permission, writes, examples } = command;
   const fields = fieldsOf(command);
-  const shown = writes ? 'Everyone in the channel can see the response.' : 'Only you can see the response.';
-  return `## ${name}
+  const audience = writes ? 'everyone in the channel' : 'only you';
+  const blocks = [
+    `## ${name}`,
+    `${summary}.`,
+    ...details.map(withCodeSpans),
+    ...(guide === undefined ? [] : [`For more information, see [${titleOf(guide)}](${guide}).`]),
+    codeBlock([usageOf(command)]),
+    `Requires the \`${permission}\` permission. In Slack, ${audience} can see the response.`,
+    ...(fields.length === 0 ? [] : [fieldTable(fields)]),
+    ...fields.filter(hasExplainedChoices).map(valueTable),
+    examples.length === 1 ? 'Example:' : 'Examples:',
+    codeBlock(examples.map((example) => `/${example}`)),
+  ];
+  return `${blocks.join('\n\n')}\n`;
+}
 
-${summary}.${details === undefined ? '' : ` ${details}`}
+/** Returns the heading of a page under docs/. Throws if the page doesn't exist. */
+function titleOf(page: string): string {
+  const [heading = ''] = readFileSync(join(import.meta.dirname, '../docs', page), 'utf8').split('\n');
+  return heading.replace(/^# /, '');
+}
 
-\`\`\`
-${usageOf(command)}
-\`\`\`
+function codeBlock(lines: readonly string[]): string {
+  return ['```', ...lines, '```'].join('\n');
+}
 
-Requires the \`${permission}\` permission. ${shown}
-${fields.length === 0 ? '' : `\n${fieldTable(fields)}\n`}
-\`\`\`
-${examples.map((example) => `/${example}`).join('\n')}
-\`\`\`
-`;
+/** Formats flags and wildcard patterns as code, unless they are in a code span already. */
+function withCodeSpans(text: string): string {
+  return text.replace(/`[^`]*`|(--[a-z-]+|\w+\/\*+)/g, (match, bare) =>
+    bare === undefined ? match : `\`${match}\``,
+  );
+}
+
+function nameOf({ isPositional, label, flag }: FormField): string {
+  return `\`${isPositional ? label.toUpperCase() : `--${flag}`}\``;
 }
 
 function fieldTable(fields: readonly FormField[]): string {
   const rows = fields.map((field) => {
-    const name = field.isPositional ? field.label.toUpperCase() : `--${field.flag}`;
-    return `| \`${name}\` | ${describeRequirement(field, fields)} | ${field.hint} | ${describeValues(field)} |`;
+    const name = `${nameOf(field)}${field.required ? ' (required)' : ''}`;
+    const range = field.kind === 'number' ? ` Range: ${field.min} to ${field.max}.` : '';
+    return `| ${name} | ${withCodeSpans(summariseField(field, fields))}.${range} |`;
   });
-  return ['| Argument | Usage | Description | Values |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| Argument | Description |', '|---|---|', ...rows].join('\n');
 }
 
-function describeRequirement(field: FormField, fields: readonly FormField[]): string {
-  const where = describeConditions(field, fields);
-  if (field.required || field.requiredIfApplicable) return `required ${where}`.trim();
-  return where === '' ? '' : `only ${where}`;
-}
-
-function describeValues({ kind, choices, meanings, min, max, flag }: FormField): string {
-  if (choices.length > 0) {
-    const explained = choices.map((each) => [`\`${each}\``, meanings[each]].filter(Boolean).join(': '));
-    return explained.join(Object.keys(meanings).length > 0 ? '; ' : ', ');
-  }
-  if (kind === 'number') return `${min} to ${max}`;
-  return kind === 'flag' ? `\`--${flag}\` or \`--no-${flag}\`` : 'text';
+function valueTable(field: FormField): string {
+  const rows = field.choices.map((each) => `| \`${each}\` | ${capitalise(field.meanings[each] ?? '')} |`);
+  return [`| Value for ${nameOf(field)} | Meaning |`, '|---|---|', ...rows].join('\n');
 }

@@ -34,15 +34,27 @@ export const activity = defineCommand({
   name: 'secret activity',
   notDone: () => 'Couldn’t list recent activity',
   summary: 'List recent changes and incidents',
-  details: `Changes that were made directly in Vault are listed without an author. ${coverageNote}`,
+  details: [
+    'Lists new secret versions, removals, open pull requests, freezes and alerts. Changes that were made directly in Vault are listed without an author.',
+    'This list is not a complete audit log. The last line of the output says which kinds of changes are left out.',
+  ],
+  guide: 'history.md',
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
   permission: 'read',
   writes: false,
   args: z.object({
     since: timeArgument()
       .default('24h')
-      .meta({ title: 'Since', description: 'How far back to list, such as 12h, 7 days or 2026-12-01 (UTC)' }),
-    by: z.string().max(100).optional().meta({ title: 'User', description: 'Only list changes by this user' }),
+      .meta({
+        title: 'Since',
+        description:
+          'Only list changes newer than a duration or UTC date, such as 12h, 7d or 2026-12-01 (default: 24h)',
+      }),
+    by: z
+      .string()
+      .max(100)
+      .optional()
+      .meta({ title: 'User', description: 'Only list changes made by this user' }),
   }),
   positional: [],
   spansMounts: true,

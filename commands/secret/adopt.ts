@@ -18,7 +18,11 @@ export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t link ${target} to a database`,
   summary: 'Keep a database password in sync with a secret',
-  details: `Opens a pull request that configures CloudNativePG to set a database user’s password from this secret. The password itself doesn’t change. After the merge, ${commandExample('/secret rotate')} updates the password in both Vault and the database. For passwords managed by the Vault database secrets engine, use --overlap to set up zero-downtime rotation.`,
+  details: [
+    `Opens a pull request that configures CloudNativePG to read a database user’s password from this secret. The password itself doesn’t change. After the pull request is merged, ${commandExample('/secret rotate')} will update the password in both Vault and the database.`,
+    'If the password is managed by the Vault database secrets engine, use --overlap. The pull request then sets up zero-downtime rotation instead.',
+  ],
+  guide: 'databases.md',
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',
@@ -30,17 +34,19 @@ export const adopt = defineCommand({
     target: secretTarget(),
     property: PropertyName.meta({
       title: 'Key',
-      description: 'Key that holds the password',
+      description: 'Name of the key that contains the password',
       field: 'property',
     }),
     database: z.string().min(1).max(320).optional().meta({
       title: 'Database',
-      description: 'Name of the CloudNativePG Cluster. Optional if the namespace has only one',
+      description:
+        'Name of the CloudNativePG Cluster. Only needed if the namespace has more than one Cluster',
       isAskedLater: true,
     }),
     user: PostgresUser.optional().meta({
       title: 'User',
-      description: 'Name of the database user, if the Cluster manifest doesn’t list it yet',
+      description:
+        'Name of the database user. Only needed if the user isn’t listed in the Cluster manifest yet',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',

@@ -23,7 +23,8 @@ export function mountArgument() {
     .optional()
     .meta({
       title: 'Mount',
-      description: 'KV mount, as MOUNT or VAULT:MOUNT. Only needed if the cluster uses several',
+      description:
+        'Name of the KV mount in Vault. Only needed if the cluster uses more than one mount. If two Vaults have a mount with the same name, use the form VAULT:MOUNT',
       isAskedLater: true,
     });
 }

@@ -1,6 +1,7 @@
 /** `secret freeze`: blocks the bot's writes in a scope. */
 
 import { z } from 'zod';
+import { commandExample } from '../../src/core/message.ts';
 import { freezeCluster } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { Freeze } from '../../src/freeze/state.ts';
@@ -21,8 +22,11 @@ export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
   summary: 'Temporarily block changes to secrets',
-  details:
-    'You can freeze a namespace (media), a secret or Vault path (media/jellyfin), or a pattern (media/**). Chatelaine then rejects changes to those secrets. Operations in progress stop before their next write. External Secrets keeps syncing. A freeze applies to all clusters by default. To limit it to one cluster, use --cluster or a prefix such as production:media.',
+  details: [
+    `Chatelaine rejects all changes to the frozen secrets until someone lifts the freeze with ${commandExample('/secret thaw')}. Operations that are already running stop before they make their next change. A freeze doesn’t stop the External Secrets Operator from syncing.`,
+    'By default, a freeze applies to all clusters. To limit it to one cluster, use --cluster.',
+  ],
+  guide: 'freezes.md',
   examples: [
     'secret freeze --reason "migrating Vault"',
     'secret freeze media/** --reason "restoring from a backup"',
@@ -33,7 +37,8 @@ export const freeze = defineCommand({
   args: z.object({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
-      description: 'Namespace, secret, Vault path or pattern (default: everything)',
+      description:
+        'What to freeze: a namespace, a secret, a Vault path or a pattern such as media/** (default: all secrets)',
     }),
     reason: z.string().min(1).max(maxReasonLength).meta({
       title: 'Reason',

@@ -11,6 +11,9 @@ export const get = defineCommand({
   aliases: ['read', 'reveal'],
   notDone: (target) => `Can’t show ${target}`,
   summary: 'Show the Vault command that reads a secret',
+  details: [
+    'Chatelaine can’t read secret values. To see a value, run the Vault command yourself with your own Vault login.',
+  ],
   examples: ['secret get media/jellyfin'],
   permission: 'read',
   writes: false,

@@ -15,8 +15,10 @@ export const history = defineCommand({
   name: 'secret history',
   notDone: (target) => `Couldn’t show the history of ${target}`,
   summary: 'Show who changed a secret, and when',
-  details:
-    'Authors of changes made directly in Vault are shown only with HashiCorp Vault 2.0 or later. OpenBao doesn’t record authors.',
+  details: [
+    'If someone changed the secret directly in Vault, their name is shown only if you use HashiCorp Vault 2.0 or later. OpenBao doesn’t record who made a change.',
+  ],
+  guide: 'history.md',
   examples: ['secret history media/jellyfin'],
   permission: 'read',
   writes: false,

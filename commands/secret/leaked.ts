@@ -12,10 +12,11 @@ export const leaked = defineCommand({
   name: 'secret leaked',
   notDone: () => 'No leaked value was replaced',
   summary: 'Replace leaked values and delete their old versions',
-  details:
-    'A preview shows which keys Chatelaine can rotate and which you must change yourself. ' +
-    'The scope of the leak can be a namespace (media), a secret, a Vault path, a workload, a pattern (media/*) or a Slack user (@U024BE7LH). ' +
-    'If you specify a user, the scope is every secret that they have permissions for.',
+  details: [
+    'Use this command if secret values may have been exposed. It first shows a preview of the keys that Chatelaine can rotate and the keys that you must change yourself. After you confirm, it rotates the keys and deletes their old versions from Vault.',
+    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, specify that user to include every secret that they have permissions for.',
+  ],
+  guide: 'leaks.md',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,
@@ -27,18 +28,19 @@ export const leaked = defineCommand({
     scopes: z.array(FreezeScope).min(1).max(20).meta({
       title: 'Scope',
       acceptsSeveral: true,
-      description: 'Namespaces, secrets, Vault paths, workloads, patterns or users',
+      description:
+        'What was exposed: one or more namespaces, secrets, Vault paths, workloads, patterns (such as media/*) or Slack users (such as @U024BE7LH)',
     }),
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
       description:
-        'Also rotate keys that have no --location yet, assuming that only Vault stores their values',
+        'Also rotate keys for which nobody has recorded whether the value is used outside Vault. Use this only if apps get those values from Vault alone',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({
       title: 'Written before',
       description:
-        'Only replace values that were written before this date or time. To resume an interrupted run, pass the time that it started',
+        'Only replace values that were written before this date or time. To resume an interrupted run, specify the time when that run started',
       isAskedLater: true,
     }),
     reason: reasonArgument(),

@@ -35,9 +35,11 @@ export const lease = defineCommand({
   name: 'secret lease',
   notDone: (target) => `Access to ${target} was not requested`,
   summary: 'Request temporary credentials from Vault',
-  details:
-    'Works with Vault roles that generate credentials, such as `database/creds/readonly`. A teammate approves the request in Vault. You then fetch the credentials with your ' +
-    'own login, and Vault revokes them when they expire. The bot never sees the credentials. This command works even while secret changes are frozen.',
+  details: [
+    'Requests access to a Vault role that generates credentials, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
+    'You can run this command during a freeze.',
+  ],
+  guide: 'access.md',
   examples: ['secret lease database/readonly --for 1h --reason "investigate missing invoices"'],
   permission: 'lease',
   writes: true,

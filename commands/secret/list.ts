@@ -37,7 +37,7 @@ export const list = defineCommand({
     namespace: NamespaceFilter.optional().meta({
       title: 'Namespace',
       description:
-        'Only list secrets in this namespace. To list a whole cluster, enter its name followed by a colon, as in `staging:`',
+        'Only list secrets in this namespace. To list all secrets in one cluster, enter the cluster’s name followed by a colon, as in `staging:`',
     }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',
@@ -46,7 +46,7 @@ export const list = defineCommand({
     failing: z
       .boolean()
       .optional()
-      .meta({ title: 'Failing', description: 'Only list secrets that are not Ready' }),
+      .meta({ title: 'Failing', description: 'Only list secrets whose ExternalSecret is not Ready' }),
   }),
   positional: ['namespace'],
   async handler(context, { namespace, failing, overdue }) {

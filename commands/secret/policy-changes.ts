@@ -75,7 +75,7 @@ export async function saveRolePolicy(
       doing: `setting the location of the password for ${name}`,
       wrong: 'Vault manages this database password, so --location doesn’t apply',
       state: 'Nothing changed.',
-      next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} every 90d --auto`)}.`,
+      next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} --every 90d --auto`)}.`,
     });
   }
   for (const role of roles) {

@@ -29,23 +29,23 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'How the value is used outside Vault, which determines whether it is safe to rotate',
+      description: 'Whether the value is also used outside Vault',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
       title: 'Rotation interval',
       description:
-        'Rotation interval, such as 90d, 12 weeks, 1y or never. If you specify no keys, it applies to the whole secret',
+        'Rotation interval, such as 90d, 12w or 1y. Use “never” to remove the interval. If you don’t specify any keys, the interval applies to the whole secret',
     }),
     auto: z.boolean().optional().meta({
       title: 'Automatic rotation',
       description:
-        'Rotate the secret overnight once it is due, using your permissions. Values that need manual steps are skipped',
+        'Rotate the secret automatically at night when it is due. The rotation runs with your permissions, and skips any keys that require manual steps',
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Allow rotating a key that looks like an encryption key. Use this only if no stored data is encrypted with it',
+        'Allow a key to be rotated even though it looks like an encryption key. Use this only if the key isn’t used to encrypt stored data',
       isAskedLater: true,
     }),
     path: pathArgument(),
@@ -69,10 +69,11 @@ export const policy = defineCommand({
   name: 'secret policy',
   notDone: (target) => `The policy for ${target} was not changed`,
   summary: 'Configure a secret’s rotation policy',
-  details:
-    'Use --every to set a rotation schedule. Use --location to record whether a value is also used outside Vault, which determines whether it is safe to rotate. ' +
-    'Keys that you mark as encryption keys are never rotated. ' +
-    `To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts this list in the alerts channel once a week.`,
+  details: [
+    `Use --every to set how often the secret should be rotated, and add --auto to rotate it automatically. To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts that list in the alerts channel once a week.`,
+    'Use --location to record whether a key’s value is also used outside Vault. Chatelaine uses this setting to decide whether the key is safe to rotate.',
+  ],
+  guide: 'scheduled-rotation.md',
   examples: [
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin --every 90d --auto',

@@ -16,8 +16,11 @@ export const remove = defineCommand({
   aliases: ['delete', 'rm'],
   notDone: (target) => `Couldn’t open a pull request to remove ${target}`,
   summary: 'Open a pull request that removes a secret or some of its keys',
-  details:
-    'Shows a preview first. Add --confirm to open the pull request. After the merge, Chatelaine deletes the secret’s data from Vault, unless something else in Git or the cluster still uses it. This is a soft delete, so you can restore the data.',
+  details: [
+    'By default, this command only shows a preview. Add --confirm to open the pull request.',
+    'If you remove a whole secret, Chatelaine also deletes its data from Vault after the pull request is merged. The data is kept if anything else in Git or in the cluster still uses it. A Vault admin can restore deleted data.',
+  ],
+  guide: 'removing-secrets.md',
   examples: [
     'secret remove media/jellyfin',
     'secret remove home/paperless secret-key --confirm --reason "no longer used"',
@@ -25,7 +28,7 @@ export const remove = defineCommand({
   permission: 'remove',
   writes: true,
   args: z.object({
-    target: typedName(3).meta({ title: 'Name', description: 'Secret to remove, as namespace/name' }),
+    target: typedName(3).meta({ title: 'Name', description: 'Secret to remove, in the form namespace/name' }),
     properties: z
       .array(PropertyName)
       .max(50)
@@ -33,11 +36,13 @@ export const remove = defineCommand({
       .meta({ title: 'Keys', description: 'Keys to remove (default: the whole secret)' }),
     category: z.enum(categories).default('application').meta({
       title: 'Category',
-      description: 'Type of secret. Use certificate for a Certificate, and bootstrap for a SOPS file',
+      description:
+        'Type of secret. Choose “certificate” to remove a cert-manager Certificate, or “bootstrap” to remove a SOPS-encrypted file',
     }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description: 'Vault path of the keys, if the ExternalSecret reads from more than one path',
+      description:
+        'Vault path that contains the keys. Only needed if the ExternalSecret reads from more than one path',
       isAskedLater: true,
     }),
     mount: mountArgument(),

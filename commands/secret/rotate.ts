@@ -35,7 +35,7 @@ const args = z.object({
   alphabet: z
     .enum(alphabets)
     .optional()
-    .meta({ title: 'Alphabet', description: 'Character set for a password' }),
+    .meta({ title: 'Alphabet', description: 'Character set to use if the value is a password' }),
   restart: z.boolean().optional().meta({
     title: 'Restart',
     description: 'Whether to restart the workloads (default: restart only those that need it)',
@@ -43,7 +43,7 @@ const args = z.object({
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
     description:
-      'Rotate without downtime by switching the apps to a second database user. The first user can still log in',
+      'Rotate a database password without downtime by switching the apps to a second database user. The previous user’s password stays valid until the next rotation',
     isAskedLater: true,
   }),
   reason: reasonArgument(),
@@ -51,7 +51,7 @@ const args = z.object({
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
     description:
-      'How the value is used outside Vault, which determines whether it is safe to rotate. You are asked once for each key, and the answer is saved',
+      'Whether the value is also used outside Vault. Chatelaine needs to know this before it rotates a key for the first time, and remembers your answer',
     meanings: locationMeanings,
     isAskedLater: true,
   }),
@@ -75,8 +75,11 @@ export const rotate = defineCommand({
   aliases: ['renew'],
   notDone: (target) => `${target} was not rotated`,
   summary: 'Rotate a secret and restart its workloads',
-  details:
-    'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. Other keys are not read or changed. If you specify a certificate, cert-manager reissues it. To rotate several secrets at once, list them or use a pattern such as `media/*`.',
+  details: [
+    'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. The secret’s other keys are not read or changed.',
+    'To rotate several secrets at once, list their names or use a pattern such as `media/*`. To renew a certificate, specify the name of its cert-manager Certificate.',
+  ],
+  guide: 'rotation.md',
   examples: [
     'secret rotate media/jellyfin api-key',
     'secret rotate jellyfin --kind hex --length 64 --reason "laptop lost"',

@@ -37,8 +37,11 @@ export const set = defineCommand({
   name: 'secret set',
   notDone: (target) => `${target} was not changed`,
   summary: 'Set a secret to a value that you provide',
-  details:
-    'Sends you a single-use link to a web page where you enter the value, so that it never passes through Slack. If that page isn’t configured, you get a Vault command to run instead. Chatelaine then syncs the new value and verifies that the workloads use it.',
+  details: [
+    'Sends you a single-use link to a web page where you enter the value. The value never passes through Slack. If the web page isn’t configured, Chatelaine shows a Vault command for you to run instead.',
+    'Once the new value is in Vault, Chatelaine syncs it to the cluster and verifies that the workloads use it.',
+  ],
+  guide: 'entering-values.md',
   examples: [
     'secret set media/plex claim-token',
     'secret set media/jellyfin api-key --reason "vendor issued a new key"',

@@ -15,8 +15,9 @@ export const sync = defineCommand({
   name: 'secret sync',
   notDone: (target) => `${target} was not synced`,
   summary: 'Force a sync and restart outdated workloads',
-  details:
-    'Syncs the secret from Vault, restarts the workloads that still use an older version, and verifies the result. Use it to finish an incomplete rotation.',
+  details: [
+    'Syncs the secret from Vault, restarts the workloads that still use an older version, and verifies the result. Use this command to finish a rotation that was interrupted.',
+  ],
   examples: ['secret sync media/jellyfin', 'secret sync media/jellyfin --restart'],
   permission: 'sync',
   writes: true,

@@ -1,6 +1,7 @@
 /** `secret thaw`: ends a freeze. */
 
 import { z } from 'zod';
+import { commandExample } from '../../src/core/message.ts';
 import { freezeCluster } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { everything, FreezeScope, parseScope } from '../../src/permissions/freeze-scope.ts';
@@ -11,8 +12,11 @@ export const thaw = defineCommand({
   name: 'secret thaw',
   notDone: () => 'Nothing was thawed',
   summary: 'Lift a freeze',
-  details:
-    'Specify the same scope that was used to create the freeze. Other freezes stay in place. If the freeze stopped an operation, run its command again.',
+  details: [
+    'Specify the same scope that was used to create the freeze. Other freezes stay in place.',
+    `Operations that were stopped by the freeze don’t resume automatically, so you need to run them again. If a rotation had already written its new value, run ${commandExample('/secret sync')} to finish it.`,
+  ],
+  guide: 'freezes.md',
   examples: ['secret thaw', 'secret thaw media/**'],
   permission: 'thaw',
   writes: true,
@@ -22,9 +26,9 @@ export const thaw = defineCommand({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
       description:
-        'Namespace, secret, Vault path or pattern that was frozen. Omit it to lift a freeze on all secrets',
+        'Namespace, secret, Vault path or pattern that was frozen. Omit this argument if the freeze was created without a scope',
     }),
-    cluster: freezeCluster('Cluster that was frozen, if the freeze was limited to one cluster'),
+    cluster: freezeCluster('Cluster that was frozen. Only needed if the freeze was limited to one cluster'),
   }),
   positional: ['scope'],
   async handler(context, { scope: typedScope, cluster }) {

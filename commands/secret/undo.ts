@@ -28,11 +28,12 @@ import { byHand } from './set.ts';
 export const undo = defineCommand({
   name: 'secret undo',
   notDone: (target) => `${target} was not rolled back`,
-  summary: 'Roll back to an earlier version',
-  details:
-    'Chatelaine can’t read values, so it shows a rollback command for you to run with your own Vault login. ' +
-    'That command restores all keys at the secret’s Vault path. Chatelaine then syncs the secret and restarts its workloads. ' +
-    'If the secret is rotated with --overlap, Chatelaine switches the apps back to the previous database user automatically.',
+  summary: 'Roll back a secret to an earlier version',
+  details: [
+    'Chatelaine can’t read secret values, so it shows a rollback command for you to run with your own Vault login. The rollback restores all keys at the secret’s Vault path. After you run it, Chatelaine syncs the secret and restarts its workloads.',
+    'If the secret alternates between two database users for zero-downtime rotation, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
+  ],
+  guide: 'history.md',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,
@@ -41,11 +42,13 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description: 'Version to restore (default: the last verified version before the current one)',
+      description:
+        'Version to restore. The default is the most recent earlier version that Chatelaine verified in all workloads',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
-      description: 'Switch back to the previous database user, if the secret alternates between two users',
+      description:
+        'Switch the apps back to the previous database user. Only applies to a secret that alternates between two database users',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
@@ -57,7 +60,7 @@ export const undo = defineCommand({
       .optional()
       .meta({
         title: 'Request to cancel',
-        description: 'Cancel the pending rollback that has this request ID',
+        description: 'Request ID of a pending rollback to cancel',
         isAskedLater: true,
       }),
   }),

@@ -15,7 +15,11 @@ export const confirm = defineCommand({
   name: 'vault confirm',
   notDone: () => 'Nothing was confirmed',
   summary: 'Record a manual disaster recovery check',
-  details: `Some items on the disaster recovery checklist must be checked by a person. After you check one, record it with this command. Each unseal key holder must record the \`shares\` check separately. Never put a key or token in the note. This command works even while secret changes are frozen.`,
+  details: [
+    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. Everyone who holds an unseal key must record the `shares` check for their own key.',
+    'Never include a key or token in the note. You can run this command during a freeze.',
+  ],
+  guide: 'snapshots.md',
   examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored to a test cluster"'],
   permission: 'confirm',
   writes: true,

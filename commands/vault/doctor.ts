@@ -12,8 +12,11 @@ export const doctor = defineCommand({
   name: 'vault doctor',
   notDone: () => 'Couldn’t check the installation',
   summary: 'Check the installation and suggest fixes',
-  details:
-    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, your GitOps controller and cert-manager. Reports missing or unnecessary permissions, and lists the checks that you need to run yourself. If the bot isn’t running yet, run `chatelaine doctor` in a terminal.',
+  details: [
+    'Checks the configuration, Slack, Vault, Kubernetes, the External Secrets Operator, database credentials, the Git host, your GitOps controller and cert-manager. The report shows any missing or unnecessary permissions, and lists the checks that you need to run yourself.',
+    'If the bot isn’t running yet, run `chatelaine doctor` in a terminal.',
+  ],
+  guide: 'doctor.md',
   examples: ['vault doctor', 'vault doctor --all'],
   permission: 'inspect',
   writes: false,

@@ -13,7 +13,11 @@ export const readiness = defineCommand({
   name: 'vault readiness',
   notDone: () => 'Couldn’t check whether Vault can be restored',
   summary: 'Show the disaster recovery checklist for Vault',
-  details: `Checks that a recent snapshot exists and that the Vault nodes are unsealed. You must check the other items yourself, such as a test restore, and record them with ${commandExample('/vault confirm')}. Repeat these manual checks every 90 days (every 180 days for the root token and the audit device).`,
+  details: [
+    `Chatelaine checks that a recent snapshot exists and that the Vault nodes are unsealed. The other items on the checklist are manual checks, such as restoring a snapshot to a test cluster. When you complete a manual check, record it with ${commandExample('/vault confirm')}.`,
+    'Repeat the root token and audit device checks every 180 days, and the other manual checks every 90 days.',
+  ],
+  guide: 'snapshots.md',
   examples: ['vault readiness'],
   permission: 'read',
   writes: false,

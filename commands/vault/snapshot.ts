@@ -15,8 +15,11 @@ export const snapshot = defineCommand({
   name: 'vault snapshot',
   notDone: () => 'No snapshot was taken',
   summary: 'Take a Raft snapshot of Vault',
-  details:
-    'Creates a Job from the snapshot CronJob and waits for it to finish. The bot has no access to the snapshot’s contents. This command works even while secret changes are frozen.',
+  details: [
+    'Creates a Job from the snapshot CronJob and waits for the Job to finish. Chatelaine has no access to the contents of the snapshot.',
+    'You can run this command during a freeze.',
+  ],
+  guide: 'snapshots.md',
   examples: ['vault snapshot'],
   permission: 'snapshot',
   writes: true,

@@ -15,8 +15,10 @@ export const unseal = defineCommand({
   name: 'vault unseal',
   notDone: () => 'Couldn’t show the unseal instructions',
   summary: 'Show unseal instructions and progress',
-  details:
-    'The output includes the command to run for each sealed node. Run it in your own terminal, and enter your unseal key at the prompt. Never send an unseal key to the bot.',
+  details: [
+    'Shows the unseal command for each sealed Vault node. Run the command in your own terminal, and enter your unseal key at the prompt. Never send an unseal key to Chatelaine.',
+  ],
+  guide: 'runbooks/sealed-vault.md',
   examples: ['vault unseal', 'vault unseal vault-1'],
   permission: 'read',
   writes: false,

@@ -8,7 +8,7 @@ export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
     description:
-      'Name of the ExternalSecret, as namespace/name. You can omit the namespace if the name is unique, or add a cluster, as in staging:media/jellyfin',
+      'ExternalSecret in the form namespace/name. You can omit the namespace if the name is unique. To select a cluster, add its name as a prefix, as in staging:media/jellyfin',
     field: 'target',
   });
 }
@@ -41,7 +41,7 @@ export function secretProperties() {
 export function pathArgument() {
   return VaultPath.optional().meta({
     title: 'Path in Vault',
-    description: 'Vault path to change, if the ExternalSecret reads from more than one path',
+    description: 'Vault path to change. Only needed if the ExternalSecret reads from more than one path',
     isAskedLater: true,
   });
 }

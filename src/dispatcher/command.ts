@@ -61,8 +61,10 @@ export interface Command {
   readonly notDone: (target: string) => string;
   /** One line for the overview, without a full stop. */
   readonly summary: string;
-  /** Additional text for the command's help. */
-  readonly details?: string;
+  /** Paragraphs for the command's help. */
+  readonly details?: readonly string[];
+  /** The page under docs/ that the help refers to for more information: `rotation.md`. */
+  readonly guide?: string;
   /** Complete commands for the help. Every example must work. */
   readonly examples: readonly string[];
   /** The required permission. It is checked before anything is read, and again for the target. */

@@ -12,19 +12,37 @@ import { byGroup } from './help-groups.ts';
 import type { RawArguments } from './raw-arguments.ts';
 
 export function helpFor(command: Command): Card {
-  const { name, summary, details = '', permission, examples, aliases = [] } = command;
+  const { name, summary, permission, examples, aliases = [] } = command;
   const fields = fieldsOf(command);
   return {
     state: 'info',
     title: `${commandExample(`/${name}`)}: ${summary}`,
-    lines: [...examples.map((example) => [{ command: `/${example}` }]), ...(details === '' ? [] : [details])],
-    fields: fields.map((field) => ({ label: argumentName(field), value: describeField(field, fields) })),
+    lines: [...examples.map((example) => [{ command: `/${example}` }]), ...helpParagraphs(command)],
+    fields: fields.map((field) => ({ label: argumentName(field), value: describeBriefly(field, fields) })),
     details: [
       [{ command: usageOf(command) }],
       `Requires the “${permission}” permission.`,
       ...(aliases.length === 0 ? [] : [`Aliases: ${aliases.join(', ')}.`]),
+      ...fields.filter(hasExplainedChoices).flatMap(explainChoices),
     ],
   };
+}
+
+/** Lists a field's choices without their explanations, which wouldn't fit in a Slack message. */
+function describeBriefly(field: FormField, fields: readonly FormField[]): string {
+  const text = summariseField(field, fields);
+  return hasExplainedChoices(field)
+    ? `${text}. Values (explained under Details): ${field.choices.join(', ')}`
+    : text;
+}
+
+function explainChoices(field: FormField): readonly string[] {
+  return field.choices.map((each) => `${argumentName(field)} ${each}: ${field.meanings[each] ?? ''}`);
+}
+
+/** Returns the command's description, followed by a reference to its guide. */
+export function helpParagraphs({ details = [], guide }: Command): readonly string[] {
+  return guide === undefined ? details : [...details, `For more information, see docs/${guide}.`];
 }
 
 /** Returns the usage line: `/secret rotate SECRET [KEYS…] [--length N]`. */
@@ -63,18 +81,35 @@ function flagForm(field: FormField): string {
   return `--${field.flag} ${field.kind === 'number' ? 'N' : 'TEXT'}`;
 }
 
+/** Describes a field and all its choices in one paragraph. */
 export function describeField(field: FormField, fields: readonly FormField[]): string {
+  const text = summariseField(field, fields);
+  if (!hasExplainedChoices(field)) return text;
   const choices = field.choices.map((each) => {
     const meaning = field.meanings[each];
     return meaning === undefined ? each : `${each} (${meaning})`;
   });
-  const listed = choices.length > 0 ? `. Values: ${choices.join(', ')}` : '';
+  return `${text}. Values: ${choices.join(', ')}`;
+}
+
+/** Describes a field without the choices that have explanations, so that the caller can show those as a table. */
+export function summariseField(field: FormField, fields: readonly FormField[]): string {
+  const { hint, choices, defaultChoice, requiredIfApplicable } = field;
   const where = describeConditions(field, fields);
-  return `${field.hint}${where === '' ? '' : ` (${field.requiredIfApplicable ? 'required' : 'only'} ${where})`}${listed}`;
+  return [
+    hint,
+    ...(where === '' ? [] : [`${requiredIfApplicable ? 'Required' : 'Only applies'} ${where}`]),
+    ...(choices.length === 0 || hasExplainedChoices(field) ? [] : [`Values: ${choices.join(', ')}`]),
+    ...(defaultChoice === undefined ? [] : [`Default: ${defaultChoice}`]),
+  ].join('. ');
+}
+
+export function hasExplainedChoices({ choices, meanings }: FormField): boolean {
+  return choices.some((each) => meanings[each] !== undefined);
 }
 
 /** Describes when a field applies, such as `with --category certificate`. Empty if it always applies. */
-export function describeConditions(field: FormField, fields: readonly FormField[]): string {
+function describeConditions(field: FormField, fields: readonly FormField[]): string {
   const conditions = Object.entries(field.onlyWith).map(([key, choices]) => {
     const lead = fields.find((each) => each.key === key);
     const listed = choices.join(', ').replace(/, ([^,]+)$/, ' or $1');

@@ -9,7 +9,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'Allow the sync to replace values that the ExternalSecret generates, such as random passwords. Syncing replaces those values, and they can’t be recovered',
+      'Continue even if the ExternalSecret uses a generator, such as a password generator. Syncing it replaces the generated values, and the old values can’t be recovered',
     isAskedLater: true,
   });
 }

@@ -26,7 +26,7 @@ export interface RemovalRequest {
   readonly category: Category;
   /** If empty, the whole secret is removed. */
   readonly properties: readonly PropertyName[];
-  /** The Vault path of the keys, if the ExternalSecret reads from more than one path. */
+  /** The Vault path that contains the keys. Only needed if the ExternalSecret reads from more than one path. */
   readonly path?: VaultPath;
   readonly reason?: string;
 }

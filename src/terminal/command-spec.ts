@@ -4,7 +4,7 @@ import { capitalise } from '../core/card.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { FormField } from '../dispatcher/fields.ts';
 import { fieldsOf } from '../dispatcher/fields.ts';
-import { describeField } from '../dispatcher/help.ts';
+import { hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
 
 export interface CommandSpec {
@@ -17,8 +17,16 @@ export interface CommandSpec {
   readonly details?: readonly string[];
   readonly arguments?: readonly ArgumentSpec[];
   readonly flags: readonly FlagSpec[];
+  readonly valueTables?: readonly ValueTable[];
   /** Complete shell commands. */
   readonly examples?: readonly string[];
+}
+
+/** Explains each value that an argument or flag accepts. */
+interface ValueTable {
+  /** `CHECK` or `--kind`. */
+  readonly name: string;
+  readonly rows: readonly (readonly [value: string, meaning: string])[];
 }
 
 export interface ArgumentSpec {
@@ -69,18 +77,23 @@ const exitCodeFlag: FlagSpec = {
 
 /** Derives the description of a bot command from its schema. */
 export function specOf(command: Command, formatExample: (line: string) => string): CommandSpec {
-  const { name, aliases, summary, details, permission, examples } = command;
+  const { name, aliases, summary, permission, examples } = command;
   const fields = fieldsOf(command);
-  const describe = (field: FormField): string => capitalise(describeField(field, fields));
+  const describe = (field: FormField): string => capitalise(summariseField(field, fields));
+  const withShellCommands = (text: string): string =>
+    text.replace(/(?<=`)\/(?:secret|vault) [^`]+/g, (line) => formatExample(line));
   return {
     name,
     aliases,
     summary,
-    details: [...(details === undefined ? [] : [details]), `Requires the \`${permission}\` permission.`],
+    details: [
+      ...helpParagraphs(command).map(withShellCommands),
+      `Requires the \`${permission}\` permission.`,
+    ],
     arguments: command.positional
       .flatMap((key) => fields.filter((field) => field.key === key))
       .map((field) => ({
-        name: field.label.toUpperCase().replaceAll(' ', '-'),
+        name: placeholderOf(field),
         description: describe(field),
         required: field.required,
         isList: field.isList,
@@ -93,8 +106,16 @@ export function specOf(command: Command, formatExample: (line: string) => string
       ...outputFlags,
       helpFlag,
     ],
+    valueTables: fields.filter(hasExplainedChoices).map((field) => ({
+      name: field.isPositional ? placeholderOf(field) : `--${field.flag}`,
+      rows: field.choices.map((each) => [each, capitalise(field.meanings[each] ?? '')]),
+    })),
     examples: examples.map((example) => formatExample(`/${example}`)),
   };
+}
+
+function placeholderOf({ label }: FormField): string {
+  return label.toUpperCase().replaceAll(' ', '-');
 }
 
 function flagOf({ flag: name, kind, choices, required }: FormField, description: string): FlagSpec {

@@ -41,7 +41,7 @@ export function groupHelp(tree: CommandTree, { name, summary }: CommandSpec): st
 }
 
 export function commandHelp(spec: CommandSpec): string {
-  const { summary, details = [], arguments: args = [], flags, examples } = spec;
+  const { summary, details = [], arguments: args = [], flags, valueTables = [], examples } = spec;
   const aliases = namesOf(spec).slice(1);
   return page([
     ...[`${summary}.`, ...details].map((paragraph) => wrap(paragraph)),
@@ -55,6 +55,7 @@ export function commandHelp(spec: CommandSpec): string {
       args.map(({ name, description }) => [name, description]),
     ),
     table('Flags', flags.map(flagRow)),
+    ...valueTables.map(({ name, rows }) => table(`Values for ${name}`, rows)),
     list('Examples', examples),
   ]);
 }

@@ -17,11 +17,11 @@ function toolName({ name }: Command): string {
 }
 
 export function toolOf(command: Command): Tool {
-  const { summary, details, writes, needsPerson } = command;
+  const { summary, details = [], writes, needsPerson } = command;
   const more =
     needsPerson?.({}) === true
       ? 'Only a person can do this. The response contains the command that they must run.'
-      : details;
+      : details.join(' ');
   return {
     name: toolName(command),
     description: [`${summary}.`, more].filter(Boolean).join(' '),

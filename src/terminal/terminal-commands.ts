@@ -7,8 +7,8 @@ export const playgroundSpec: CommandSpec = {
   name: 'playground',
   summary: 'Try the bot against simulated servers',
   details: [
-    'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page that works like Slack. Nothing leaves your machine. Requires git 2.38 or later.',
-    'With --say or --git, prints the conversation instead of serving the page. It then exits with 1 if any step fails, is refused or can’t be verified.',
+    'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page where you can chat with the bot as you would in Slack. No data leaves your machine. Requires Git 2.38 or later.',
+    'If you pass --say or --git, the playground prints the conversation instead of serving the web page. In this mode, the exit code is 1 if any step fails, is refused or can’t be verified.',
   ],
   flags: [
     { name: 'port', value: 'N', description: 'Port of the web page (default: 4400)' },
@@ -18,7 +18,7 @@ export const playgroundSpec: CommandSpec = {
       value: 'ACTION',
       choices: ['show', 'approve', 'push', 'merge', 'close'],
       description:
-        "Action to perform on a pull request: show, approve, push, merge or close. Can be repeated. By default, the user ada acts on the newest pull request. To change that, use the form 'merge #2 as sam'",
+        "Action to perform on a pull request: show, approve, push, merge or close. Can be repeated. By default, the action is performed on the newest pull request by the user ada. To choose another pull request or user, use the form 'merge #2 as sam'",
     },
     {
       name: 'as',
@@ -31,28 +31,30 @@ export const playgroundSpec: CommandSpec = {
       name: 'clusters',
       value: 'N',
       description:
-        'Number of clusters, up to 10 (default: 1). With 2, the clusters are named staging and production, and share the secret media/jellyfin',
+        'Number of clusters, up to 10 (default: 1). If you specify 2, the clusters are named staging and production, and both use the secret media/jellyfin',
     },
     {
       name: 'alone',
       description:
-        'Simulate a homelab where robin is the only admin, so pull requests need no second approver',
+        'Simulate a homelab where the user robin is the only admin, and can merge pull requests without anyone else’s approval',
     },
     {
       name: 'deployer',
       value: 'NAME',
       choices: ['flux', 'argocd'],
       description:
-        'Tool that deploys the repository, either flux (with SOPS) or argocd (without SOPS). Default: flux',
+        'GitOps controller to simulate: flux or argocd (default: flux). Only the Flux setup uses SOPS',
     },
     {
       name: 'real',
-      description: 'Use real servers for everything except Slack. Requires a clone of the repository and Go',
+      description:
+        'Use real servers for everything except Slack. Requires Go and a clone of the Chatelaine repository',
     },
     {
       name: 'transcript',
       value: 'FILE',
-      description: 'Record every request that the simulated servers receive, as JSON Lines',
+      description:
+        'Write every request that the simulated servers receive to this file, in JSON Lines format',
     },
     helpFlag,
   ],
@@ -66,11 +68,19 @@ const initFlags: readonly FlagSpec[] = [
   {
     name: 'repository',
     value: 'DIRECTORY',
-    description: 'Clone of the cluster repository (default: the current directory)',
+    description: 'Path to a clone of your GitOps repository (default: the current directory)',
   },
-  { name: 'kubeconfig', value: 'FILE', description: 'Kubeconfig (default: $KUBECONFIG, or ~/.kube/config)' },
+  {
+    name: 'kubeconfig',
+    value: 'FILE',
+    description: 'Path to the kubeconfig file (default: $KUBECONFIG, or ~/.kube/config)',
+  },
   { name: 'context', value: 'NAME', description: 'Kubeconfig context (default: the current context)' },
-  { name: 'answers', value: 'FILE', description: 'Read answers from a YAML file. See docs/install.md' },
+  {
+    name: 'answers',
+    value: 'FILE',
+    description: 'Read the answers to the prompts from a YAML file. See docs/install.md',
+  },
   {
     name: 'yes',
     description: 'Don’t prompt. Use default values for any answers that aren’t in the --answers file',
@@ -82,7 +92,8 @@ export const initSpec: CommandSpec = {
   name: 'init',
   summary: 'Generate the manifests that install the bot',
   details: [
-    'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm. Run it in a clone of the repository that Flux or Argo CD applies, then run `chatelaine init vault`. Exits with 1 if the installation is incomplete.',
+    'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm.',
+    'Run this command in a clone of the repository that Flux or Argo CD deploys from. Afterwards, run `chatelaine init vault` to set up Vault. The exit code is 1 if the installation is incomplete.',
   ],
   flags: initFlags,
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
@@ -92,12 +103,13 @@ export const initClusterSpec: CommandSpec = {
   name: 'init cluster',
   summary: 'Generate the manifest that adds a remote cluster',
   details: [
-    'Writes a HelmRelease or an Argo CD Application that creates the bot’s ServiceAccount, RBAC and admission policy in another cluster, then prints the remaining steps. It doesn’t connect to any cluster or write any credentials. See docs/clusters.md.',
+    'Writes a HelmRelease or an Argo CD Application that gives the bot access to another cluster, and then prints the remaining setup steps. The manifest creates a ServiceAccount, RBAC rules and an admission policy in that cluster.',
+    'This command doesn’t connect to any cluster or write any credentials. For more information, see docs/clusters.md.',
   ],
   arguments: [
     {
       name: 'NAME',
-      description: 'Cluster name: up to 32 lowercase letters, digits and hyphens',
+      description: 'Name for the cluster. Use up to 32 lowercase letters, digits and hyphens',
       required: true,
     },
   ],
@@ -122,7 +134,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'init vault',
     summary: 'Create the bot’s Vault policy and role',
     details: [
-      'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, it also shows the changes, and applies them after you confirm.',
+      'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, Chatelaine can also set up Vault for you. It shows the planned changes and applies them after you confirm.',
     ],
     flags: initFlags,
     examples: ['chatelaine init vault'],
@@ -132,7 +144,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'doctor',
     summary: 'Check the installation and suggest fixes',
     details: [
-      'You can run it even if the bot isn’t running or its configuration is invalid. Exits with 1 if it finds an error, and with 3 if it finds only warnings.',
+      'This command works even if the bot isn’t running or its configuration is invalid. The exit code is 1 if there are errors, and 3 if there are only warnings.',
     ],
     flags: [
       { name: 'all', description: 'Also list the checks that passed' },
@@ -146,7 +158,8 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'migrate',
     summary: 'Migrate data stored by an older release',
     details: [
-      'Older releases didn’t sign the records that they stored in the cluster, such as freezes. This command shows each unsigned record, and asks whether to sign or delete it. Nothing changes until you confirm at the end. Run it in a bot pod, because it requires the bot’s signing key. See docs/upgrading.md.',
+      'Chatelaine stores records, such as freezes, in the cluster. It now requires these records to be signed, but older releases didn’t sign them. This command shows each unsigned record and asks whether to sign or delete it. No changes are made until you confirm at the end.',
+      'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/upgrading.md.',
     ],
     flags: [
       { name: 'dry-run', description: 'Show the records without changing anything' },
@@ -159,7 +172,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'mcp',
     summary: 'Run an MCP server for coding agents',
     details: [
-      'Makes the commands available as Model Context Protocol tools over standard input and output. See docs/agents.md.',
+      'Makes Chatelaine’s commands available to coding agents as Model Context Protocol (MCP) tools. The server communicates over standard input and output. For more information, see docs/agents.md.',
     ],
     flags: [configFlag, helpFlag],
   },

@@ -4,6 +4,7 @@ import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { fieldsOf } from '../../src/dispatcher/fields.ts';
 import { helpFor, helpOverview } from '../../src/dispatcher/help.ts';
+import { renderCard } from '../../src/slack/render.ts';
 import { admin, openHouse } from '../support/house.ts';
 
 const house = openHouse();
@@ -48,6 +49,14 @@ describe('help', () => {
       expect(parsed.kind).toBe('ready');
     },
   );
+
+  test.each(commands)('of $name fits in a Slack message', (command) => {
+    expect(JSON.stringify(renderCard(helpFor(command)).blocks)).not.toContain('…');
+  });
+
+  test('explains each value of a flag under Details', () => {
+    expect(cardOf('secret new --help').details).toContain('--kind uuid: a random UUID');
+  });
 
   test('the overviews list all commands', () => {
     expect(cardOf('help')).toEqual(helpOverview(commands));

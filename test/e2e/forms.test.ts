@@ -114,7 +114,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   await dialog.waitFor();
   // Most secrets are an application's, so its fields are there at once.
   expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Keys']);
-  await dialog.getByText('encrypted in Git, for secrets').waitFor();
+  await dialog.getByText('needed before Vault starts').waitFor();
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
   await page.keyboard.press('Space');
   await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();

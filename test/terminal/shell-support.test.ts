@@ -47,6 +47,16 @@ test.each([
   expect(findHelp(commands, line.split(' '))).toContain(`Usage:\n  ${usage}`);
 });
 
+test('the help explains each value of a flag on its own line', () => {
+  const help = findHelp(commands, ['secret', 'new', '--help']);
+  expect(help).toMatch(/^Values for --kind:\n {2}password +Random letters.*\n {2}hex +Random bytes/m);
+});
+
+test('the help shows other commands as they are typed in a shell', () => {
+  const help = findHelp(commands, ['secret', 'policy', '--help'])?.replaceAll('\n', ' ');
+  expect(help).toContain('`chatelaine secret list --overdue`');
+});
+
 test.each([
   [false, { command: 'secret list', externalSecrets: [{ ready: true }], unchecked: ['freezes'] }],
   [true, { command: 'secret list', externalSecrets: [{ ready: false }] }],

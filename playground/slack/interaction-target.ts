@@ -33,13 +33,24 @@ export function findTarget(
   at: Omit<PressInput, 'value' | 'values'>,
 ): InteractionTarget {
   const place = findContainer(context, at);
-  const blocks = 'message' in place ? latestVersion(place.message).blocks : place.view.definition.blocks;
+  const blocks = 'message' in place ? shownBlocks(place.message, at.blockId) : place.view.definition.blocks;
   for (const block of blocks) {
     if (at.blockId !== undefined && block.block_id !== at.blockId) continue;
     const element = elementsOf(block).find((each) => each['action_id'] === at.actionId);
     if (element !== undefined) return { block, element, place };
   }
   throw new Error(`nothing here has the action ${at.actionId}`);
+}
+
+/**
+ * Returns the blocks that the user had on screen. A click can race with an edit of the message, and Slack still
+ * delivers it. The block ID tells which version was clicked.
+ */
+function shownBlocks(message: StoredMessage, blockId: string | undefined): readonly Block[] {
+  const clicked = message.versions.findLast(({ blocks }) =>
+    blocks.some(({ block_id: id }) => id === blockId),
+  );
+  return (clicked ?? latestVersion(message)).blocks;
 }
 
 export function findContainer(

@@ -15,6 +15,7 @@ import type { OperatorContext } from './operator-context.ts';
 import { VaultReader } from './provider.ts';
 import type { Reconciler, Requeue, StartedReconcile } from './reconcile.ts';
 import { beginReconcile, finishReconcile, readValues } from './reconcile.ts';
+import type { StoreController } from './stores.ts';
 import { runStores } from './stores.ts';
 
 /** Starts the simulated External Secrets Operator. Reconciles all existing objects before it returns. */
@@ -22,7 +23,7 @@ export function startOperator(context: ControllerContext & { readonly vault: Vau
   const all: OperatorContext = { ...context, events: new EventRecorder(context.api, context.now) };
   const stores = runStores(all);
   const parents = runClusterExternalSecrets(all);
-  const secrets = runExternalSecrets(all, () => stores.recheckSoon());
+  const secrets = runExternalSecrets(all, stores);
   return combineControllers([stores, parents, secrets]);
 }
 
@@ -31,9 +32,9 @@ const maxBackoffMs = 7 * 60_000;
 
 /**
  * Reconciles ExternalSecrets when they or their Secrets change, and when a refresh is due. If Vault is sealed at the
- * end of a reconcile, calls the `sealed` callback.
+ * end of a reconcile, the stores are checked again early.
  */
-function runExternalSecrets(context: OperatorContext, sealed: () => void): Controller {
+function runExternalSecrets(context: OperatorContext, stores: StoreController): Controller {
   const { api, vault, timing, random, faults } = context;
   const reconciler = reconcilerOf(context);
   const failures = new Map<string, number>();
@@ -52,11 +53,14 @@ function runExternalSecrets(context: OperatorContext, sealed: () => void): Contr
       if (!(error instanceof StatusError)) throw error;
       plan(key, 'backoff');
     }
-    if (vault.sealed()) sealed();
+    if (vault.sealed()) stores.recheckSoon();
   }
 
   function begin(key: string): StartedReconcile | Requeue {
     if (faults.frozenExternalSecrets.has(key)) return { afterMs: 250 };
+    // If a store and its ExternalSecret are created together, let the store go first. Otherwise the order of two
+    // timers would decide whether the first sync fails.
+    if (stores.hasNewStore()) return { afterMs: Math.max(1, timing.reconcileMs / 2) };
     const [namespace = '', name = ''] = key.split('/');
     return beginReconcile(reconciler, namespace, name);
   }

@@ -15,12 +15,20 @@ import { sealedErrorMessage } from './provider.ts';
 
 const kinds = ['SecretStore', 'ClusterSecretStore'];
 
+export interface StoreController extends Controller {
+  recheckSoon(): void;
+  /** Whether a store has been created and is still waiting for its first check. */
+  hasNewStore(): boolean;
+}
+
 /** Updates the status of stores when they change, and every five minutes. */
-export function runStores(context: OperatorContext): Controller & { recheckSoon(): void } {
+export function runStores(context: OperatorContext): StoreController {
   const { api, timing } = context;
+  const unchecked = new Set<string>();
   const queue = new WorkQueue(1, async (key) => {
     const [kind = '', namespace = '', name = ''] = key.split('/');
     await pause(timing.reconcileMs / 2);
+    unchecked.delete(key);
     const store = api.store.get(kind, namespace === '' ? undefined : namespace, name);
     if (store === undefined) return;
     validateStore(context, store);
@@ -33,6 +41,7 @@ export function runStores(context: OperatorContext): Controller & { recheckSoon(
   }
   const stops = kinds.map((kind) =>
     api.store.listen(kind, ({ object, previous }) => {
+      if (previous === undefined) unchecked.add(keyOfStore(object));
       if (!onlyStatusChanged(object, previous)) queue.add(keyOfStore(object), timing.reconcileMs / 4);
     }),
   );
@@ -46,6 +55,7 @@ export function runStores(context: OperatorContext): Controller & { recheckSoon(
       const readyStores = all().filter((store) => readyCondition(store)?.['status'] === 'True');
       for (const store of readyStores) queue.add(keyOfStore(store), Math.max(1, timing.reconcileMs));
     },
+    hasNewStore: () => unchecked.size > 0,
     ...controllerOf(queue, stops),
   };
 }

@@ -92,6 +92,13 @@ it('a button that an edit took away can not be pressed', async () => {
   );
 });
 
+it('delivers a click that raced with an edit of the message', async () => {
+  const message = await post();
+  await callApi(slack, 'chat.update', { args: { ...message, text: '✅ done' } });
+  await slack.press({ user, message, actionId: 'history', blockId: 'b' });
+  expect(pressed[0]?.actions[0]?.value).toBe('secret history');
+});
+
 it('an app that does not answer is seen as such', async () => {
   const message = await post();
   expect((await slack.press({ user, message, actionId: 'silent' })).kind).toBe('operation_timeout');

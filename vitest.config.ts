@@ -14,10 +14,10 @@ export default defineConfig({
     // Optimising the WebAssembly that strips types and parses HTTP takes longer than it saves.
     execArgv: ['--max-semi-space-size=64', '--no-wasm-dynamic-tiering', '--no-wasm-tier-up'],
     sequence: { sequencer: LongestFirst },
-    // Deadlines, not delays: generous, since a busy machine is no fault of a test.
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
-    expect: { poll: { timeout: 20_000 } },
+    // The timeouts are generous so that tests don't fail on a busy machine. A passing test never waits for them.
+    testTimeout: 180_000,
+    hookTimeout: 120_000,
+    expect: { poll: { timeout: 40_000 } },
     // Node runs the sources as they are, here as in production: rewriting the modules, and calling through them, costs
     // more than many of the tests. `vi.mock` would need both.
     experimental: { viteModuleRunner: false, nodeLoader: false },

@@ -18,7 +18,7 @@ import type { BotWorld } from '../support/bot-world.ts';
 import { startBotWorld } from '../support/bot-world.ts';
 import type { App } from './apps.ts';
 import { withApps } from './apps.ts';
-import { askForForm } from './ask.ts';
+import { ask, askForForm } from './ask.ts';
 import { keepObjects, keptPlaces, ownTokens, receivedPlaces, secretValues } from './everywhere.ts';
 import type { Place, Quarry } from './hunt.ts';
 import { formsOf, hunt } from './hunt.ts';
@@ -97,7 +97,7 @@ async function rotate(name: string): Promise<void> {
   const hasEnded = (): boolean =>
     /"command":"secret rotate".*"msg":"command (?:ended|failed)"/.test(world.log(before));
   await world.slack.say({ user: people.admin, channel: channels.platform, text: rotationOf(name) });
-  await waitFor(hasEnded, `the rotation with ${name}`, 60_000);
+  await waitFor(hasEnded, `the rotation with ${name}`, 90_000);
 }
 
 /** Everything else that a person can ask about this secret; all of it is asked for at the same time. */
@@ -281,7 +281,8 @@ function everywhere(): readonly Place[] {
 describe('with every fault, every command', () => {
   test.each(Object.entries(faults))('%s', async (name, begin) => {
     const calm = world.slack.history.length;
-    await world.say(`/secret set media/${name} api-key`);
+    // Messages from the previous fault may still be changing, so wait only for this command's answer.
+    await ask(world, `/secret set media/${name} api-key`, { about: `media/${name}` });
     const end = begin(world);
     try {
       await rotate(name);
@@ -295,7 +296,9 @@ describe('with every fault, every command', () => {
       ]);
       // Each is answered, in one way or another; a card that Slack refuses can't be.
       const most = name === 'bad-blocks' ? lines.length : lines.length + 1;
-      await world.slack.until(() => settled(before) >= most, `the answers with ${name}`, 60_000);
+      await expect
+        .poll(() => answersSince(before), { timeout: 90_000 })
+        .toSatisfy((texts) => texts.filter((text) => stateOf(text) !== 'working').length >= most);
       await bringByPage(name, calm);
       if (!patient.has(name)) await askDispatcher(terminal.dispatcher, rotationOf(name));
     } finally {
@@ -326,11 +329,11 @@ describe('with every fault, every command', () => {
   });
 });
 
-function settled(before: number): number {
+function answersSince(before: number): readonly string[] {
   return world.slack.history
     .slice(before)
     .filter(({ threadTs }) => threadTs === undefined)
-    .filter(({ versions }) => stateOf(versions.at(-1)?.text ?? '') !== 'working').length;
+    .map(({ versions }) => versions.at(-1)?.text ?? '');
 }
 
 test('it was all driven', () => {

@@ -78,7 +78,7 @@ main Vault. \`chatelaine_externalsecrets_failing\` and \`chatelaine_secrets_over
 CLI commands are not counted.
 
 ## Alerts
-The bot also reports these problems in Slack, and does so sooner. Use these rules to page someone through Alertmanager, and to get alerts
+The bot reports these problems in Slack before the alert rules fire. Use these rules to page someone through Alertmanager, and to get alerts
 when the bot can't reach Slack.
 
 ${alertTable()}

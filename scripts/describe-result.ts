@@ -76,7 +76,7 @@ const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
   waiting: '0 | The request is waiting for a person, for example to merge a pull request.',
   partial: '3 | The operation finished only in part, or could not be verified. Vault may have a new value.',
   'not-started':
-    '1 | Nothing was changed. The answer is a question, a preview or a link for entering a value.',
+    '1 | Nothing was changed. The response is a question, a preview or a link for entering a value.',
   'in-progress': '1 | The operation continues in the background. Don’t start it again.',
   failed: '1 | The command was refused or failed. See `error`.',
   invalid: '2 | The command or its arguments are not valid.',
@@ -97,7 +97,7 @@ ${JSON.stringify(example, undefined, 2)}
 \`\`\`
 
 The other top-level fields (\`state\`, \`title\`, \`lines\`, \`fields\`, \`table\`, \`steps\`, \`details\`, \`actions\`, \`links\`, \`askedBy\` and
-\`requestId\`) are the message that people see. They stay available, but their text can change in any release.
+\`requestId\`) contain the human-readable message. These fields won't be removed, but their text can change in any release.
 
 ## Versioning
 
@@ -113,9 +113,9 @@ ${Object.entries(outcomes)
   .map(([name, row]) => `| \`${name}\` | ${row} |`)
   .join('\n')}
 
-Two commands report problems in the exit code although their outcome is \`answered\`. \`vault status\` exits with 1 if Vault serves no
-secrets. \`doctor\` exits with 1 if it finds an error, and with 3 if it finds only warnings. \`secret status\` exits with 0 even if a workload
-is out of date: check \`upToDate\`.
+Two commands can return a non-zero exit code even though their outcome is \`answered\`. \`vault status\` exits with 1 if Vault is
+unavailable. \`doctor\` exits with 1 if it finds an error, and with 3 if it finds only warnings. \`secret status\` exits with 0 even if a workload
+is out of date, so check its \`upToDate\` field.
 
 ## States
 
@@ -123,8 +123,9 @@ is out of date: check \`upToDate\`.
 |---|---|
 | \`verified\` | It has the newest value. |
 | \`stale\` | It has an older value. |
-| \`unverifiable\` | The bot can't tell which value it has. \`cause\` says why, if a step failed or was skipped. |
-| \`pending\` | The operation has not reached it, because it was only planned or it stopped earlier. |
+| \`unverifiable\` | The bot can't tell which value it has. If a step failed or was skipped, \`cause\` gives the reason. |
+| \`pending\` | It hasn't been updated yet, because the operation was only planned or stopped early. |
+| \`unaffected\` | The change doesn't affect it, for example because the same key from another Vault path takes precedence. |
 | \`no-restart-needed\` | The workload gets new values without a restart, for example from a mounted volume or at its next run. |
 
 ## Fields by command
@@ -132,7 +133,7 @@ is out of date: check \`upToDate\`.
 | Command | Fields |
 |---|---|
 | \`secret rotate\`, \`set\`, \`undo\` | \`secret\`, \`paths\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\` |
-| \`secret rotate\` or \`undo\` of a database role | The same, with \`roles\` instead of \`paths\` |
+| \`secret rotate\` or \`undo\` of a database role | The same fields as in the previous row, with \`roles\` instead of \`paths\` |
 | \`secret rotate\` or \`status\` of a certificate | \`certificate\` |
 | \`secret rotate\` of several secrets, \`secret leaked\` | \`batch\` |
 | \`secret sync\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. Workloads that were already up to date are not listed. |
@@ -147,15 +148,15 @@ Other commands return only \`version\`, \`command\`, \`outcome\` and, if they ap
 
 ## Without a signing key
 
-Read-only commands work without \`signing.terminalKeys\`. The terminal then can't verify the bot's records: freezes, pull requests,
+Read-only commands work without \`signing.terminalKeys\`. Without a key, however, the CLI can't verify the bot's records of freezes, pull requests,
 confirmations and the rotation policies of database roles. The message says what was not checked, and \`unchecked\` lists it.
 Every other command fails with \`config-invalid\` and changes nothing.
 
 ## Field reference
 
-Times are in ISO 8601 format.
+Times are in ISO 8601 format. A required field is always present if its parent object is present.
 
-| Field | Type | Always present in parent | Description |
+| Field | Type | Required | Description |
 |---|---|---|---|
 ${fieldRows(resultSchema(), '').join('\n')}
 

@@ -44,7 +44,7 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
   {
     name: 'chatelaine_slack_connections',
-    help: 'Number of open Slack connections. At 0, this pod cannot receive Slack requests.',
+    help: 'Number of open Slack connections. If 0, this pod cannot receive Slack requests.',
     read: ({ slackConnections }) => slackConnections,
   },
   {
@@ -54,7 +54,7 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
   {
     name: 'chatelaine_vault_serving',
-    help: '1 if a Vault node is active. At 0, secrets cannot be read or written. Leader only.',
+    help: '1 if a Vault node is active. If 0, secrets cannot be read or written. Leader only.',
     read: ({ readings: { replicas } }) =>
       replicas && Number(replicas.some(({ state }) => state === 'active')),
   },
@@ -128,20 +128,20 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   });
   const duration = new Histogram({
     name: 'chatelaine_operation_duration_seconds',
-    help: 'Time from the request to the end of the operation. For the set-by-hand and access kinds, this includes time spent waiting for people.',
+    help: 'Time from the request to the end of the operation. If the kind label is set-by-hand or access, this includes the time spent waiting for a person.',
     labelNames: ['kind'],
     buckets: [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800],
     registers,
   });
   const proof = new Histogram({
     name: 'chatelaine_proof_seconds',
-    help: 'Time from writing a new version to Vault until all workloads are verified to use it, including restarts. Only verified deliveries are counted.',
+    help: 'Time from writing a new version to Vault until all workloads are verified to use it, including restarts. Changes that could not be verified are not counted.',
     buckets: [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600],
     registers,
   });
   const sealed = new Gauge({
     name: 'chatelaine_vault_replica_sealed',
-    help: '1 if the Vault node is sealed, by its name in vault.replicas. Absent if the node does not respond. Leader only.',
+    help: '1 if the Vault node is sealed. The replica label is the name of the node in vault.replicas. Absent if the node does not respond. Leader only.',
     labelNames: ['replica'],
     registers,
   });

@@ -33,7 +33,7 @@ export const AlertsSection = z.strictObject({
         .min(1)
         .max(24)
         .default(5)
-        .meta({ description: 'Hour at which the window closes. No rotation starts after it.' }),
+        .meta({ description: 'Hour at which the window closes. No new rotations start after this hour.' }),
     })
     .refine(({ from, to }) => from < to, 'must have `from` earlier than `to`')
     .prefault({})
@@ -65,13 +65,13 @@ export const RecoverySection = z.strictObject({
         }),
       maxAgeHours: z.number().min(1).max(720).default(13).meta({
         description:
-          'Age in hours at which the latest successful snapshot triggers an alert. The default allows for two failed runs on a six-hour schedule.',
+          'The bot sends an alert if the latest successful snapshot is older than this many hours. The default allows for two failed runs on a six-hour schedule.',
       }),
     })
     .prefault({})
     .meta({ description: 'Location of the snapshot CronJob, and when to alert on missing snapshots' }),
   shareHolders: z.array(z.string().min(1)).max(50).default([]).meta({
     description:
-      'Groups or Slack user IDs of the unseal key holders. Each confirms that they still have their key with `/vault confirm shares`.',
+      'Groups or Slack user IDs of the unseal key holders. Each holder runs `/vault confirm shares` to confirm that they still have their key.',
   }),
 });

@@ -28,7 +28,7 @@ export const KubernetesSection = z
       .meta({ description: 'CA certificate (PEM file) for the API server' }),
     namespace: Namespace.default('chatelaine' as Namespace).meta({
       description:
-        'The bot’s namespace, where it stores journals and locks as Leases. No one else should have write access to Leases there.',
+        'The bot’s namespace. The bot stores its locks and the progress of its operations there as Leases. No one else should have write access to Leases in this namespace.',
     }),
   })
   .superRefine(({ kubeconfig, server }, context) => {
@@ -46,7 +46,7 @@ export const KubernetesSection = z
 const ClusterEntry = z.strictObject({
   name: ClusterName.meta({
     description:
-      'Name of the cluster in commands and messages, as in `staging:media/jellyfin`. Suggested commands use it as the kubeconfig context.',
+      'Name of the cluster in commands and messages, as in `staging:media/jellyfin`. The bot also uses this name as the kubeconfig context in the commands that it suggests.',
   }),
   local: z.boolean().default(false).meta({
     description:
@@ -73,14 +73,14 @@ const ClusterEntry = z.strictObject({
   }),
   mounts: z.array(VaultMount).min(1).optional().meta({
     description:
-      'The KV mounts that this cluster reads (default: all mounts of its Vaults). Commands for other mounts don’t wait for this cluster, and can succeed while it is unreachable.',
+      'The KV mounts that this cluster reads (default: all mounts of its Vaults). Commands that affect only other mounts can succeed even while this cluster is unreachable.',
   }),
   maxObjects: z.int().min(1).max(1_000_000).default(20_000).meta({
     description:
-      'Maximum number of cached objects of one kind in a remote cluster. If a cluster exceeds this limit, the bot stops using it, to leave enough memory for the other clusters.',
+      'Maximum number of cached objects of one kind in a remote cluster. If the cluster exceeds this limit, the bot stops using the cluster so that enough memory is left for the others.',
   }),
   gitops: GitopsOverrides.optional().meta({
-    description: 'Overrides of the top-level `gitops` for this cluster',
+    description: 'Settings that override the top-level `gitops` settings for this cluster',
   }),
 });
 
@@ -88,5 +88,5 @@ export type ClusterEntry = z.infer<typeof ClusterEntry>;
 
 export const ClustersSection = z.array(ClusterEntry).max(100).default([]).meta({
   description:
-    'The clusters that the bot manages, in rollout order. If empty, it manages only its own cluster. See docs/clusters.md.',
+    'The clusters that the bot manages, in the order in which changes are rolled out. If empty, the bot manages only its own cluster. See docs/clusters.md.',
 });

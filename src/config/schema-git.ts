@@ -21,7 +21,7 @@ export const Git = z
   .strictObject({
     host: z.enum(['github', 'gitea']).default('github').meta({
       description:
-        'Type of Git host. Use `github` for GitHub Enterprise Server too, and `gitea` for Forgejo.',
+        'Type of Git host. Use `github` for GitHub or GitHub Enterprise Server, and `gitea` for Gitea or Forgejo.',
     }),
     address: url.default('https://github.com').meta({ description: 'Web URL of the Git host' }),
     caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for the Git host' }),
@@ -39,7 +39,7 @@ export const Git = z
       .default({})
       .meta({
         description:
-          'If Flux deploys from OCI artifacts, maps each OCIRepository to the directory of `base` that its artifact is built from, such as `flux-system/home-ops: kubernetes`',
+          'Only needed if Flux deploys from OCI artifacts. Maps each OCIRepository to the directory in the `base` branch that its artifact is built from, such as `flux-system/home-ops: kubernetes`',
       }),
     auth: z
       .union(
@@ -72,7 +72,7 @@ export const Git = z
     }),
     approval: z.enum(['second-person', 'anybody']).default('second-person').meta({
       description:
-        'Who must approve a pull request before the bot changes Vault. `second-person`: someone other than the requester. `anybody`: merging counts as approval, which suits a single admin.',
+        'Who must approve a pull request before the bot changes Vault. With `second-person`, someone other than the requester must approve it. With `anybody`, merging counts as approval, which is useful if you are the only admin.',
     }),
     label: label
       .default('chatelaine')
@@ -88,7 +88,7 @@ export const Git = z
     webhook: z
       .strictObject({
         port: z.int().min(1).max(65535).default(8082).meta({
-          description: 'Dedicated port for the webhook, to expose with an Ingress. The path is `/webhook`.',
+          description: 'Dedicated port for the webhook. Expose it with an Ingress. The path is `/webhook`.',
         }),
         secret: secretSource.meta({
           description: 'Webhook secret, at least 16 characters long',
@@ -97,14 +97,14 @@ export const Git = z
       .optional()
       .meta({
         description:
-          'Repository webhook, which lets the bot react to reviews and merges immediately. The bot also polls, so a lost delivery only causes a delay.',
+          'Repository webhook, which lets the bot react to reviews and merges immediately. The bot also polls, so a missed webhook only causes a delay.',
       }),
     expiryDays: z.int().min(1).max(365).default(14).meta({
       description: 'Days before an unmerged pull request is closed',
     }),
     graceDays: z.int().min(1).max(365).default(30).meta({
       description:
-        'Days that a removed secret stays restorable before the bot sends a reminder to destroy it',
+        'Number of days after a secret is removed before the bot sends a reminder to destroy its data. The data can be restored until it is destroyed.',
     }),
   })
   .superRefine(({ host, address, auth }, context) => {

@@ -44,11 +44,12 @@ export const Gitops = z
       .prefault({})
       .meta({ description: 'Secret store for new ExternalSecrets' }),
     key: z.enum(['mount/data/path', 'mount/path', 'path']).default('mount/data/path').meta({
-      description: 'Format of remote keys, if it can’t be inferred from neighbouring files',
+      description:
+        'Format of `remoteRef.key` in new ExternalSecrets. Used only if the bot can’t infer the format from nearby manifests.',
     }),
     read: z.enum(['data', 'extract']).default('data').meta({
       description:
-        'How new ExternalSecrets read Vault. `data`: one entry per key. `extract`: the whole path, with a template that selects the keys.',
+        'How new ExternalSecrets read from Vault. With `data`, they have one entry for each key. With `extract`, they read the whole path and use a template to select the keys.',
     }),
     refreshInterval: z
       .string()

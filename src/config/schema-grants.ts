@@ -48,10 +48,10 @@ export const GrantSection = z.strictObject({
     .meta({ description: 'Namespaces that the grant covers. `*` matches any characters.' }),
   clusters: z.array(clusterPattern).min(1).optional().meta({
     description:
-      'Clusters that the grant covers, with every Vault and mount that they use. `*` matches any characters. If unset, the grant covers only the bot’s own cluster and `vault.mount`.',
+      'Clusters that the grant covers. The grant also covers every Vault and mount that those clusters use. `*` matches any characters. If unset, the grant covers only the bot’s own cluster and `vault.mount`.',
   }),
   paths: z.array(pattern).optional().meta({
     description:
-      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` across segments. If unset, a grant for the namespace `*` covers every path. Any other grant without `paths` can change a path only if every ExternalSecret that reads the path is in the grant’s namespaces and is deployed by Flux from the repository in `git`. With Argo CD, such a grant needs `paths` to change any value.',
+      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` matches across segments. If you omit `paths` from a grant for the namespace `*`, the grant covers every path. If you omit it from any other grant, changes are restricted with Flux and not allowed with Argo CD. See “Grants without paths” in docs/permissions.md.',
   }),
 });

@@ -11,7 +11,7 @@ export const SlackSection = z
   .strictObject({
     mode: z.enum(['socket', 'http']).default('socket').meta({
       description:
-        'How the bot receives Slack events. `socket`: Socket Mode, which needs no inbound access. `http`: Slack sends signed requests to the bot.',
+        'How the bot receives Slack events. With `socket`, the bot uses Socket Mode and needs no inbound access. With `http`, Slack sends signed requests to the bot.',
     }),
     botToken: secretSource.meta({ description: 'Slack bot token (xoxb-…)' }),
     appToken: secretSource.optional().meta({
@@ -45,7 +45,7 @@ export const SlackSection = z
       .optional()
       .meta({
         description:
-          'Hours during which non-urgent notifications are held back: overdue rotations, expired pull requests, ended grace periods and missing snapshots. Seal alerts, failing secrets and replies are always sent immediately.',
+          'Hours during which the bot delays non-urgent notifications. These are the notifications about overdue rotations, expired pull requests, removed secrets that are ready to destroy, and missing snapshots. Replies and alerts about a sealed Vault or failing secrets are always sent immediately.',
       }),
     editsPerMinute: z
       .int()

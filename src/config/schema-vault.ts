@@ -19,14 +19,15 @@ export const VaultName: z.ZodType<string, string> = ClusterName;
 export const VaultSection = z.strictObject({
   name: VaultName.default('vault').meta({
     description:
-      'Name of this Vault in `clusters` and in messages. Running operations refer to this name, so let them finish before you change it.',
+      'Name of this Vault in `clusters` and in messages. Before you change the name, wait for running operations to finish, because they refer to the Vault by name.',
   }),
   address: vaultUrl.meta({
-    description: 'Vault URL, usually the address of the Vault Service. A `/ui/…` or `/v1` path is ignored.',
+    description:
+      'Vault URL, usually the address of the Vault Service. If the URL ends in `/ui/…` or `/v1`, that part is ignored.',
   }),
   knownAs: z.array(vaultUrl).default([]).meta({
     description:
-      'Other URLs that secret stores use for the same Vault, such as the in-cluster Service if the bot runs outside the cluster',
+      'Other URLs that your secret stores use for this Vault. For example, if the bot runs outside the cluster, add the URL of the in-cluster Service.',
   }),
   namespace: z
     .string()
@@ -109,7 +110,7 @@ export const VaultsSection = z
       }),
       skipDuplicateCheck: z.boolean().default(false).meta({
         description:
-          'Use this Vault even if it has the same cluster ID as a Vault listed before it. Set it only for a separate Vault that was restored from the other’s snapshot.',
+          'Use this Vault even if it has the same cluster ID as a Vault listed before it. Enable this only if the two are separate servers, and one was restored from a snapshot of the other.',
       }),
     }),
   )

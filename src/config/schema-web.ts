@@ -24,7 +24,7 @@ export const Web = z
       .strictObject({
         port: port
           .default(8081)
-          .meta({ description: 'Dedicated port for the page, to expose with an Ingress' }),
+          .meta({ description: 'Dedicated port for the page. Expose it with an Ingress.' }),
         publicUrl: publicUrl.meta({
           description:
             'Public URL of the page, such as https://secrets.example.org. Terminate TLS at your ingress. Plain HTTP is only allowed for localhost.',

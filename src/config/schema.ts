@@ -72,10 +72,9 @@ export const Configuration = z.strictObject({
       description:
         'Named lists of Slack user IDs. Slack’s own user groups aren’t supported, because workspace members can edit them.',
     }),
-  grants: z
-    .array(GrantSection)
-    .default([])
-    .meta({ description: 'Permissions for users and groups. Anything that no grant allows is denied.' }),
+  grants: z.array(GrantSection).default([]).meta({
+    description: 'Permissions for users and groups. Everything is denied unless a grant allows it.',
+  }),
   limits: Limits,
   git: Git.optional().meta({
     description:
@@ -95,28 +94,26 @@ export const Configuration = z.strictObject({
   }),
   operations: z
     .strictObject({
-      leaseSeconds: z
-        .int()
-        .min(1)
-        .max(120)
-        .default(15)
-        .meta({ description: 'Seconds before another bot pod resumes the work of an unresponsive one' }),
+      leaseSeconds: z.int().min(1).max(120).default(15).meta({
+        description:
+          'How long a bot pod can be unresponsive before another pod takes over its operations, in seconds',
+      }),
     })
     .prefault({})
-    .meta({ description: 'Settings for operations that continue when a bot pod fails' }),
+    .meta({ description: 'Settings for resuming operations after a bot pod fails' }),
   signing: z
     .strictObject({
       keys: secretSource.default({ file: '/var/run/secrets/signing/bot' }).meta({
         description:
-          'The bot’s signing keys, one per line. The first key signs, and all keys verify. The bot’s ServiceAccount must not be able to read them through the Kubernetes API.',
+          'The bot’s signing keys, one per line. The first key is used to sign records, and all keys are used to verify them. The bot’s ServiceAccount must not be able to read them through the Kubernetes API.',
       }),
       terminalKeys: secretSource.optional().meta({
         description:
-          'Signing keys for the CLI. Records signed with them are valid only for the actor `terminal`. If unset, the CLI can only run read-only commands.',
+          'Signing keys for the CLI. Records signed with them are valid only for actions by the `terminal` user. If unset, the CLI can only run read-only commands.',
       }),
       agentKeys: secretSource.optional().meta({
         description:
-          'Signing keys for coding agents (`chatelaine mcp`). Records signed with them are valid only for the actor `agent`. If unset, agents can’t run commands.',
+          'Signing keys for coding agents (`chatelaine mcp`). Records signed with them are valid only for actions by the `agent` user. If unset, agents can’t run commands.',
       }),
     })
     .prefault({})

@@ -42,17 +42,21 @@ const delivery = {
 const write = z
   .enum(['written', 'not-written', 'uncertain'])
   .optional()
-  .describe('Whether this command changed the value. `uncertain`: the response from Vault was lost');
+  .describe(
+    'Whether this command changed the value. `uncertain` means that the response from Vault was lost',
+  );
 
 const paths = listOf('Paths in the KV engine', {
   mount: text('KV mount'),
   path: text('Path under the mount'),
   write,
-  version: integer('Version that was written or, for a query, the current version').optional(),
+  version: integer('Version that was written. For a read-only command, the current version').optional(),
   previousVersion: integer('Current version before the write (0 for a new path)').optional(),
   restoredVersion: integer('Version that `undo` restores').optional(),
   verifiedVersion: integer('Last version that was verified everywhere').optional(),
-  keys: texts('Keys that the command writes or, for a query, the keys it covers').optional(),
+  keys: texts(
+    'Keys that the command writes. For a read-only command, the keys that it reports on',
+  ).optional(),
   missingKeys: texts('Keys that the ExternalSecret reads but Vault does not have').optional(),
   errorCode: text('Why the path could not be read').optional(),
   versions: listOf('Version history, newest first', {
@@ -83,7 +87,7 @@ const externalSecrets = listOf('ExternalSecrets that you can see', {
   ready: flag('Whether its Ready condition is true').optional(),
   reason: text('Reason of its Ready condition').optional(),
   lastSyncAt: text('When it last synced').optional(),
-  paths: texts('Paths that it names, without the mount').optional(),
+  paths: texts('Vault paths that it references, without the mount').optional(),
 });
 
 const workloads = listOf('Workloads that use those ExternalSecrets', {
@@ -93,10 +97,10 @@ const workloads = listOf('Workloads that use those ExternalSecrets', {
   restartedBy: z
     .enum(['bot', 'reloader', 'flux', 'nobody'])
     .optional()
-    .describe('What restarts it for a new value'),
+    .describe('What restarts the workload when the value changes'),
 });
 
-const databaseUsers = listOf('Database users whose password an operator sets', {
+const databaseUsers = listOf('Database users whose passwords are set by a Kubernetes operator', {
   kind: text('Kind of the operator’s resource'),
   name: text('`namespace/name` of that resource'),
   user: text('Database user'),
@@ -105,16 +109,16 @@ const databaseUsers = listOf('Database users whose password an operator sets', {
 
 const otherHolders = listOf('Anything else that has or may have the value, such as a copy of the Secret', {
   name: text('Kind and name'),
-  namespace: text('Absent if it has none').optional(),
+  namespace: text('Namespace. Absent for a cluster-scoped object').optional(),
   state: delivery.state,
-  message: text('The reason for the state, for people. Its wording may change').optional(),
+  message: text('Human-readable reason for the state. Its wording may change').optional(),
 });
 
 const batch = z
   .strictObject({
     scopes: texts('Scopes as requested'),
     isLeak: flag('Whether old versions are to be deleted'),
-    manualCount: integer('Number of items that need manual action, and are not in `items`'),
+    manualCount: integer('Number of items that need manual action. They are not listed in `items`'),
     items: listOf('One item per path or role', {
       secret: text('`namespace/name` of the ExternalSecret'),
       path: text('KV path without the mount, or a role’s credentials path'),
@@ -150,7 +154,10 @@ const vault = z
       name: text('Name in the configuration'),
       state: z.enum(['active', 'standby', 'sealed', 'uninitialised', 'unreachable']).describe('Node state'),
       version: text('Server version').optional(),
-      raftRole: z.enum(['leader', 'voter', 'non-voter']).optional().describe('Absent if unknown'),
+      raftRole: z
+        .enum(['leader', 'voter', 'non-voter'])
+        .optional()
+        .describe('Role of the node in the Raft cluster. Absent if unknown'),
       unsealProgress: integer('Unseal keys entered so far').optional(),
       unsealThreshold: integer('Unseal keys required').optional(),
     }),
@@ -185,15 +192,17 @@ export const CommandResult = z.strictObject({
       candidates: texts('Names that you may have meant').optional(),
     })
     .optional()
-    .describe('The error that refused or stopped the command'),
+    .describe('The reason that the command was refused or failed'),
   unchecked: z
     .array(z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations']))
     .readonly()
     .optional()
     .describe('Sources that could not be read or verified, so the answer may be incomplete'),
   operation: text('Kind of operation, such as `rotate`, `rotate-role` or `sync`').optional(),
-  secret: text('`namespace/name` of the ExternalSecret that the command was given').optional(),
-  upToDate: flag('`secret status`: whether the newest version is verified everywhere').optional(),
+  secret: text('`namespace/name` of the ExternalSecret that was specified in the command').optional(),
+  upToDate: flag(
+    'Whether the newest version is verified everywhere. Only returned by `secret status`',
+  ).optional(),
   paths: paths.optional(),
   roles: roles.optional(),
   externalSecrets: externalSecrets.optional(),
@@ -205,15 +214,17 @@ export const CommandResult = z.strictObject({
       externalSecrets: integer('Number of ExternalSecrets'),
       workloads: integer('Number of workloads'),
       databaseUsers: integer('Number of database users'),
-      otherHolders: integer('Number of other holders. Absent if there are none').optional(),
+      otherHolders: integer('Number of `otherHolders` entries. Absent if there are none').optional(),
     })
     .optional()
-    .describe('Entries that you can’t see. They still count towards `outcome` and `upToDate`'),
+    .describe(
+      'Counts of the entries that you don’t have permission to view. These entries still affect `outcome` and `upToDate`',
+    ),
   batch: batch.optional(),
   certificate: certificate.optional(),
-  overdue: listOf('Overdue rotations, longest first', {
+  overdue: listOf('Overdue rotations, with the most overdue first', {
     path: text('KV path without the mount, or a role’s credentials path'),
-    key: text('Absent if the policy covers the whole path').optional(),
+    key: text('Name of the key. Absent if the policy covers the whole path').optional(),
     everyDays: integer('Rotation interval'),
     lastRotatedAt: text('When it was last rotated'),
     dueAt: text('When it was due'),
@@ -226,16 +237,18 @@ export const CommandResult = z.strictObject({
   vault: vault.optional(),
   vaults: z
     .array(vault.extend({ name: text('Name of the Vault in the configuration') }))
-    .describe('Each Vault, if several are configured. `vault` is then the selected one, or else the main one')
+    .describe(
+      'The state of each Vault, if several are configured. In that case, `vault` describes the Vault that you selected, or the main Vault by default',
+    )
     .optional(),
-  findings: listOf('Every check of the doctor', {
+  findings: listOf('Results of all `doctor` checks', {
     area: text('Part of the installation, such as `Vault`'),
     cluster: text('Cluster that was checked, if several are configured').optional(),
     vault: text('Vault that was checked, if several are configured').optional(),
     state: z.enum(['ok', 'warning', 'error', 'unknown']).describe('Result of the check'),
-    message: text('Description for people. Its wording may change'),
+    message: text('Human-readable description. Its wording may change'),
   }).optional(),
-  truncated: flag('MCP only: at least one list was cut to 300 entries').optional(),
+  truncated: flag('Whether any list was truncated to 300 entries. Only returned by MCP tools').optional(),
 });
 
 export type CommandResult = z.infer<typeof CommandResult>;

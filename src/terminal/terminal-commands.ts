@@ -43,7 +43,7 @@ export const playgroundSpec: CommandSpec = {
       value: 'NAME',
       choices: ['flux', 'argocd'],
       description:
-        'GitOps controller to simulate, either flux or argocd (default: flux). Only the Flux setup uses SOPS',
+        'GitOps controller to simulate. Only the Flux setup uses SOPS. Values: flux, argocd. Default: flux',
     },
     {
       name: 'real',

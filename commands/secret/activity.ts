@@ -43,13 +43,11 @@ export const activity = defineCommand({
   permission: 'read',
   writes: false,
   args: z.object({
-    since: timeArgument()
-      .default('24h')
-      .meta({
-        title: 'Since',
-        description:
-          'Only list changes newer than a duration or UTC date, such as 12h, 7d or 2026-12-01 (default: 24h)',
-      }),
+    since: timeArgument().default('24h').meta({
+      title: 'Since',
+      description:
+        'Only list changes newer than a duration or UTC date, such as 12h, 7d or 2026-12-01 (default: 24h)',
+    }),
     by: z
       .string()
       .max(100)
@@ -128,7 +126,7 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
       code: 'bad-argument',
       doing: 'listing recent changes',
       wrong: '--since is in the future',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: 'Use an earlier date, or a duration such as 7d. Dates are interpreted as UTC.',
       argument: 'since',
     });

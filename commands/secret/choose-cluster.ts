@@ -93,7 +93,7 @@ function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | unde
     code: 'ambiguous-secret',
     doing: `choosing a cluster for ${quote(target)}`,
     wrong: whyUnclear(owners, unloaded),
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Choose the cluster for this pull request: ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',
@@ -150,7 +150,7 @@ function mountUnclear(wrong: string, views: readonly ViewName[]): ChatelaineErro
     code: 'bad-argument',
     doing: 'choosing a Vault mount',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: flags.length === 0 ? 'Omit `--mount`.' : `Specify ${flags.join(' or ')}.`,
   });
 }

@@ -171,7 +171,7 @@ function refusal(wrong: string, next: string): ChatelaineError {
     code: 'bad-argument',
     doing: 'requesting access',
     wrong,
-    state: 'No request was sent, and nothing changed.',
+    state: 'No request was sent, and nothing was changed.',
     next,
   });
 }

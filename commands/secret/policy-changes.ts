@@ -74,7 +74,7 @@ export async function saveRolePolicy(
       code: 'bad-argument',
       doing: `setting the location of the password for ${name}`,
       wrong: 'Vault manages this database password, so --location doesn’t apply',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} --every 90d --auto`)}.`,
     });
   }
@@ -155,7 +155,7 @@ function notAutomaticError(
     code: 'not-rotatable',
     doing: `scheduling automatic rotation for ${target}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
   });
 }

@@ -193,7 +193,7 @@ function ambiguousUndoError(target: string): ChatelaineError {
     code: 'ambiguous-secret',
     doing: `rolling back ${target}`,
     wrong: 'it contains both KV values and a database login',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`To roll back the login, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the values, add \`--version N\`.`,
   });
 }
@@ -230,5 +230,5 @@ function findVersion(
 
 function undoError(target: string, wrong: string, next: Wording): ChatelaineError {
   const doing = `rolling back ${target}`;
-  return new ChatelaineError({ code: 'bad-argument', doing, wrong, state: 'Nothing changed.', next });
+  return new ChatelaineError({ code: 'bad-argument', doing, wrong, state: 'Nothing was changed.', next });
 }

@@ -65,7 +65,7 @@ function unknownVault(name: string, known: readonly string[]): ChatelaineError {
     code: 'bad-argument',
     doing: 'looking up the Vault',
     wrong: `there is no Vault named ${quote(name)}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next:
       known.length === 0
         ? 'Only one Vault is configured, so leave the name out.'

@@ -41,7 +41,7 @@ function notConfigured(): ChatelaineError {
     code: 'config-invalid',
     doing: 'requesting a snapshot',
     wrong: 'no snapshot CronJob is configured',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Set `snapshots.enabled` in the chart’s values, or name your own CronJob in `config.recovery.snapshots`.',
   });
 }

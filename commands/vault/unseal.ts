@@ -63,7 +63,7 @@ function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError 
     code: 'bad-argument',
     doing: 'looking up the Vault node',
     wrong: `there is no Vault node named ${quote(name)}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Available nodes: ${[...new Set(all.map((each) => each.name))].join(', ')}.`,
   });
 }

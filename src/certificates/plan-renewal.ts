@@ -65,7 +65,7 @@ type RefusalCode = 'already-at-work' | 'limit-reached' | 'not-rotatable';
 
 function refusal(certificate: Certificate, code: RefusalCode, wrong: string, next: string): ChatelaineError {
   const doing = `renewing certificate ${formatObjectName(certificate)}`;
-  return new ChatelaineError({ code, doing, wrong, state: 'Nothing changed.', next });
+  return new ChatelaineError({ code, doing, wrong, state: 'Nothing was changed.', next });
 }
 
 function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[]): void {

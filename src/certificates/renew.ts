@@ -32,7 +32,7 @@ export async function renewCertificate(
       code: 'bad-argument',
       doing: `renewing certificate ${name}`,
       wrong: `${notApplicable.join(', ')} can’t be used with a certificate, because cert-manager issues it`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`To renew it, run ${suggest(`/secret rotate ${name}`)}`,
     });
   }

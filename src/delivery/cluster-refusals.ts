@@ -42,7 +42,7 @@ export function assertNoBlockedStage(context: RefusalContext, doing: string, pla
     code: 'not-rotatable',
     doing,
     wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Fix that, then try again. To skip ${first}, put \`${later}:\` in front of the secret’s name.`,
   });
 }
@@ -60,7 +60,7 @@ function assertEarlierClustersLoaded(context: RefusalContext, doing: string, pla
     code: 'not-rotatable',
     doing,
     wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem?.slice(first.length + 2)})`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Try again when cluster ${first} is available. To skip it, put \`${later}:\` in front of the secret’s name.`,
   });
 }
@@ -82,7 +82,7 @@ export function assertDatabasesVisible(
     code: 'not-rotatable',
     doing,
     wrong: `Chatelaine can’t see cluster ${cluster}, so it can’t tell whether a database there uses this value as a password`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Try again when cluster ${cluster} is reachable.`,
   });
 }

@@ -28,7 +28,7 @@ export function assertNotLockedOut(
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next,
     });
   const named = users.find(({ username }) => username.length > 0);
@@ -112,7 +112,7 @@ export function assertNothingFailing(
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong: `${failingUser.server} would keep the old password: ${failingUser.problem}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `Fix that first. For details, check the status of ${failingUser.kind} ${formatObjectName(failingUser)}.`,
     });
   }
@@ -123,7 +123,7 @@ export function assertNothingFailing(
     code: 'not-rotatable',
     doing: `rotating ${target}`,
     wrong: `External Secrets can’t sync ${name}, so its workloads would not get the new database password`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Fix the sync first. For details, run ${suggest(`/secret status ${name}`)}`,
   });
 }
@@ -151,7 +151,7 @@ export function assertAllGetNewPassword(
     doing: `${doing} ${target}`,
     // The workload may be the database itself, so its message doesn't say which side rejects the login.
     wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
   });
 }
@@ -163,7 +163,7 @@ function assertNoUnseenCluster(doing: string, others: DeliveryState['others'] = 
     code: 'not-rotatable',
     doing,
     wrong: `Chatelaine can’t see cluster ${unseen.name}, where an app would be locked out if it uses this password`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Try again when cluster ${unseen.name} is reachable.`,
   });
 }

@@ -256,7 +256,7 @@ export function notStartedError({ name }: Command): ChatelaineError {
     code: 'slack-unreachable',
     doing: `running /${name}`,
     wrong: 'Chatelaine couldn’t respond to Slack in time',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Try again.',
   });
 }
@@ -300,7 +300,7 @@ function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): vo
     code: 'not-permitted',
     doing: `running /${command.name}`,
     wrong: 'a person has to run this command, not an agent',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Ask the user to run ${suggest(typedCommand(command, rawArgs))} in Slack, or without the slash in a terminal.`,
   });
 }
@@ -312,7 +312,7 @@ function argsOf(command: Command, { rawArgs }: DispatchRequest): unknown {
     code: 'bad-argument',
     doing: `reading the arguments of /${command.name}`,
     wrong: describeProblems(problems, missing),
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`For its arguments, run ${suggest(`/${command.name} --help`)}.`,
   });
 }

@@ -91,7 +91,7 @@ function unknownCommand(
       title: `There is no command ${quote(typed)}`,
       lines: [
         ...suggestionLines(meant),
-        `Available commands: ${[...new Set(known)].join(', ')}. Nothing changed.`,
+        `Available commands: ${[...new Set(known)].join(', ')}. Nothing was changed.`,
       ],
       actions: [
         ...(likely === undefined
@@ -175,7 +175,10 @@ function usageCard(command: Command, errors: readonly string[]): Card {
     title: `${commandExample(`/${command.name}`)} was not run: ${errors.slice(0, 3).join('; ')}`,
     lines: [
       [{ command: usageOf(command) }],
-      ['Nothing changed.', ...(example === undefined ? [] : [' For example: ', { command: `/${example}` }])],
+      [
+        'Nothing was changed.',
+        ...(example === undefined ? [] : [' For example: ', { command: `/${example}` }]),
+      ],
     ],
   };
 }

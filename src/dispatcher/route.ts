@@ -91,7 +91,7 @@ export function clusterNamedBy(
     code: 'bad-argument',
     doing: `looking for ${quote(target)}`,
     wrong: `there is no cluster ${quote(cluster)}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: likely === undefined ? known : `Did you mean ${likely}?`,
   });
 }
@@ -210,7 +210,7 @@ function choose(target: string, wrong: string, candidates: readonly string[]): C
     code: 'ambiguous-secret',
     doing: `looking for ${quote(target)}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Specify ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',

@@ -143,7 +143,7 @@ export class Freezes {
       code: 'kubernetes-conflict',
       doing,
       wrong: `all ${maxTries} attempts conflicted with other requests that were changing the freezes`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`Run ${suggest('/vault status')} to see the current freezes, then try again.`,
     });
   }

@@ -19,7 +19,7 @@ export function cacheNotReady(missing: readonly InformerState[]): ChatelaineErro
       failure === undefined
         ? `the bot is still loading the cluster state (${kinds})`
         : `the bot can’t load the cluster state: ${failure}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next:
       failure === undefined
         ? 'Try again in a moment.'

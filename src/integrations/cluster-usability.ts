@@ -44,7 +44,7 @@ export class ClusterUsability {
     throw new ChatelaineError({
       code: 'cache-not-ready',
       doing,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       ...this.#problem,
     });
   }

@@ -135,7 +135,7 @@ export function parseScope(given: FreezeScope | undefined, cluster?: string): Fr
       code: 'bad-argument',
       doing: 'checking the scope',
       wrong: `the scope names cluster ${named}, but --cluster is ${cluster}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: 'Name the cluster only once.',
     });
   }

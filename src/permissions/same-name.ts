@@ -41,7 +41,7 @@ export function differentPerCluster(candidates: readonly string[]): ChatelaineEr
     code: 'ambiguous-secret',
     doing: `looking for ${name}`,
     wrong: `${name} has different values in different clusters: ${candidates.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Choose a cluster.',
     candidates,
     argument: 'target',

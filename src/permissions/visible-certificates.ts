@@ -70,7 +70,7 @@ export function onlyCertificateOf<T extends Certificate>(target: string, named: 
     code: 'ambiguous-secret',
     doing: `looking for ${quote(target)}`,
     wrong: `${named.length} certificates have that name`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
     candidates,
     argument: 'target',

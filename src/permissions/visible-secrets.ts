@@ -246,7 +246,7 @@ function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret |
     code: 'ambiguous-secret',
     doing: `looking for ${quote(target)}`,
     wrong: `${candidates.length} secrets have that name: ${candidates.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Specify the namespace too.',
     candidates,
     argument: 'target',
@@ -289,7 +289,7 @@ function invalidTarget(target: string): ChatelaineError {
     code: 'bad-argument',
     doing: `looking for ${quote(target)}`,
     wrong: `${quote(target)} is not a valid name`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Specify a secret as `media/jellyfin`, or as `jellyfin` if the name is unique.',
   });
 }
@@ -300,7 +300,7 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
     code: 'no-such-secret',
     doing: `looking for ${quote(target)}`,
     wrong: 'there is no secret of that name, or you don’t have access to it',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next:
       similarNames.length === 0
         ? say`To see all secrets, run ${suggest('/secret list')}.`
@@ -361,7 +361,7 @@ function choosePaths(
       code: 'no-such-secret',
       doing: `looking for ${formatObjectName(secret)}`,
       wrong: `its ExternalSecret doesn’t refer to any path in ${mount}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: 'It uses `find`, or reads from another store. Specify a secret that reads a fixed path.',
     });
   }
@@ -427,7 +427,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
       code: 'bad-argument',
       doing: `looking for ${secret.name}`,
       wrong: `${secret.staticRoles.length > 0 ? 'Vault manages this database password' : 'Vault generates these credentials'}, so there is no value to change in ${mount}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`To get ${secret.staticRoles.length > 0 ? 'a new password' : 'new credentials'}, run ${suggest(`/secret rotate ${secret.name}`)}`,
     });
   }
@@ -441,7 +441,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     code: 'ambiguous-secret',
     doing: `looking for ${secret.name}`,
     wrong: `it reads ${secret.paths.length} paths: ${described.join('; ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Specify a key, so that Chatelaine can tell which path you mean.',
     candidates: [secret.name],
   });

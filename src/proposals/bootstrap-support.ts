@@ -21,7 +21,7 @@ export async function assertCanDecrypt(
     code: 'manifest-refused',
     doing: `planning the bootstrap secret ${formatObjectName(target)}`,
     wrong: 'a bootstrap secret is stored in a SOPS file, which Argo CD can’t decrypt without a plugin',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Store the value in Vault instead: run ${commandExample('/secret new')} with the category infrastructure. If the Secret must exist before Vault is available, create it in the cluster yourself.`,
   });
 }

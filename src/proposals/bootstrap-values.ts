@@ -52,7 +52,7 @@ function pageNotConfigured(): ChatelaineError {
     code: 'bad-argument',
     doing: 'asking for the value of a new secret',
     wrong: 'values for an encrypted file must be entered on the one-time page, which is not configured',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Set `web.page` in the configuration.',
   });
 }

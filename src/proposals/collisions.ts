@@ -56,7 +56,7 @@ export async function assertNamespaceExists(
     code: 'manifest-refused',
     doing: 'planning a new secret',
     wrong: `namespace ${namespace} doesn’t exist, so ${deployer.name} couldn’t apply the secret`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}To use a new namespace, add it to Git first.`,
   });
 }
@@ -71,7 +71,7 @@ function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
     code: 'manifest-refused',
     doing: 'planning a new secret',
     wrong: 'Talos secrets are not Kubernetes Secrets, and must be generated with talhelper',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Create the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. After it is merged, you can request changes to it here.`,
   });
 }
@@ -231,7 +231,7 @@ function alreadyExists(wrong: string, { kind, target }: ManifestName): Chatelain
     code: 'manifest-exists',
     doing: 'planning a new secret',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `${look}, or choose another name.`,
   });
 }

@@ -238,7 +238,7 @@ export function loginRefused(
   return new ChatelaineError({
     code: 'manifest-refused',
     doing: `planning the database password change for ${target}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     ...fault,
   });
 }

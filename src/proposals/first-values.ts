@@ -49,7 +49,7 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
     code: 'not-permitted',
     doing: 'checking the approval',
     wrong: `the first value of ${properties.join(', ')} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `It will be written automatically after approval: ${proposal?.url ?? target}`,
   });
 }

@@ -134,7 +134,7 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
     code: 'path-unclear',
     doing: `choosing a Vault path for ${formatObjectName(secret)}`,
     wrong: `the secret reads ${paths.join(', ')}, but not ${path}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Choose one: \`--path ${only}\``,
     candidates: paths,
   });
@@ -145,7 +145,7 @@ function refused({ wrong, next }: { readonly wrong: string; readonly next: Wordi
     code: 'manifest-refused',
     doing: 'adding to a secret',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
   });
 }
@@ -162,7 +162,7 @@ function assertNoneExists(
     code: 'manifest-exists',
     doing: `adding to ${target}`,
     wrong: `${where} already has ${taken.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`To change the value, run ${suggest(`/secret rotate ${target}`)} or ${suggest(`/secret set ${target}`)}. Otherwise, choose another name.`,
     argument: 'properties',
   });
@@ -194,7 +194,7 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
     code: 'bad-argument',
     doing: `planning a new key for ${target}`,
     wrong: `${names.join(', ')} ${plural(names.length, 'is already merged and only needs a value', 'are already merged and only need values')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Enter ${plural(names.length, 'it', 'them')}: ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
   });
 }

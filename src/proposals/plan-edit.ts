@@ -70,7 +70,7 @@ async function assertEncrypted(
     code: 'manifest-refused',
     doing: `checking ${object.path}`,
     wrong: `${object.path} isn’t fully encrypted: ${problem}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Edit the file in your own pull request.',
   });
 }

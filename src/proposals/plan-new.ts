@@ -153,7 +153,7 @@ export function parseTarget(text: string, view?: ViewName): ObjectName {
     code: 'bad-argument',
     doing: 'planning a new secret',
     wrong: 'a new secret needs a namespace and a name',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
   });
 }
@@ -181,7 +181,7 @@ function pathForNewSecret(
     code: 'bad-argument',
     doing: 'planning a new secret',
     wrong: `${formatObjectName(target)} is a new secret, so its values are stored at ${path}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Omit `--path`, which only applies to existing secrets.',
   });
 }
@@ -198,7 +198,7 @@ async function assertPathIsFree({ vault, call, view }: PlanningContext, path: Va
       code: 'manifest-exists',
       doing: 'planning a new secret',
       wrong: `${where} already exists in Vault: v${currentVersion}${isLive ? '' : ', which was deleted'}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: isLive
         ? `Choose another name, or update the existing secret.${view?.focus === undefined ? '' : otherClusterAdvice}`
         : `Chatelaine can’t overwrite a deleted secret. Restore it, or delete it permanently: \`${destroyCommand(where)}\``,
@@ -271,7 +271,7 @@ function noSopsRules(): ChatelaineError {
     code: 'sops-no-rule',
     doing: 'planning an encrypted Secret',
     wrong: `the repository has no ${rulesFile} at its root`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'If you use SOPS, add that file with a creation rule for the cluster’s age recipient. Otherwise store the secret in Vault with --category infrastructure.',
   });
 }

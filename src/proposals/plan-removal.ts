@@ -106,7 +106,7 @@ async function assertCanDelete(
     code: 'manifest-refused',
     doing: 'planning a removal',
     wrong: `the repository has more than ${maxFilesSearched} YAML files, so Chatelaine can’t verify that nothing else uses ${where}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Remove the manifest in your own pull request. Once nothing refers to ${where}, delete it in Vault yourself.`,
   });
 }
@@ -202,7 +202,7 @@ function refused(wrong: string): ChatelaineError {
     code: 'manifest-refused',
     doing: 'planning a removal',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`See ${suggest('/secret remove --help')} for what the command supports, or make the change in your own pull request.`,
   });
 }

@@ -35,7 +35,7 @@ export async function readBase(
     code: 'forge-missing',
     doing: `reading ${host.repository}`,
     wrong: `the repository has no branch ${host.base}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Check `git.base` in the configuration.',
   });
 }
@@ -72,7 +72,7 @@ export async function assertNotProposed(
       code: 'manifest-exists',
       doing: `planning a change to ${name}`,
       wrong: `@${record.actor.name} has already requested a change to ${name} in pull request #${proposal.number}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `See ${proposal.url}`,
     });
   }

@@ -63,7 +63,7 @@ function gitNotConfigured(): ChatelaineError {
     code: 'config-invalid',
     doing: 'proposing a change in Git',
     wrong: 'the configuration has no git section',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Add the repository and its token to the configuration, then check them with ${suggest('/vault doctor')}.`,
   });
 }

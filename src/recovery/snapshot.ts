@@ -42,7 +42,7 @@ function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 's
     code: 'config-invalid',
     doing: 'requesting a snapshot',
     wrong: 'the configuration has no recovery section',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Set snapshots.enabled in the chart values, or name your own CronJob in config.recovery.snapshots.',
   });
 }

@@ -65,7 +65,7 @@ export async function planItem(
       code: 'no-such-property',
       doing: `rotating ${target}`,
       wrong: `at least one of the selected keys (${properties.join(', ')}) is no longer in Vault`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`To list its keys, run ${suggest(`/secret status ${target}`)}.`,
     });
   };

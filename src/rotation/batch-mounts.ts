@@ -54,7 +54,7 @@ function assertKnownCluster(clusters: readonly string[], scope: FreezeScope): vo
     code: 'bad-argument',
     doing: `selecting the secrets in ${scope}`,
     wrong: `no cluster matches ${clusterOf(scope)}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next:
       clusters.length === 0
         ? 'The configuration lists no clusters.'

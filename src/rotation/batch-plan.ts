@@ -197,7 +197,7 @@ function scopeTooLarge(scope: string, wrong: string): ChatelaineError {
     code: 'limit-reached',
     doing: `rotating ${scope}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Use a smaller scope, such as one namespace.',
   });
 }

@@ -42,7 +42,7 @@ export function emptyScopeError(scope: FreezeScope): ChatelaineError {
     code: 'no-such-secret',
     doing: `selecting the secrets in ${scope}`,
     wrong: `no secret that you can see matches ${scope}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
   });
 }

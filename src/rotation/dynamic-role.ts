@@ -44,7 +44,7 @@ async function planDynamicRoleRotation(
       code: 'not-rotatable',
       doing: `rotating the user for ${name}`,
       wrong: `External Secrets would never request a new user: ${target.updateBlocker.why}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `Fix that in Git first: ${target.updateBlocker.fix}.`,
     });
   }

@@ -149,7 +149,7 @@ export function assertNoValueOptions(
     code: 'bad-argument',
     doing: `rotating ${secret.name}`,
     wrong: `Vault generates this password, so you can’t specify ${unusable.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'To change its format, set `password_policy` on the database connection in Vault.',
   });
 }

@@ -65,7 +65,7 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
     code: 'location-unknown',
     doing: `rotating ${target}`,
     wrong: `${unclassified.join(', ')} may also be stored outside Vault`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Confirm where the value is stored. The answer is saved with the secret, so you only need to do this once.',
     candidates: unclassified,
   });
@@ -80,7 +80,7 @@ function notRotatable(
     code: 'not-rotatable',
     doing: `rotating ${target}`,
     wrong: `\`${property}\` can’t be rotated automatically`,
-    state: `${reason} Nothing changed.`,
+    state: `${reason} Nothing was changed.`,
     next: say`${next} If no database or API checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then rotate it again.`,
   });
 }
@@ -164,7 +164,7 @@ export function assertNotInKeyPair(
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong: `\`${property}\` is half of a key pair (${pair.kind}: ${pair.properties.join(' and ')})`,
-      state: 'The keys would no longer match if only one were replaced. Nothing changed.',
+      state: 'The keys would no longer match if only one were replaced. Nothing was changed.',
       next: 'Create a new pair under a different name, update everything that uses either key, then remove the old pair.',
     });
   }

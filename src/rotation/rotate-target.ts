@@ -106,7 +106,7 @@ function beforeNeedsBatch(target: string): ChatelaineError {
     code: 'bad-argument',
     doing: `rotating ${target}`,
     wrong: '`--before` only applies to a bulk rotation',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Remove `--before` to rotate this secret now, or specify a pattern such as `media/*`.',
   });
 }
@@ -200,7 +200,7 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
       unusable.length === 0
         ? 'that is not a valid pattern or list of secrets'
         : `${unusable.join(', ')} can’t be used in a bulk rotation`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Specify only which secrets to rotate, such as `media/*` or `media/sonarr,media/radarr`. Each value keeps its current format.',
   });
 }

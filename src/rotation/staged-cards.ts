@@ -131,7 +131,7 @@ function waitingLines(
   const isRefused = fault !== undefined && state.stages[state.current] === next;
   const why = isRefused ? ` ${sentence(fault.wrong)} ${fault.next}` : '';
   return [
-    `Nothing changed in ${nameClusters(waiting)}.${why}`,
+    `Nothing was changed in ${nameClusters(waiting)}.${why}`,
     ...waiting.map(
       (stage): Text => [
         'To continue there, run ',

@@ -34,7 +34,7 @@ export async function planStage(
       code: 'no-such-property',
       doing: `rotating ${target}`,
       wrong: `${target} has no value for ${names.join(', ')} yet`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`Generate the first value with a separate command: ${suggest(`/secret rotate ${target} ${names.join(' ')}`)}`,
     });
   };

@@ -225,7 +225,7 @@ function chooseRole(request: RotationRequest): StaticRole {
     code: 'ambiguous-secret',
     doing: `rotating ${name}`,
     wrong: `it has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Specify which one to rotate: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
     candidates: commands.map((each) => `${name} ${each}`),
   });

@@ -201,7 +201,7 @@ export function dualLoginError(
     code: 'not-rotatable',
     doing: `changing the database login for ${target}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
   });
 }

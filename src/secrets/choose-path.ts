@@ -160,7 +160,7 @@ export function pathQuestion(secret: Secret, paths: readonly VaultPath[], wrong:
     code: 'ambiguous-secret',
     doing: `looking for ${secret.name}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Choose one with ${paths.map((path) => `\`--path ${path}\``).join(' or ')}.`,
     candidates: paths,
     argument: 'path',
@@ -177,7 +177,7 @@ function wrongPath(
     code: 'bad-argument',
     doing: `looking for ${secret.name}`,
     wrong: `${secret.name} gets this value from ${listPaths(paths, mount) || secret.where}, not from ${mount}/${chosen}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Check which paths it reads: ${suggest(`/secret get ${secret.name}`)}`,
   });
 }
@@ -195,7 +195,7 @@ function differentPaths(
     code: 'ambiguous-secret',
     doing: `looking for ${secret.name}`,
     wrong: `these keys are in different paths: ${described.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Run the command once for each path.',
   });
 }
@@ -205,7 +205,7 @@ function noSuchKey(secret: Secret, names: readonly PropertyName[]): ChatelaineEr
     code: 'no-such-property',
     doing: `looking for ${secret.name}`,
     wrong: `it doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`List its keys: ${suggest(`/secret get ${secret.name}`)}`,
     argument: 'properties',
   });

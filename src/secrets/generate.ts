@@ -124,7 +124,7 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     code: 'bad-argument',
     doing: 'choosing what to generate',
     wrong: problem,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
     argument: 'length',
   });

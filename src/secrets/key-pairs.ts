@@ -273,7 +273,7 @@ function badArgument(argument: string, wrong: string, next: string): ChatelaineE
     code: 'bad-argument',
     doing: 'choosing what to generate',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
     argument,
   });

@@ -203,7 +203,7 @@ export function assertNoneHidesNested(tree: KeyTree, names: readonly PropertyNam
     code: 'bad-argument',
     doing,
     wrong: `\`${name}\` refers to a key inside the object \`${name.split('.')[0]}\``,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Choose another name for the new key. To change a nested key, use ${suggest('/secret rotate')} or ${suggest('/secret set')}.`,
     argument: 'properties',
   });

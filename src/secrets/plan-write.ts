@@ -205,7 +205,7 @@ function assertNotManagedElsewhere({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
     wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where} (managed-by in its metadata)`,
-    state: 'Any value that Chatelaine writes would be overwritten. Nothing changed.',
+    state: 'Any value that Chatelaine writes would be overwritten. Nothing was changed.',
     next: isPushed
       ? `Change the value in the Secret that the PushSecret copies. If the PushSecret no longer exists, remove managed-by from the metadata.`
       : 'Change the value at its source. If nothing writes this path any more, remove managed-by from the metadata.',
@@ -238,7 +238,7 @@ function assertSomeReaderUpdates(
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
     wrong: problems.join('; '),
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Fix that in Git first: ${fixes.join('; ')}.`,
   });
 }

@@ -55,7 +55,7 @@ export function findProtections(
 export function assertUnprotected(doing: string, protections: ReadonlyMap<PropertyName, Protection>): void {
   for (const [name, protection] of protections) {
     const candidates = protection.code === 'location-unknown' ? { candidates: [name] } : {};
-    throw new ChatelaineError({ ...protection, ...candidates, doing, state: 'Nothing changed.' });
+    throw new ChatelaineError({ ...protection, ...candidates, doing, state: 'Nothing was changed.' });
   }
 }
 

@@ -72,7 +72,7 @@ function limitError(
     code: 'limit-reached',
     doing: `${words.doing} ${target}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
   });
 }

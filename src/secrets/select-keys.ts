@@ -94,7 +94,7 @@ export function chooseProperties(choice: PropertyChoice): readonly PropertyName[
     code: 'no-such-property',
     doing: `${words.doing} ${secret.name}`,
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
     candidates: all,
     argument: 'properties',

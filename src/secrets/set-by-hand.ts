@@ -93,7 +93,7 @@ async function assertNotCancelled(context: StepContext<SetByHandState>): Promise
     code: 'cancelled',
     doing: `rolling back ${target}`,
     wrong: 'the request was cancelled',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`To start again, run ${suggest(`/secret undo ${target}`)}.`,
   });
 }
@@ -116,7 +116,7 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
     code: 'deadline-passed',
     doing: `waiting for a new version of ${mount}/${path}`,
     wrong: `nobody wrote ${describeSubject({ ...state, target })} in time`,
-    state: `${before === 0 ? '' : `At the last check, the newest version was v${before}. `}Nothing changed.`,
+    state: `${before === 0 ? '' : `At the last check, the newest version was v${before}. `}Nothing was changed.`,
     next: say`When you are ready, run ${suggest(`/secret ${state.restores === undefined ? 'set' : 'undo'} ${target}`)} again.`,
   });
 }

@@ -60,7 +60,7 @@ export function valueSources(
     code: 'bad-argument',
     doing: 'choosing what to generate',
     wrong: `\`${duplicate}\` is named twice`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Specify each key only once. A key pair creates two keys, each with its own suffix.',
     argument: 'properties',
   });
@@ -103,7 +103,7 @@ function tooMany(count: number): ChatelaineError {
     code: 'bad-argument',
     doing: 'choosing what to generate',
     wrong: `that would create ${count} keys, and the limit per request is ${maxProperties}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Split them into two requests.',
     argument: 'properties',
   });

@@ -93,7 +93,7 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   const view = renderDetails(text);
   await reportErrors(context, interaction, async () => {
     await showModal(context, interaction, view, 'cover').catch((error: unknown) => {
-      throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing changed.');
+      throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing was changed.');
     });
   });
 }

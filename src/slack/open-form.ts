@@ -19,7 +19,7 @@ type FormRequest = Pick<
 export const nothingMissing: Omit<FormRequest, 'command' | 'rawArgs'> = {
   why: '',
   problems: {},
-  card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing changed.'] },
+  card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing was changed.'] },
 };
 
 /**

@@ -139,7 +139,7 @@ function refuseUnknown(command: Command, rawArgs: RawArguments): Card | undefine
   return {
     state: 'failure',
     title: `/${command.name} was not run: unknown argument ${quote(unknown)}`,
-    lines: [`Valid arguments: ${known.join(', ') || 'none'}.`, 'Nothing changed.'],
+    lines: [`Valid arguments: ${known.join(', ') || 'none'}.`, 'Nothing was changed.'],
   };
 }
 

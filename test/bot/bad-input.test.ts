@@ -101,7 +101,7 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     expect(text).toContain(`/${name} was not run: `);
     expect(text).toContain(why);
     expect(text).toContain(form);
-    expect(text).toContain(`Nothing changed. For example: /${name}`);
+    expect(text).toContain(`Nothing was changed. For example: /${name}`);
   });
 
   test('--help shows its form', async () => {
@@ -153,7 +153,7 @@ describe('a hostile target', () => {
       expect(text).toMatch(
         /is not a valid name|There is no secret of that name|That is not a valid pattern|is longer than 320 characters|was not run/,
       );
-      expect(text).toMatch(/Nothing changed\.|Nothing was read or changed\./);
+      expect(text).toMatch(/Nothing was changed\.|Nothing was read or changed\./);
       expect(text.length).toBeLessThan(900);
     }
     const shown = JSON.stringify(cardsOf(world).map(({ text, blocks }) => [text, blocks]));
@@ -227,7 +227,7 @@ describe('wrong arguments', () => {
   ])('%s', async (line, why) => {
     const text = await refused(line);
     expect(text).toContain(why);
-    expect(text).toMatch(/Nothing changed\.|Nothing was run\./);
+    expect(text).toMatch(/Nothing was changed\.|Nothing was run\./);
   });
 
   test.each([

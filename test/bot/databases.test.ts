@@ -279,7 +279,7 @@ test('stays where its operator can’t set one already, so that no app is locked
   const version = world.vault.read('home/photoprism')?.version;
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.text).toContain(
-    'MariaDB would keep the old password: the mariadb-operator User photoprism isn’t Ready. Nothing changed.',
+    'MariaDB would keep the old password: the mariadb-operator User photoprism isn’t Ready. Nothing was changed.',
   );
   expect(world.vault.read('home/photoprism')?.version).toBe(version);
 });

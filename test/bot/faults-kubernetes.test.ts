@@ -233,7 +233,7 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
       expect(card.text).toContain('The bot can’t load the cluster state: the API server');
-      expect(card.text).toContain('Nothing changed.');
+      expect(card.text).toContain('Nothing was changed.');
       expect(card.text).toContain('/vault doctor');
       assertReadable(card);
     }
@@ -272,7 +272,7 @@ test.each([
 ])('what nobody would take is not written: %s', async (words, why, fix) => {
   const path = words.split(' ')[0] ?? '';
   const before = world.vault.read(path)?.version;
-  await expectCard(world, `/secret rotate ${words}`, 'failure', why, fix, 'Nothing changed.');
+  await expectCard(world, `/secret rotate ${words}`, 'failure', why, fix, 'Nothing was changed.');
   expect(world.vault.read(path)?.version).toBe(before);
 });
 

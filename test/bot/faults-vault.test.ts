@@ -43,7 +43,7 @@ describe('Vault', () => {
       world,
       'calm',
       'media/calm was not rotated',
-      'Vault is sealed. Nothing changed.',
+      'Vault is sealed. Nothing was changed.',
       'Run /vault status to see which nodes are sealed and how to unseal them.',
     );
     await expectCard(
@@ -52,7 +52,7 @@ describe('Vault', () => {
       'warning',
       'Can’t read kv/media/calm: Vault is sealed.',
     );
-    await expectCard(world, '/secret uses media/calm', 'failure', 'Vault is sealed', 'Nothing changed');
+    await expectCard(world, '/secret uses media/calm', 'failure', 'Vault is sealed', 'Nothing was changed');
     await expectCard(
       world,
       '/vault status',
@@ -62,7 +62,7 @@ describe('Vault', () => {
       '3 key holders must each run this command to unseal vault-0, then repeat it for the other nodes:',
       'sealed, 0 of 3',
     );
-    await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing changed');
+    await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing was changed');
     await expectCard(
       world,
       '/secret list media',
@@ -94,7 +94,7 @@ describe('Vault', () => {
       world,
       'calm',
       'Vault closed the connection without responding',
-      'Nothing changed.',
+      'Nothing was changed.',
       'Run /vault status to check the Vault nodes.',
     );
     await expectCard(world, '/vault status', 'failure', 'unreachable');
@@ -110,7 +110,7 @@ describe('Vault', () => {
         `/secret ${command} media/calm${more}`,
         'failure',
         "The bot's policy does not allow read on kv/",
-        'Nothing changed.',
+        'Nothing was changed.',
         'Compare the policy in Vault with manifests/vault/chatelaine.hcl',
       );
     }
@@ -141,7 +141,7 @@ describe('Vault', () => {
       '/secret rotate media/deleted',
       'failure',
       'The latest version (v1) of kv/media/deleted was deleted',
-      'Nothing changed.',
+      'Nothing was changed.',
       'bao kv undelete',
     );
     expect(world.vault.versions('media/deleted')).toHaveLength(1);
@@ -155,7 +155,7 @@ describe('Vault', () => {
       'failure',
       'api-key in media/first was not rotated',
       'Someone else wrote v2 at 20',
-      'but this request was based on v1. Nothing changed.',
+      'but this request was based on v1. Nothing was changed.',
       'Check who wrote it, then try again if the change is still needed.',
     );
     expect(card.entry.ephemeral).toBe(false);
@@ -190,6 +190,14 @@ describe('names', () => {
     ['/secret sync jelly', 'jelly was not synced', 'Did you mean media/jellyfin?'],
     ['/secret uses home/jellyfin', 'Can’t show what uses home/jellyfin', 'Did you mean media/jellyfin?'],
   ])('%s', async (line, why, next) => {
-    await expectCard(world, line, 'info', why, 'There is no secret of that name', 'Nothing changed.', next);
+    await expectCard(
+      world,
+      line,
+      'info',
+      why,
+      'There is no secret of that name',
+      'Nothing was changed.',
+      next,
+    );
   });
 });

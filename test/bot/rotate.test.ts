@@ -192,7 +192,7 @@ describe('what is not rotated by one click', () => {
     expect(card.state).toBe('failure');
     expect(card.entry.ephemeral).toBe(true);
     expect(card.text).toContain(why);
-    expect(card.text).toContain('Nothing changed.');
+    expect(card.text).toContain('Nothing was changed.');
     expect(card.text).toContain(next);
     expect(world.vault.read(path)).toEqual(before);
   });

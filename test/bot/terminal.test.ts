@@ -52,7 +52,7 @@ describe.concurrent('the exit code and the words', () => {
     const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);
     expect(err).toContain('It must also be changed in another system');
-    expect(err).toContain('Nothing changed.');
+    expect(err).toContain('Nothing was changed.');
   });
 
   test('2: the words were wrong', async () => {

@@ -130,7 +130,7 @@ describe('the dispatcher', () => {
       code: 'vault-sealed',
       doing: 'writing kv/media/jellyfin',
       wrong: 'Vault is sealed',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: 'Unseal it: /vault status says which.',
     });
     const command = commandThat(() => Promise.reject(told));
@@ -141,7 +141,7 @@ describe('the dispatcher', () => {
       requestId: requestIdOf('d1'),
     });
     expect(card?.lines?.map(plainText)).toEqual([
-      'Vault is sealed. Nothing changed.',
+      'Vault is sealed. Nothing was changed.',
       'Unseal it: /vault status says which.',
     ]);
   });

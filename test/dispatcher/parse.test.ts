@@ -89,7 +89,7 @@ describe('parsing words', () => {
     const card = cardOf(line);
     expect(card.state).toBe('failure');
     expect(card.title).toContain(why);
-    expect(plainText(card.lines?.[1] ?? '')).toContain('Nothing changed.');
+    expect(plainText(card.lines?.[1] ?? '')).toContain('Nothing was changed.');
     const [family = '', name = ''] = line.split(' ');
     expect(formIn(card)).toContain(`/${family} ${name}`);
   });

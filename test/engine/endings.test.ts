@@ -155,7 +155,7 @@ describe('an operation that does not succeed', () => {
     expect(JSON.stringify(card?.lines)).toContain(
       'but the operation stopped before it finished. @robin is already rotating',
     );
-    expect(JSON.stringify(card)).not.toMatch(/changed nothing|nothing changed/i);
+    expect(JSON.stringify(card)).not.toMatch(/changed nothing|nothing (?:was )?changed/i);
     held.resolve();
     await work;
   });

@@ -130,7 +130,7 @@ export function fault(code: ErrorCode): ChatelaineError {
     code,
     doing: 'testing',
     wrong: code,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Nothing.',
   });
 }

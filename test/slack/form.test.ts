@@ -131,7 +131,7 @@ describe('a form', () => {
       code: 'vault-sealed',
       doing: 'reading kv/home/homarr',
       wrong: 'Vault is sealed',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: 'See `/vault status`.',
     }),
   } as const;

@@ -97,7 +97,7 @@ describe('renderCard', () => {
       code: 'manifest-exists',
       doing: 'planning',
       wrong: 'it is there',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: say`Ask ${mention('U0ADA00001')}, or type \`bao kv metadata delete -mount=kv media/plex\`.`,
     });
     expect(JSON.stringify(renderCard(errorCard(error, '1a2b3c4d')))).toContain(

@@ -39,7 +39,7 @@ export function fault(code: ErrorCode, wrong: string = code): ChatelaineError {
     code,
     doing: 'asking Vault',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Look there.',
   });
 }

@@ -121,7 +121,7 @@ describe('the output', () => {
       [
         '✗ `/secret list` was not run: unknown flag “--bogus”',
         '  /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
-        '  Nothing changed. For example: /secret list',
+        '  Nothing was changed. For example: /secret list',
         '',
       ].join('\n'),
     );

@@ -18,7 +18,7 @@ export interface RequestInfo {
 
 const outcomeUnknown = 'The change may or may not have been applied. It is safe to try again.';
 
-const unchanged = 'Nothing changed.';
+const unchanged = 'Nothing was changed.';
 
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
 export function unexpectedResponseError(

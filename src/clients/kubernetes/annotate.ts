@@ -100,7 +100,7 @@ function annotatedByOtherError({ doing }: Pick<Annotation, 'doing'>): Chatelaine
     code: 'kubernetes-conflict',
     doing,
     wrong: 'someone else changed it at the same time',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: say`Run ${suggest('/secret status')} to see who is working on it.`,
   });
 }

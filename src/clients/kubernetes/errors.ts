@@ -18,7 +18,7 @@ export interface RequestSummary {
   readonly doing: string;
 }
 
-const nothingChanged = 'Nothing changed.';
+const nothingChanged = 'Nothing was changed.';
 
 /** Builds the error for an unsuccessful response. The body is only searched for a policy name, and is never shown. */
 export function refusalError(request: RequestSummary, answer: HttpResponse, now: number): ChatelaineError {

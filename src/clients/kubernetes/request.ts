@@ -119,7 +119,7 @@ function credentialError(request: ApiRequest, error: unknown): ChatelaineError {
     code: 'kubernetes-denied',
     doing: request.doing,
     wrong: `the bot’s Kubernetes credentials can’t be read (${systemCode(error)})`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Check the token and CA files in the configuration.',
   });
 }

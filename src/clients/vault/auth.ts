@@ -128,7 +128,7 @@ function loginError(
     code,
     doing: 'logging in to Vault',
     wrong,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next,
     status,
   });

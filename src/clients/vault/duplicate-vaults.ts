@@ -74,7 +74,7 @@ export class DuplicateVaults {
       code: 'config-invalid',
       doing: `connecting to Vault ${name}`,
       wrong: `${name} and ${same.name} are the same Vault, so ${name} isn’t used`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `Remove ${name} from \`vaults\`, and add its URL to the \`knownAs\` list of ${same.name}. In \`clusters\`, replace ${name} with ${same.name}.`,
     });
   }

@@ -59,7 +59,7 @@ function vaultError(
   status?: number,
 ): ChatelaineError {
   const state =
-    mayBeApplied && info.writes ? 'The change may or may not have been applied.' : 'Nothing changed.';
+    mayBeApplied && info.writes ? 'The change may or may not have been applied.' : 'Nothing was changed.';
   return new ChatelaineError({
     code,
     doing: info.doing,
@@ -169,7 +169,7 @@ export function missingError({ doing }: RequestInfo, where: string): ChatelaineE
     code: 'vault-missing',
     doing,
     wrong: `there is nothing at ${where}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Check the path in the ExternalSecret, and that a value has been written to it.',
     status: 404,
   });
@@ -185,7 +185,7 @@ export function deletedError(
     code: 'vault-deleted',
     doing,
     wrong: `the latest version (v${version}) of ${where} was ${destroyed ? 'destroyed' : 'deleted'}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: destroyed
       ? 'It can’t be restored. Someone with write access to the path must write a new version.'
       : `Ask someone with access to restore it (\`${undeleteCommand(where, version)}\`) or to write a new version.`,

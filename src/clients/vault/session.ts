@@ -234,7 +234,7 @@ function stopping(): ChatelaineError {
     code: 'stopping',
     doing: 'sending a request to Vault',
     wrong: 'this bot pod is shutting down',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Try again in a moment.',
   });
 }

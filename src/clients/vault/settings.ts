@@ -83,7 +83,7 @@ function userDeniedError({ doing, capability, path }: RequestInfo): ChatelaineEr
     code: 'vault-denied',
     doing,
     wrong: `your token doesn’t have permission to ${capability} ${path}, or has expired`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Log in to Vault as an admin and run the command again. Existing settings are kept.',
   });
 }
@@ -93,7 +93,7 @@ function notMountedError({ doing, path }: RequestInfo): ChatelaineError {
     code: 'vault-missing',
     doing,
     wrong: 'nothing is mounted at that path',
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Enable ${path.split('/')[1]} first, as shown in manifests/vault/setup.sh.`,
   });
 }

@@ -70,7 +70,7 @@ async function throwIfChanged(
     code: 'vault-conflict',
     doing: info.doing,
     wrong: `${who} wrote ${which}${cas === 0 ? '' : `, but this request was based on v${cas}`}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Check who wrote it, then try again if the change is still needed.',
     status,
   });

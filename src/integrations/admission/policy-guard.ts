@@ -67,7 +67,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing changed. The bot won’t write to the cluster until the policy is enforced.',
+      state: 'Nothing was changed. The bot won’t write to the cluster until the policy is enforced.',
       next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
     });
   }

@@ -52,7 +52,7 @@ export class SupportWatch {
       code: 'kubernetes-unexpected',
       doing: 'reading the cluster’s ExternalSecrets',
       wrong: `${found.wrong}: ${found.evidence}`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `${found.next} Vault status and seal alerts work without External Secrets.`,
     });
   }

@@ -61,7 +61,7 @@ function onlyCertificate(found: readonly Certificate[]): Certificate | undefined
     code: 'ambiguous-secret',
     doing: 'looking for the certificate',
     wrong: `${found.length} clusters have a certificate with that name: ${candidates.join(', ')}`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: 'Choose one.',
     candidates,
     argument: 'target',

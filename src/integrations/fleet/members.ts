@@ -53,7 +53,7 @@ export class Members {
         cluster === undefined
           ? `${namespace} doesn’t say which cluster it is in`
           : `cluster ${cluster} is not configured for this Vault`,
-      state: 'Nothing changed in that cluster.',
+      state: 'Nothing was changed in that cluster.',
       next:
         cluster === undefined
           ? 'Prefix the name with the cluster, as in `staging:media/jellyfin`.'
@@ -77,7 +77,7 @@ export class Members {
       code: 'cache-not-ready',
       doing,
       wrong: `Chatelaine can’t see cluster ${member.name} (${member.problems()[0]})`,
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       next: `Try again when cluster ${member.name} is reachable.`,
     });
   }

@@ -52,7 +52,7 @@ export class SnapshotGuard {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing changed. The bot won’t start a snapshot until the policy is enforced.',
+      state: 'Nothing was changed. The bot won’t start a snapshot until the policy is enforced.',
       next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
     });
   }

@@ -46,7 +46,7 @@ function noCronJobError({ cronJob }: SnapshotContext, doing: string): Chatelaine
     code: 'kubernetes-missing',
     doing,
     wrong: `there is no CronJob ${formatObjectName(cronJob)}`,
-    state: 'Nothing changed. Snapshots are not set up.',
+    state: 'Nothing was changed. Snapshots are not set up.',
     next: 'Set snapshots.enabled in the chart values, or set config.recovery.snapshots to an existing CronJob.',
   });
 }
@@ -87,7 +87,7 @@ function deniedOrQuotaError({ doing, wrong }: ChatelaineError, namespace: string
     code: 'kubernetes-denied',
     doing,
     wrong: `${wrong}, or the namespace’s Job quota is exhausted`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Run \`kubectl describe quota -n ${namespace}\`, and check that the chart’s Role exists in that namespace.`,
   });
 }

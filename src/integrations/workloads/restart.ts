@@ -37,7 +37,7 @@ function notRestartable(kind: 'CronJob' | 'HelmRelease', doing: string): Chatela
     code: 'kubernetes-unexpected',
     doing,
     wrong: `a ${kind} can’t be restarted`,
-    state: 'Nothing changed.',
+    state: 'Nothing was changed.',
     next: `Its next ${kind === 'CronJob' ? 'run' : 'upgrade'} reads the new value.`,
   });
 }

@@ -68,7 +68,7 @@ describe('the Git host', () => {
       code: 'forge-unreachable',
       doing: 'reading the branch main (owner/cluster)',
       wrong: 'the Git host refused the connection',
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
     });
   });
 

@@ -187,7 +187,7 @@ describe('a connection', () => {
     const { adapter, server } = await startOdd(() => ({ status: 200, body: {} }));
     await server.close();
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ code: 'kubernetes-unreachable', state: 'Nothing changed.' });
+    expect(error).toMatchObject({ code: 'kubernetes-unreachable', state: 'Nothing was changed.' });
     expect((error as ChatelaineError).wrong).toBe('the API server refused the connection');
   });
 
@@ -197,7 +197,7 @@ describe('a connection', () => {
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
     await adapter.close();
     expect(error).toMatchObject({
-      state: 'Nothing changed.',
+      state: 'Nothing was changed.',
       wrong: expect.stringContaining('the API server has an unknown host name') as string,
     });
   });

@@ -10,7 +10,7 @@ let world: World;
 afterEach(() => world.close());
 
 const unknownOutcome = 'The change may or may not have been applied.';
-const unchanged = 'Nothing changed.';
+const unchanged = 'Nothing was changed.';
 
 const read = (): Promise<unknown> => world.adapter.vault.metadata(jellyfin, call());
 const patch = (): Promise<unknown> => world.adapter.vault.patch(jellyfin, values(), 7, call());

@@ -119,7 +119,7 @@ describe('writing', () => {
     world.standIn.faults.conflict = 1;
     const fault = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-conflict');
     expect(fault.wrong).toMatch(/^someone else wrote v8 at \d{4}-.*Z, but this request was based on v7$/);
-    expect(fault.state).toBe('Nothing changed.');
+    expect(fault.state).toBe('Nothing was changed.');
     expect(world.standIn.read(jellyfin)?.version).toBe(8);
     expect(JSON.stringify(world.standIn.read(jellyfin))).not.toContain(canary);
   });

@@ -27,7 +27,7 @@ describe('secret policy', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
     expect(wordsOf(await house.ask('secret policy media/sonarr every 30d --auto'))).toContain(
-      'A database would keep the old token. Nothing changed.\nFor instructions, run /secret rotate media/sonarr token.',
+      'A database would keep the old token. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
     );
   });
 

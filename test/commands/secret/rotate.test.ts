@@ -100,7 +100,7 @@ describe('secret rotate', () => {
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(why);
     expect(wordsOf(card)).toContain(next);
-    expect(wordsOf(card)).toContain('Nothing changed.');
+    expect(wordsOf(card)).toContain('Nothing was changed.');
     expectUntouched(house);
   });
 

@@ -62,7 +62,7 @@ describe('vault snapshot', () => {
         code: 'policy-not-enforced',
         doing: 'asking for a snapshot',
         wrong: 'the admission policy is not in force',
-        state: 'Nothing changed.',
+        state: 'Nothing was changed.',
         next: 'Apply it.',
       });
     });

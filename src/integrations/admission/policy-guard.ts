@@ -4,8 +4,9 @@ import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import type { Probe } from '../../clients/kubernetes/probes.ts';
 import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
-import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { adviceOf, ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
+import type { Wording } from '../../core/message.ts';
 import { say, suggest } from '../../core/message.ts';
 import type { AdmissionGuard, PolicyStatus } from '../../ports/admission.ts';
 import type { GuardedKind } from '../../ports/cluster.ts';
@@ -41,7 +42,7 @@ const otherCacheMs = 1_000;
  */
 export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
   readonly #options: GuardOptions;
-  readonly #cache = new Map<ProtectedKind, { readonly guard: PolicyStatus; readonly until: number }>();
+  readonly #cache = new Map<ProtectedKind, { readonly result: ProbeResult; readonly until: number }>();
 
   constructor(options: GuardOptions) {
     this.#options = options;
@@ -57,10 +58,11 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
 
   /**
    * Returns if the policy is enforced for this kind, and throws policy-not-enforced otherwise. If the dry run that
-   * tests the policy fails with a transient error, that error is thrown instead.
+   * tests the policy fails with a transient error or a rejected token, that error is thrown instead. Throws
+   * cache-not-ready if there is nothing to test the policy on until the caches are filled.
    */
   async require(kind: ProtectedKind, doing: string, call: Call): Promise<void> {
-    const { guard, transient } = await this.#cachedOrProbe(kind, call);
+    const { guard, transient, advice } = await this.#cachedOrProbe(kind, call);
     if (guard.state === 'enforced') return;
     if (transient !== undefined) throw transient;
     throw new ChatelaineError({
@@ -68,21 +70,22 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       doing,
       wrong: guard.why,
       state: 'Nothing was changed. The bot won’t write to the cluster until the policy is enforced.',
-      next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
+      next: advice ?? say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
     });
   }
 
   async #cachedOrProbe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
     const cached = this.#cache.get(kind);
     const now = this.#options.clock.monotonic();
-    if (cached !== undefined && cached.until > now) return { guard: cached.guard, cacheable: true };
+    if (cached !== undefined && cached.until > now) return cached.result;
     const result = await this.#probe(kind, call);
     const cacheMs = result.guard.state === 'enforced' ? enforcedCacheMs : otherCacheMs;
-    if (result.cacheable) this.#cache.set(kind, { guard: result.guard, until: now + cacheMs });
+    if (result.cacheable) this.#cache.set(kind, { result, until: now + cacheMs });
     return result;
   }
 
   async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
+    const isCacheReady = this.#options.isCacheReady();
     const probes = await this.#options.probes(kind, call).catch((error: unknown) => {
       if (isRecoverable(error, call)) return error;
       throw error;
@@ -98,10 +101,10 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
         if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
       }
     }
-    const guard = this.#options.isCacheReady()
-      ? ({ why: `there is no ${kind} to test the admission policy on`, hasNone: true } as const)
-      : { why: `the bot hasn’t found any ${kind} to test the admission policy on yet` };
-    return { guard: { state: 'unknown', ...guard }, cacheable: false };
+    if (!isCacheReady) return stillLoading(kind);
+    const why = `there is no ${kind} to test the admission policy on`;
+    const advice = `Check that the ${kind} still exists, then try again.`;
+    return { guard: { state: 'unknown', why, hasNone: true }, cacheable: false, advice };
   }
 
   #evaluate(kind: ProtectedKind, error: ChatelaineError): ProbeResult {
@@ -109,20 +112,37 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     if (error.code === 'kubernetes-refused-by-policy' && refusedBy?.endsWith(`-${this.#options.policy}`)) {
       return { guard: { state: 'enforced' }, cacheable: true };
     }
-    const why =
-      error.code === 'kubernetes-refused-by-policy'
-        ? `another admission policy (${refusedBy ?? 'unnamed'}) refused the test on ${kind} first`
-        : `the admission policy could not be tested on ${kind}: ${error.wrong}`;
-    const guard = { state: 'unknown', why } as const;
-    return isTransient(error)
-      ? { guard: { ...guard, isTransient: true }, cacheable: false, transient: error }
-      : { guard, cacheable: true };
+    if (error.code === 'kubernetes-refused-by-policy') {
+      const why = `another admission policy (${refusedBy ?? 'unnamed'}) refused the test on ${kind} first`;
+      const advice = 'Exempt the bot’s ServiceAccount from that policy, so that the bot can test its own.';
+      return { guard: { state: 'unknown', why }, cacheable: true, advice };
+    }
+    const why = `the admission policy could not be tested on ${kind}: ${error.wrong}`;
+    const advice = adviceOf(error);
+    // A rejected token says nothing about the policy, and the next request may have a renewed token.
+    return error.status === 401 || isTransient(error)
+      ? { guard: { state: 'unknown', why, isTransient: true }, cacheable: false, transient: error }
+      : { guard: { state: 'unknown', why }, cacheable: true, advice };
   }
+}
+
+function stillLoading(kind: ProtectedKind): ProbeResult {
+  const why = `the bot hasn’t found any ${kind} to test the admission policy on yet`;
+  const transient = new ChatelaineError({
+    code: 'cache-not-ready',
+    doing: `testing the admission policy on ${kind}`,
+    wrong: why,
+    state: 'Nothing was changed.',
+    next: 'Try again when the bot has loaded the cluster’s objects.',
+  });
+  return { guard: { state: 'unknown', why, isTransient: true }, cacheable: false, transient };
 }
 
 interface ProbeResult {
   readonly guard: PolicyStatus;
   readonly cacheable: boolean;
-  /** The transient error that prevented the test. */
+  /** The temporary problem that prevented the test. */
   readonly transient?: ChatelaineError;
+  /** What to do about a lasting problem that prevented the test. */
+  readonly advice?: Wording;
 }

@@ -53,7 +53,10 @@ export class SnapshotGuard {
       doing,
       wrong: guard.why,
       state: 'Nothing was changed. The bot won’t start a snapshot until the policy is enforced.',
-      next: say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
+      next:
+        guard.state === 'not-enforced'
+          ? say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`
+          : say`Fix that, then try again. To check the installation, run ${suggest('/vault doctor')}.`,
     });
   }
 

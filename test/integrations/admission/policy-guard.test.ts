@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { PolicyGuard } from '../../../src/integrations/admission/policy-guard.ts';
 import { hastyClock } from '../../support/hasty-clock.ts';
 import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from '../cluster.ts';
 
@@ -80,6 +81,41 @@ describe('the policy guard', () => {
     expect(await codeOf(adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
       'kubernetes-unreachable',
     );
+  });
+
+  test('reports a rejected token as that, and tests the policy again with the next token', async () => {
+    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const sync = () => adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call());
+    standIn.faults.status = 401;
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({ isTransient: true });
+    await expect(sync()).rejects.toMatchObject({
+      code: 'kubernetes-denied',
+      next: expect.stringContaining('token'),
+    });
+    standIn.faults.status = 0;
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toEqual({ state: 'enforced' });
+  });
+
+  test('advises reapplying the RBAC roles if the dry run is forbidden', async () => {
+    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    standIn.faults.denied = true;
+    await expect(adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call())).rejects.toMatchObject({
+      code: 'policy-not-enforced',
+      next: expect.stringContaining('RBAC'),
+    });
+  });
+
+  test.each([
+    [false, 'cache-not-ready', 'has loaded'],
+    [true, 'policy-not-enforced', 'still exists'],
+  ])('has nothing to test on, with filled caches: %s', async (isReady, code, advice) => {
+    const options = { probes: async () => [], isCacheReady: () => isReady, clock: hastyClock(1) };
+    await expect(
+      new PolicyGuard(options as never).require('Deployment', 'restarting', call()),
+    ).rejects.toMatchObject({
+      code,
+      next: expect.stringContaining(advice),
+    });
   });
 
   test('throws the reason why the call was aborted', async () => {

@@ -4,6 +4,7 @@ import { clusterOf } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { ClusterName, ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import type { UnloadedCluster } from './loading-clusters.ts';
 import type { PlanContext } from './plan-context.ts';
 import { clustersInTurn } from './stages.ts';
 import type { DeliveryState } from './state.ts';
@@ -20,9 +21,14 @@ function clusterOfReader({ view }: RefusalContext, { namespace }: ObjectName): C
  * can't sync any ExternalSecret in a cluster that comes before others. If the bot wrote the value to Vault anyway,
  * External Secrets in the later clusters would pick it up untested at the next refresh.
  */
-export function assertNoBlockedStage(context: RefusalContext, doing: string, plan: DeliveryState): void {
+export function assertNoBlockedStage(
+  context: RefusalContext,
+  doing: string,
+  plan: DeliveryState,
+  unloaded: readonly UnloadedCluster[] = [],
+): void {
   if (context.view?.only !== undefined) return;
-  assertEarlierClustersLoaded(context, doing, plan);
+  assertEarlierClustersLoaded(context, doing, plan, unloaded);
   const stages = clustersInTurn(plan, context.view?.focus, plan.clusters).map((cluster) => ({
     cluster,
     readers: plan.readers.filter((each) => clusterOfReader(context, each) === cluster),
@@ -48,18 +54,22 @@ export function assertNoBlockedStage(context: RefusalContext, doing: string, pla
 }
 
 /** A cluster whose objects were never listed has no stage in the plan, so the later clusters wouldn't wait for it. */
-function assertEarlierClustersLoaded(context: RefusalContext, doing: string, plan: DeliveryState): void {
-  const { clusters = [], unloaded = [] } = context.cluster.health();
-  const first = clusters.find((name) => unloaded.includes(name));
-  if (first === undefined) return;
+function assertEarlierClustersLoaded(
+  context: RefusalContext,
+  doing: string,
+  plan: DeliveryState,
+  [unloaded]: readonly UnloadedCluster[],
+): void {
+  if (unloaded === undefined) return;
+  const { name: first, problem } = unloaded;
+  const { clusters = [] } = plan;
   const waiting = plan.readers.filter(isUnfinished).map((each) => clusterOfReader(context, each));
   const later = clusters.slice(clusters.indexOf(first) + 1).find((name) => waiting.includes(name));
   if (later === undefined) return;
-  const problem = context.cluster.health().problems.find((each) => each.startsWith(`${first}: `));
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem?.slice(first.length + 2)})`,
+    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem})`,
     state: 'Nothing was changed.',
     next: `Try again when cluster ${first} is available. To skip it, put \`${later}:\` in front of the secret’s name.`,
   });

@@ -4,6 +4,7 @@ import { settleAll } from '../core/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { VaultWrite } from '../ports/secret-sync.ts';
 import { isVerifiedEverywhere } from './inventory.ts';
+import { waitForPlannedClusters } from './loading-clusters.ts';
 import { prepareDelivery } from './prepare-step.ts';
 import { restartConsumers } from './restart-step.ts';
 import { deliverInStages, reportAddedClusters, stagesOf } from './stages.ts';
@@ -16,6 +17,8 @@ type Work<State> = (context: StepContext<State>) => Promise<void>;
 export interface DeliveryHooks<State> {
   /** The steps that put the new value into Vault. There are none if the sync itself fetches a new value. */
   readonly write?: readonly OperationStep<State>[];
+  /** Whether those steps haven't sent anything to Vault yet. */
+  readonly isPending?: (state: Readonly<State>) => boolean;
   /** The KV path and keys that those steps write. */
   readonly written?: (state: Readonly<State>) => VaultWrite;
   /** Runs at the same time as the sync, so that it doesn't delay the new value. */
@@ -33,11 +36,14 @@ export interface DeliveryHooks<State> {
 export function deliverySteps<State extends DeliveryState>(
   hooks: DeliveryHooks<State> = {},
 ): readonly OperationStep<State>[] {
-  const { write = [], written, duringSync, beforeRestart, onVerified } = hooks;
+  const { write = [], isPending, written, duringSync, beforeRestart, onVerified } = hooks;
   const syncStage: Work<State> = (stage) => syncReaders(stage, written?.(stage.state));
 
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
-  const prepare: Work<State> = prepareDelivery;
+  const prepare: Work<State> = async (context) => {
+    await waitForPlannedClusters(context, isPending?.(context.state) === true);
+    await prepareDelivery(context);
+  };
 
   // External Secrets copies the value into each Kubernetes Secret of the first cluster.
   const sync: Work<State> = (context) => {

@@ -7,6 +7,7 @@ import type { PolicyStatus } from '../ports/admission.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
 import { planDatabaseUsers } from './database-usage.ts';
+import { unloadedHolder } from './loading-clusters.ts';
 import { findOtherHolders, uniqueHolders } from './other-holders.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { Recipients } from './recipients.ts';
@@ -59,7 +60,7 @@ export async function previewDelivery(
   { mode, isOtherLogin, isPassword = false, maySync = () => true }: DeliveryRules,
 ): Promise<DeliveryState> {
   const { permissions, actor, settings } = context;
-  const { readers, databases, updateBlockerOf, doubtAbout } = recipients;
+  const { readers, databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
   const { consumers, others } = settlePossibleConsumers(recipients, mode);
   const [policyStatusOf, unverifiable] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
@@ -72,7 +73,7 @@ export async function previewDelivery(
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret', reader.namespace));
   };
-  const allOthers = uniqueHolders([...others, ...unverifiable]);
+  const allOthers = uniqueHolders([...others, ...unloaded.map(unloadedHolder), ...unverifiable]);
   return {
     readers: readers.map((reader) =>
       recipients.hasRefreshed?.(reader) === true

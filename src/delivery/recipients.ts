@@ -15,6 +15,8 @@ import type { StaticRole } from '../ports/vault.ts';
 import type { SecretChange } from './affected-workloads.ts';
 import { affectedWorkloads } from './affected-workloads.ts';
 import type { DatabaseUsage } from './database-usage.ts';
+import type { UnloadedCluster } from './loading-clusters.ts';
+import { unloadedClusters } from './loading-clusters.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { OtherHolder } from './state.ts';
 import { formatWorkload } from './state.ts';
@@ -26,6 +28,8 @@ export interface Recipients {
   /** The workloads whose Secret keys may or may not change. */
   readonly possibleConsumers?: readonly Consumer[];
   readonly others?: readonly OtherHolder[];
+  /** The clusters that weren't loaded when `readers` was listed, and so are missing from it. */
+  readonly unloaded?: readonly UnloadedCluster[];
   /**
    * The Secrets, paths and roles to search from when looking for other objects with the value, such as copies of a
    * Secret.
@@ -46,6 +50,7 @@ export interface Recipients {
 /** Finds the recipients of new values for some keys of a KV path. Reads key names from Vault. */
 export async function recipientsOfKeys(context: PlanContext, write: VaultWrite): Promise<Recipients> {
   const { secretSync, vault, call } = context;
+  const unloaded = unloadedClusters(context.cluster);
   const all = await secretSync.predictEffects(write, vault, call);
   const effects = all.filter(isRecipient);
   const byName = new Map(effects.map((effect) => [formatObjectName(effect.reader), effect]));
@@ -56,6 +61,7 @@ export async function recipientsOfKeys(context: PlanContext, write: VaultWrite):
   const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
   return {
     readers: effects.map(({ reader }) => reader),
+    unloaded,
     consumers: possible.filter(isCertain),
     possibleConsumers: possible.filter((each) => !isCertain(each)),
     others: [

@@ -22,9 +22,14 @@ export function hasWritten({ current }: Pick<BatchState, 'current'>): boolean {
   return current !== undefined && kindOfBatchState(current).operation.isPending?.(current) !== true;
 }
 
-/** Whether a sync, a database update or a rollout of the running rotation failed or timed out. */
+/**
+ * Whether a sync, a database update or a rollout of the running rotation failed or timed out, or the delivery stopped
+ * before it reached every cluster.
+ */
 export function hasFailedDelivery({ current }: Pick<BatchState, 'current'>): boolean {
-  return hasWritten({ current }) && hasFailure(Delivery.parse(current));
+  if (!hasWritten({ current })) return false;
+  const delivery = Delivery.parse(current);
+  return hasFailure(delivery) || delivery.readers.some(({ isHeldBack }) => isHeldBack === true);
 }
 
 /** Removes the objects that the requester may not see from the running rotation, so that no message names them. */

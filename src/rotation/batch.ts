@@ -6,6 +6,7 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import type { DailyHours } from '../core/time.ts';
 import { isWithin } from '../core/time.ts';
+import { clusterNotLoaded, waitForClusters } from '../delivery/loading-clusters.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
@@ -78,6 +79,7 @@ async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | un
     if (isScheduled(context.state) && !hasWritten(context.state))
       assertWindowOpen(schedule, context.clock.now());
     context = await enterView(context, rotation);
+    if (context.state.current === undefined) await requireLoadedClusters(context);
     const result = await rotateItem(context, rotation, index).catch((error: unknown) =>
       skipOrRethrow(context, error),
     );
@@ -94,6 +96,19 @@ async function enterView(
   { view }: ItemRotation,
 ): Promise<StepContext<BatchState>> {
   return view === undefined || isDeepStrictEqual(view, context.view) ? context : context.moveTo(view, {});
+}
+
+/**
+ * Waits for the clusters that use the mount, and stops the batch if one doesn't load. The batch would otherwise
+ * replace one value after another without finding out whether the apps in that cluster still work.
+ */
+async function requireLoadedClusters(context: StepContext<BatchState>): Promise<void> {
+  const missing = await waitForClusters(context);
+  if (missing === undefined) return;
+  throw clusterNotLoaded(
+    missing,
+    `Continue when cluster ${missing.name} is available. If a secret can’t wait, rotate it separately.`,
+  );
 }
 
 function assertWindowOpen(schedule: Schedule | undefined, now: number): void {

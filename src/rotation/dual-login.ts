@@ -23,7 +23,7 @@ import { assertPasswordArrives } from '../secrets/decoding.ts';
 import { recordLogin, recordVerifiedLogin } from '../secrets/record-login.ts';
 import type { RotationRequest } from './kind-definition.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
-import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
+import { isRoleUnchanged, StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
 
 /** `role` and `user` describe the login that the apps switch to. */
 export const DualLoginState = z.strictObject({
@@ -170,6 +170,7 @@ export const dualLoginRotation = defineRotation({
     timeToVerifyMs,
     isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
     steps: deliverySteps<DualLoginState>({
+      isPending: isRoleUnchanged,
       write: [
         { name: 'rotate', run: setInDatabase },
         { name: 'switch', run: switchActiveLogin },

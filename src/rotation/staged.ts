@@ -4,6 +4,7 @@
  * delivery/stages.ts takes that value to one cluster at a time.
  */
 
+import { waitForClusters } from '../delivery/loading-clusters.ts';
 import { blocksLaterStages } from '../delivery/stages.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
@@ -51,6 +52,8 @@ async function runStages(context: StepContext<StagedState>): Promise<void> {
 async function runCurrentStage(context: StepContext<StagedState>): Promise<void> {
   const { stages, current, request, settings } = context.state;
   const target = stages[current]?.target ?? '';
+  // A bot pod that took over may still be loading the clusters. Planning deals with any that don't load in time.
+  if (context.takenOver > 0 && currentWork(context.state) === undefined) await waitForClusters(context);
   const planning = { ...context, settings, secrets: secretsIn(context, context.actor) };
   const work = currentWork(context.state) ?? (await planStage(planning, target, request));
   if (currentWork(context.state) === undefined) await context.save(withWork(context.state, work));

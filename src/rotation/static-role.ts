@@ -118,10 +118,14 @@ export const staticRoleRotation = defineRotation({
       }),
     touches: touchedByRole,
     timeToVerifyMs,
-    isPending: ({ rotation }) => rotation.state === 'waiting',
-    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
+    isPending: isRoleUnchanged,
+    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }], isPending: isRoleUnchanged }),
   },
 });
+
+export function isRoleUnchanged({ rotation }: StaticRoleState): boolean {
+  return rotation.state === 'waiting';
+}
 
 export function touchedByRole(state: StaticRoleState): readonly string[] {
   return [...touchedByDelivery(state), credentialsPath(state.role)];

@@ -3,6 +3,7 @@
 import { clusterOf } from '../core/cluster-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { findDatabaseUsage, passwordKeys, planDatabaseUsers } from '../delivery/database-usage.ts';
+import { unloadedClusters } from '../delivery/loading-clusters.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
@@ -34,6 +35,7 @@ export async function planSync(
   { mode, regenerate }: { readonly mode: RestartMode; readonly regenerate?: boolean | undefined },
 ): Promise<SyncState> {
   const { vault, permissions, actor, call, clock } = context;
+  const unloaded = unloadedClusters(context.cluster);
   const { versions, others, doubtAbout } = await predictVersionEffects(
     context,
     await Promise.all(
@@ -82,6 +84,7 @@ export async function planSync(
       readers: secret.readers,
       consumers,
       others,
+      unloaded,
       doubtAbout,
       locations: currentLocations(secret, [...versions, ...passwords]),
       hasRefreshed: (reader) =>

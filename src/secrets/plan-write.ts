@@ -112,7 +112,8 @@ export async function planVersion(context: VersionContext, request: VersionReque
       doing: `${words.doing} ${target}`,
       regenerate: request.regenerate,
       assertAcceptable(plan) {
-        if (!request.isRestore) assertNoBlockedStage(context, `${words.doing} ${target}`, plan);
+        if (!request.isRestore)
+          assertNoBlockedStage(context, `${words.doing} ${target}`, plan, recipients.unloaded);
         if (!properties.some((name) => isSetInDatabase(name, databases))) return;
         assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
         // An ExternalSecret or database operator that is already failing blocks only the rotation of existing keys. A

@@ -18,6 +18,7 @@ export function versionSteps<State extends VersionState>(
 ): readonly OperationStep<State>[] {
   return deliverySteps<State>({
     write: [write],
+    isPending: (state) => state.write.state === 'waiting',
     written: ({ path, properties }) => ({ path, keys: properties.map(({ name }) => name) }),
     duringSync: (context) => recordVersion(context, (custom) => moreMetadata?.(context.state, custom) ?? {}),
     onVerified: recordVerified,

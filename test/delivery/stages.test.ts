@@ -58,7 +58,7 @@ test('a write is refused if staging can’t be synced, unless the user named pro
     (state: object, { view = {}, isVisible = true } = {}) =>
     () =>
       assertNoBlockedStage(
-        { view, cluster: { health: () => ({}) }, permissions: { allows: () => isVisible } } as never,
+        { view, permissions: { allows: () => isVisible } } as never,
         'rotating',
         state as never,
       );

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { RoleName, VaultMount } from '../../src/core/names.ts';
+import { hasFailedDelivery } from '../../src/rotation/batch-progress.ts';
 import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import { runScheduledRotations, startDueRotations } from '../../src/rotation/scheduled-rotation.ts';
 import { externalSecret, workload } from '../support/fake-cluster.ts';
@@ -67,6 +68,27 @@ describe('a broken app', () => {
     expect(text).toContain('Vault set a new password');
     expect(text).toContain('Deployment db/linkding may be locked out of the database now');
   });
+});
+
+test('a delivery that was held back from a later cluster counts as failed', () => {
+  const currentWith = (production: object) => ({
+    target: 'media/jellyfin',
+    mount: 'kv',
+    path: 'media/jellyfin',
+    before: 1,
+    write: { state: 'written', version: 2 },
+    properties: [],
+    readers: [
+      { namespace: 'staging:media', name: 'jellyfin', state: 'skipped' },
+      { namespace: 'production:media', name: 'jellyfin', ...production },
+    ],
+    consumers: [],
+    syncMs: 1,
+    rolloutMs: 1,
+  });
+  const hasFailed = (production: object) => hasFailedDelivery({ current: currentWith(production) });
+  expect(hasFailed({ state: 'skipped', isHeldBack: true })).toBe(true);
+  expect(hasFailed({ state: 'live' })).toBe(false);
 });
 
 describe('scheduled rotation', () => {

@@ -36,6 +36,24 @@ test('a request expires only before its first stage has written', () => {
   expect([0, 1].map((current) => staged.isPending?.(stateAt(current)))).toEqual([true, false]);
 });
 
+test('a pod that took over plans a stage only after its cluster has loaded', async () => {
+  let now = 0;
+  const lookUp = () => {
+    throw new Error(`planned at ${now}`);
+  };
+  const context = {
+    state: { stages: [{ target: 'media/wiki' }], current: 0, request: { action: 'sync' } },
+    takenOver: 1,
+    call: {},
+    clock: { monotonic: () => now, sleep: async (ms) => (now += ms) },
+    cluster: { health: () => ({ problems: [], unloaded: now < 3_000 ? ['production'] : [] }) },
+    secretSync: new Proxy({}, { get: () => lookUp }),
+    permissions: { allows: () => true, require: () => undefined },
+    vault: { mount: 'kv' },
+  };
+  await expect(staged.steps[0].run(context as never)).rejects.toThrow('planned at 3000');
+});
+
 test('a stage doesn’t give a key its first value, which may need an approval', async () => {
   const { vault, cluster, flux } = openHouse();
   vault.put('media/wiki', { other: 'value' });

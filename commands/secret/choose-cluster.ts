@@ -103,7 +103,7 @@ function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | unde
 function whyUnclear(owners: readonly ClusterName[], [unloaded]: readonly ClusterName[]): string {
   if (owners.length > 1) return `the secret exists in clusters ${owners.join(', ')}`;
   return owners.length === 1
-    ? `Chatelaine can’t see cluster ${unloaded}, so it can’t tell whether the secret exists there too`
+    ? `Chatelaine has no current data from cluster ${unloaded}, so it can’t tell whether the secret exists there too`
     : 'several clusters are configured, and the name doesn’t specify one';
 }
 

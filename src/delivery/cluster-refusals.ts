@@ -91,7 +91,7 @@ export function assertDatabasesVisible(
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `Chatelaine can’t see cluster ${cluster}, so it can’t tell whether a database there uses this value as a password`,
+    wrong: `Chatelaine has no current data from cluster ${cluster}, so it can’t tell whether a database there uses this value as a password`,
     state: 'Nothing was changed.',
     next: `Try again when cluster ${cluster} is reachable.`,
   });

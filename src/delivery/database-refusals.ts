@@ -162,7 +162,7 @@ function assertNoUnseenCluster(doing: string, others: DeliveryState['others'] = 
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `Chatelaine can’t see cluster ${unseen.name}, where an app would be locked out if it uses this password`,
+    wrong: `Chatelaine has no current data from cluster ${unseen.name}. If an app there uses this password, it would be locked out`,
     state: 'Nothing was changed.',
     next: `Try again when cluster ${unseen.name} is reachable.`,
   });

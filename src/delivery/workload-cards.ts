@@ -9,8 +9,8 @@ import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts
 import { formatWorkload } from './state.ts';
 
 /**
- * Returns the sentences that say where a successful delivery put the value. They say "Live" only if a running
- * workload was verified, and "Synced" otherwise.
+ * Returns the sentences that say where a successful delivery put the value. They say "live" only if a running
+ * workload was verified, and "Synced" otherwise. `version` is a name such as `v8`.
  */
 export function describeDelivered(
   state: DeliveryState,
@@ -18,8 +18,8 @@ export function describeDelivered(
   version?: string,
 ): string {
   const names = nameOrCount(state.readers.map(formatObjectName), 'ExternalSecret');
-  const live = version === undefined ? `Live in ${names}.` : `Live as ${version} in ${names}.`;
-  const synced = `Synced ${version === undefined ? '' : `${version} `}to ${names}.`;
+  const live = `${version?.replace(/^v/, 'Version ') ?? 'The new value'} is live in ${names}.`;
+  const synced = `Synced ${version ?? 'the new value'} to ${names}.`;
   return `${verifiedWorkloads > 0 ? live : synced}${describeRestarts(state)}`;
 }
 

@@ -200,7 +200,7 @@ function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: read
   const name = withoutCluster(names[0] ?? '');
   throw choose(
     name,
-    `Chatelaine can’t see cluster ${missed}, so it can’t tell whether ${name} is there too`,
+    `Chatelaine has no current data from cluster ${missed}, so it can’t tell whether ${name} is there too`,
     names,
   );
 }

@@ -94,7 +94,7 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
   const reason = unseen.length === 1 ? first.replace(`${unseen[0]}: `, '') : first;
   if (unseen.length > 0)
     return [
-      `Chatelaine can’t see cluster ${unseen.join(' or ')} right now, so this may be incomplete or outdated (${reason}).`,
+      `Chatelaine has no current data from cluster ${unseen.join(' or ')}, so this information may be incomplete or out of date (${reason}).`,
     ];
   const others = more.length === 0 ? '' : `, and ${more.length} more`;
   return [

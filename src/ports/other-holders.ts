@@ -40,6 +40,6 @@ export const clusterKind = 'cluster';
  * value.
  */
 export function unseenCluster(name: ClusterName, problem: string): UnverifiableHolder {
-  const why = `Chatelaine can’t see cluster ${name} right now, so it can’t tell what uses the value there (${problem}).`;
+  const why = `Chatelaine has no current data from cluster ${name}, so it can’t tell what uses the value there (${problem}).`;
   return { kind: clusterKind, name, why };
 }

@@ -9,11 +9,11 @@ test('the first command after a cluster comes back sees it', async () => {
   onTestFinished(() => world.close());
   const status = async () => (await ask(world, '/secret status media/jellyfin')).text;
   world.staging.link.cut('refused');
-  await expect.poll(status, { timeout: 20_000 }).toContain('can’t see');
+  await expect.poll(status, { timeout: 20_000 }).toContain('has no current data');
   // Each command causes a failed attempt, which doubles the pause before the next one.
   for (let attempt = 0; attempt < 7; attempt += 1) await status();
   await world.staging.link.restore();
   const synced = await ask(world, '/secret sync media/jellyfin');
-  expect(synced.text).not.toContain('can’t see');
+  expect(synced.text).not.toContain('has no current data');
   expect(synced.state, synced.text).toMatch(/success|info/);
 });

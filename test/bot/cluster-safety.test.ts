@@ -105,7 +105,7 @@ test('a static role’s password reaches production although staging is stuck, a
   expect(database.accepts('wiki', wikiPassword(world.production, 'password'))).toBe(true);
 
   world.staging.link.cut('refused');
-  await untilShown(world, '/secret status media/prowlarr', 'can’t see cluster staging');
+  await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
   expect((await ask(world, '/secret rotate media/wiki')).text).toContain('where an app would be locked out');
 });
 
@@ -136,7 +136,7 @@ test('an undeclared key isn’t rotated while a cluster that reads it is unreach
     body: '{"custom_metadata":{"owner":"media"}}',
   });
   world.staging.link.cut('refused');
-  await untilShown(world, '/secret status media/prowlarr', 'can’t see cluster staging');
+  await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
   const answer = await ask(world, `${rotate} --location vault-only`);
   expect(answer.text).toContain('whether a database there uses this value');
   expect(appState(world.production).version).toBe(7);
@@ -212,7 +212,7 @@ test('a leak keeps the old versions and goes on if a cluster disappears before t
     world.kubernetes.object('ExternalSecret', 'media', 'jellyfin')?.metadata.annotations;
   await until('production’s turn', () => annotations()?.['force-sync'] !== undefined);
   world.staging.link.cut('refused');
-  await untilShown(world, '/secret status media/sonarr', 'can’t see cluster staging');
+  await untilShown(world, '/secret status media/sonarr', 'has no current data from cluster staging');
   faults.frozenExternalSecrets.clear();
   const leak = await result('the result of the batch');
   expect(leak.text).toContain('media/prowlarr: Couldn’t verify the new value in cluster staging');

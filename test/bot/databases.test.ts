@@ -105,7 +105,7 @@ test('is changed on both sides before the app restarts', async () => {
 
   const card = await ask(world, '/secret rotate home/paperless db-password');
   expect(card.text).toContain(
-    '✅ Rotated db-password in home/paperless\n  PostgreSQL accepts the new password for paperless. Live as v5 in home/paperless. Restarted the workload.',
+    '✅ Rotated db-password in home/paperless\n  PostgreSQL accepts the new password for paperless. Version 5 is live in home/paperless. Restarted the workload.',
   );
   expect(card.text).toMatch(
     /✓ CloudNativePG set the password for PostgreSQL user paperless.*\n.*restarted and ready/,
@@ -362,7 +362,7 @@ describe('that Vault itself sets', () => {
     const old = linkdingPassword();
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.text).toContain(
-      '✅ Rotated the database password for home/linkding\n  Vault set a new password for linkding_app. Live in home/linkding. Restarted the workload.',
+      '✅ Rotated the database password for home/linkding\n  Vault set a new password for linkding_app. The new value is live in home/linkding. Restarted the workload.',
     );
     expect(linkdingPassword()).not.toBe(old);
     expect([linkdingLogsIn(), linkdingLogsIn(old)]).toEqual([true, false]);
@@ -532,7 +532,7 @@ describe('of a user that Vault makes at each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ Rotated the user for home/reports\n  Live in home/reports. Restarted the workload. The old user expires with the Vault token',
+      '✅ Rotated the user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user expires with the Vault token',
     );
     expect(card.text).toContain(
       'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',

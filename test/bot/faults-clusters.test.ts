@@ -244,12 +244,16 @@ describe('a cluster that does not respond', () => {
     const { link } = world.staging;
     link.cut('refused');
     const status = async (): Promise<string> => (await ask(world, '/secret status media/prowlarr')).text;
-    await expect.poll(status, patiently).toContain('can’t see cluster staging');
+    await expect.poll(status, patiently).toContain('has no current data from cluster staging');
     // Accept connections again, only to see what the bot sends.
     const restored = link.restore();
     link.cut('silent');
     await restored;
-    expectProblem(await ask(world, '/secret rotate media/prowlarr'), 'can’t see', 'cluster staging');
+    expectProblem(
+      await ask(world, '/secret rotate media/prowlarr'),
+      'has no current data',
+      'cluster staging',
+    );
     for (const line of ['/secret list', '/secret status media/prowlarr', '/secret uses media/prowlarr'])
       expect((await ask(world, line)).text).toContain('cluster staging');
     expect(requestsTo(world)).toEqual([]);

@@ -121,7 +121,7 @@ describe('Kubernetes', () => {
       world,
       '/secret rotate media/clash',
       'success',
-      'Live as v2 in media/clash. Restarted the workload.',
+      'Version 2 is live in media/clash. Restarted the workload.',
     );
     expect(world.kubernetes.faults.conflict).toBe(0);
     expect(world.vault.read('media/clash')?.version).toBe(2);
@@ -191,7 +191,12 @@ describe('Kubernetes', () => {
       'External Secrets can’t sync home/mealie',
       'home/mealie reads secret-key, which kv/home/mealie doesn’t have.',
     );
-    await expectCard(world, '/secret rotate home/mealie secret-key', 'success', 'Live as v3 in home/mealie.');
+    await expectCard(
+      world,
+      '/secret rotate home/mealie secret-key',
+      'success',
+      'Version 3 is live in home/mealie.',
+    );
   });
 
   test('a rollout that hangs: the value is live, the workload is not', async () => {

@@ -123,7 +123,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/calm',
       'success',
-      'Live as v2 in media/calm. Restarted the workload.',
+      'Version 2 is live in media/calm. Restarted the workload.',
     );
   });
 
@@ -133,7 +133,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/gone',
       'success',
-      'Live as v1 in media/gone. Restarted the workload.',
+      'Version 1 is live in media/gone. Restarted the workload.',
     );
     await vaultAsRoot('DELETE', 'kv/data/media/deleted');
     await expectCard(
@@ -172,7 +172,7 @@ describe('Vault', () => {
       'warning',
       '▲ Vault has v2, was v1: someone else may have written it',
       'api-key in media/lost has a new value, but someone else may have written it',
-      'Live as v2 in media/lost. Restarted the workload.',
+      'Version 2 is live in media/lost. Restarted the workload.',
       'If no one else wrote to this path, no action is needed. Otherwise, rotate it again.',
     );
     expect(world.vault.read('media/lost')?.version).toBe(2);

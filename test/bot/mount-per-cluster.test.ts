@@ -48,7 +48,7 @@ async function addRole(world, clusters) {
 
 async function cutOffStaging(world) {
   world.staging.link.cut('refused');
-  await untilShown(world, '/secret list', 'can’t see cluster staging');
+  await untilShown(world, '/secret list', 'has no current data from cluster staging');
 }
 
 test('an unreachable cluster affects only its own mount and the Vault’s database roles', async () => {

@@ -51,7 +51,7 @@ describe('a rotation', () => {
 
     expect(card.text.split('\n').slice(0, 2)).toEqual([
       '✅ Rotated api-key in media/jellyfin',
-      '  Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.',
+      '  Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.',
     ]);
     const steps = card.text.split('\n').filter((line) => /^ +[✓–]/.test(line));
     expect(steps.map((line) => line.replace(/ {3}[\d.]+ m?s$/, '').trim())).toEqual([
@@ -140,7 +140,7 @@ describe('a rotation', () => {
 
     const mounted = generationOf('media', 'mounted') ?? 0;
     const card = await ask(world, '/secret rotate mounted --restart');
-    expect(card.text).toContain('Live as v2 in media/mounted. Restarted the workload.');
+    expect(card.text).toContain('Version 2 is live in media/mounted. Restarted the workload.');
     expect(generationOf('media', 'mounted')).toBe(mounted + 1);
   });
 
@@ -284,7 +284,9 @@ describe('asked twice', () => {
       .filter((entry) => JSON.stringify(entry.blocks).includes('contested'));
     const texts = all.map(({ text }) => text);
     expect(world.vault.read('media/contested')?.version).toBe(2);
-    expect(texts.filter((text) => text.includes('Live as v2 in media/contested.')).length).toBeGreaterThan(0);
+    expect(
+      texts.filter((text) => text.includes('Version 2 is live in media/contested.')).length,
+    ).toBeGreaterThan(0);
     const refused = texts.filter((text) => text.includes('is already rotating media/contested (started'));
     expect(refused).toHaveLength(1);
     expect(refused[0]).toMatch(/^🔴 media\/contested was not rotated\. @(?:robin|ada) is already rotating/);

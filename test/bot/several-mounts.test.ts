@@ -47,7 +47,7 @@ test('a leak names a cluster that was never reachable', async () => {
   expect(leak.text).toContain('cluster staging');
 
   const rotation = await ask(world, '/secret rotate media/radarr', { about: 'not rotated' });
-  expect(rotation.text).toContain('can’t see cluster staging');
+  expect(rotation.text).toContain('has no current data from cluster staging');
 });
 
 test('a version that was verified before staging was added is not trusted there', async () => {

@@ -37,7 +37,7 @@ describe.concurrent('the exit code and the words', () => {
     const { code, out, err } = await run('secret rotate media/jellyfin --reason drill');
     expect(code).toBe(0);
     expect(out).toMatch(
-      /^● Rotating api-key in media\/jellyfin\n✓ Rotated api-key in media\/jellyfin .*\n +Live as v8 in home\/homarr and media\/jellyfin\. Restarted media\/jellyfin\.\n/,
+      /^● Rotating api-key in media\/jellyfin\n✓ Rotated api-key in media\/jellyfin .*\n +Version 8 is live in home\/homarr and media\/jellyfin\. Restarted media\/jellyfin\.\n/,
     );
     expect(out).toContain('✓ Vault wrote v8, was v7');
     expect(err).toBe('');

@@ -56,7 +56,7 @@ const effects: readonly Effect[] = [
   {
     name: 'the last card is shown',
     is: (each) =>
-      each.server === 'slack' && each.url.endsWith('/chat.update') && /Live(?: |%20|\+)as/.test(each.body),
+      each.server === 'slack' && each.url.endsWith('/chat.update') && /is(?: |%20|\+)live/.test(each.body),
   },
 ];
 
@@ -138,7 +138,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
     );
     const [card = '', ...more] = lastCards();
     expect(more).toEqual([]);
-    expect(card).toContain('Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.');
+    expect(card).toContain('Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.');
     // Exactly one new version; and where its writer died before it could say so, that is told.
     const after = world.vault.read('media/jellyfin');
     expect(after?.version).toBe(8);

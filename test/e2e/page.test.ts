@@ -139,7 +139,7 @@ async function postCard(client: App['client'], channel: string): Promise<void> {
     ],
   });
   const { ts } = (await client.apiCall('chat.postMessage', card('🔄 Rotating'))) as { ts?: string };
-  await client.apiCall('chat.update', { ...card('✅ Live as v8'), ts });
+  await client.apiCall('chat.update', { ...card('✅ Version 8 is live'), ts });
 }
 
 /** A message, two turns of events in its thread, and one that is taken back. */
@@ -163,11 +163,11 @@ function use(context: TestContext): Opened {
 it('shows a card that is edited in place, presses its button, and tells a screen reader the last state', async (context) => {
   const { page, complaints } = use(context);
   await page.locator('.examples button').first().click();
-  const card = page.locator('article', { hasText: 'Live as v8' });
+  const card = page.locator('article', { hasText: 'Version 8 is live' });
   await card.waitFor();
   expect(await page.locator('article').count()).toBe(1);
   expect(await card.locator('a').getAttribute('data-url')).toBe('https://a.example/');
-  await expect.poll(() => page.locator('#announcer').textContent()).toBe('Chatelaine: ✅ Live as v8');
+  await expect.poll(() => page.locator('#announcer').textContent()).toBe('Chatelaine: ✅ Version 8 is live');
   await card.getByRole('button', { name: 'More' }).click();
   await page.locator('article.ephemeral', { hasText: 'more of it' }).waitFor();
   expect(complaints).toEqual([]);
@@ -311,7 +311,7 @@ it('fits a narrow window, and a dark one', async (context) => {
   await page.emulateMedia({ colorScheme: 'dark' });
   await page.reload();
   await say(page, '/secret card');
-  await page.locator('article', { hasText: 'Live as v8' }).last().waitFor();
+  await page.locator('article', { hasText: 'Version 8 is live' }).last().waitFor();
   expect(await page.locator('body').evaluate((body) => body.scrollWidth - body.clientWidth)).toBe(0);
   await page.getByRole('button', { name: 'Behind the scenes' }).click();
   await page.getByText('Simulate a failure').waitFor();

@@ -53,7 +53,7 @@ it('rotates a secret from a typed command to the proof', async (context) => {
   await seeCard(page, live);
   const all = page.locator('article');
   expect(await all.count()).toBe(1);
-  expect(await all.textContent()).toMatch(/Live as v\d+ in media\/sonarr\. Restarted the workload\./);
+  expect(await all.textContent()).toMatch(/Version \d+ is live in media\/sonarr\. Restarted the workload\./);
   expect(complaints).toEqual([]);
   await takePicture(all, 'rotate');
 });

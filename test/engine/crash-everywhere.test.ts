@@ -62,7 +62,7 @@ describe('a replica that crashes', () => {
     const [card] = ended;
     const text = JSON.stringify(card);
     expect(text).toMatch(
-      /Live as v8 in media\/jellyfin and home\/homarr\. Restarted media\/\w+ and media\/\w+/,
+      /Version 8 is live in media\/jellyfin and home\/homarr\. Restarted media\/\w+ and media\/\w+/,
     );
     // Replica a wrote it and died before it could save that, so the author is reported as unknown, never guessed.
     if (written[0]?.who === 'a' && call === 'vault patch') {

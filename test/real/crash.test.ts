@@ -45,7 +45,7 @@ const effects: readonly Effect[] = [
   { name: 'the lock is released', is: (each) => isLease(each, 'DELETE', '/lock-') },
   {
     name: 'the last card is shown',
-    is: (each) => isSlack(each, 'chat.update') && /Live(?:%20|\+| )as/.test(each.body),
+    is: (each) => isSlack(each, 'chat.update') && /is(?:%20|\+| )live/.test(each.body),
   },
 ];
 
@@ -159,7 +159,7 @@ async function crash(
   await until(() => allClosed(namespace), { what: 'the journal to be closed' });
   const [card = '', ...more] = lastCards();
   expect(more).toEqual([]);
-  expect(card).toMatch(/Live as v2 in media\/[\w-]+\. Restarted the workload\./);
+  expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
   // Exactly one new version; and where its writer died before it could say so, that is told.
   const { version, inVault, inSecret } = await valuesOf(cluster(), app);
   expect(version).toBe(2);

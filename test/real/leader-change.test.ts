@@ -107,7 +107,7 @@ describe('on a real Raft, the active replica lost in the middle of a rotation', 
     await fix(loss.how);
     const [card = '', ...more] = last();
     expect(more).toEqual([]);
-    expect(card).toMatch(/Live as v2 in media\/[\w-]+\. Restarted the workload\./);
+    expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
     // Who asks without having the answer can't know whose version the next one is.
     expect(stateOf(card)).toBe(loss.moment === 'done' ? 'warning' : 'success');
     // The administrator's own connection may still lead to the one that was sealed.

@@ -64,7 +64,9 @@ describe('the playground on real servers', () => {
     const ended = once(play([...rotation, ...proposal, '--git', 'approve', '--git', 'merge']), 'close');
     const [code] = await ended;
     expect(code, said.out + said.err).toBe(0);
-    expect(said.out).toContain('Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.');
+    expect(said.out).toContain(
+      'Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.',
+    );
     expect(said.out).toContain('✓ home/homarr Ready with v8');
     expect(said.out).toContain('✅ media/jellyseerr is applied');
     expect(said.out).toMatch(/✓ Flux applied [0-9a-f]{7} \(media\/jellyseerr\)/);

@@ -123,7 +123,7 @@ async function useBot(prepared: Prepared, { namespace, secretFolder }: Miniature
   // A cluster that runs only one deployer never reads about the other.
   expect(doctor).not.toContain('flux' in cluster ? 'Argo CD' : 'Flux');
   expect(await sayIn(slack, `/secret rotate ${namespace}/sonarr api_key --location vault-only`)).toContain(
-    `Live as v2 in ${namespace}/sonarr. Restarted the workload.`,
+    `Version 2 is live in ${namespace}/sonarr. Restarted the workload.`,
   );
   const card = await askIn(slack, bot.output).ask(
     `/secret new ${namespace}/radarr api-key --category application`,

@@ -114,7 +114,7 @@ describe.each([
     slack.setMember(channels.random, app.botUser, true);
     expect(await sayIn(slack, '/vault doctor')).toMatch(/🟠 This installation has \d warnings?$/mu);
     expect(await sayIn(slack, '/secret rotate media/sonarr api_key --location vault-only')).toContain(
-      'Live as v2 in media/sonarr. Restarted the workload.',
+      'Version 2 is live in media/sonarr. Restarted the workload.',
     );
 
     const card = await askIn(slack, bot.output).ask(

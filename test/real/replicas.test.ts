@@ -109,7 +109,7 @@ describe('two replicas on real servers', () => {
     expect(isSame(), 'both began the same operation').toBe(true);
     const answers = answersSince(before);
     expect(answers).toHaveLength(asked);
-    for (const answer of answers) expect(answer).toMatch(/Live as v2 in |Synced v2 to /);
+    for (const answer of answers) expect(answer).toMatch(/Version 2 is live in |Synced v2 to /);
   });
 
   it('that are asked for the same secret at once: one works, both say who', async () => {

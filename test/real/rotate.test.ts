@@ -113,7 +113,7 @@ describe('the whole bot on real servers', () => {
   it('rotates, proves it, and restarts what reads it from its environment', async () => {
     const ok = await say('/secret rotate media/jellyfin api-key --location vault-only --reason "first test"');
     expect(said).toContain(
-      'Rotated api-key in media/jellyfin\n  Live as v2 in media/jellyfin. Restarted the workload.',
+      'Rotated api-key in media/jellyfin\n  Version 2 is live in media/jellyfin. Restarted the workload.',
     );
     expect(ok).toBe(true);
     const value = await secretValue(cluster().adminApi);

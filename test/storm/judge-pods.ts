@@ -64,7 +64,7 @@ function possibleClaims(
   }
   // A slow Vault can apply two requests' rotations of a static role out of order.
   if (app.database === 'static-role') return all.filter(({ at }) => at >= firstCallOf(card, evidence));
-  const named = [...card.title.matchAll(/\bv(\d+)\b/g)].map(([, number]) => Number(number));
+  const named = [...card.title.matchAll(/\b(?:v|Version )(\d+)\b/g)].map(([, number]) => Number(number));
   return own.filter(({ version = 0 }) => named.length === 0 || named.includes(version));
 }
 

@@ -131,7 +131,7 @@ function falseDelivery(
   { apps, versions, delivered, toleranceMs }: Evidence,
 ): readonly Contradiction[] {
   const app = apps.find(({ name }) => card.title.includes(name));
-  const claimed = /\b(?:Live as|Synced) v(\d+)\b/.exec(card.title)?.[1];
+  const claimed = /(?<=\bVersion )\d+(?= is live\b)|(?<=\bSynced v)\d+\b/.exec(card.title)?.[0];
   if (app === undefined || claimed === undefined) return [];
   const value = versions.find(({ path, version }) => path === app.name && version === Number(claimed))?.data[
     app.property

@@ -12,7 +12,7 @@ describe('secret rotate', () => {
     const card = await house.ask('secret rotate media/jellyfin api-key --reason because');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Rotated api-key in media/jellyfin   asked by @robin
-        Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.
+        Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.
         ✓ Vault wrote v8, was v7 TOOK
         ✓ home/homarr Ready with v8 TOOK
         ✓ media/jellyfin Ready with v8 TOOK

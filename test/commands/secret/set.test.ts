@@ -64,7 +64,7 @@ describe('secret set with the one-time page', () => {
     expect(outcome).toMatchObject({ state: 'written', title: 'api-key in media/jellyfin was written as v8' });
     await expect.poll(() => house.messages[0]?.at(-1)?.state).toBe('success');
     const text = shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
-    expect(text).toContain('Live as v8 in home/homarr and media/jellyfin');
+    expect(text).toContain('Version 8 is live in home/homarr and media/jellyfin');
     expect(house.vault.secrets.get('media/jellyfin')?.versions).toHaveLength(8);
     expect(JSON.stringify([house.messages, house.log, [...house.leases.stored.values()]])).not.toContain(
       brought,

@@ -28,7 +28,7 @@ test('a cluster with a broken watch counts as a holder, and makes the possible r
   staging.problems = ['the watch is broken'];
   expect(cluster.health().unseen).toEqual(['staging']);
   expect(await workloads.otherHolders(locations, call)).toMatchObject([{ kind: 'cluster', name: 'staging' }]);
-  expect(() => secretSync.possibleReadersOf(path)).toThrow('can’t see cluster staging');
+  expect(() => secretSync.possibleReadersOf(path)).toThrow('has no current data from cluster staging');
 });
 
 test('a cluster that fails during the search counts as a holder', async () => {

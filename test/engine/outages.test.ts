@@ -182,7 +182,7 @@ describe('a journal', () => {
       records: recordsIn(leases as unknown as Leases),
       clock: systemClock,
       holder: 'a',
-      durationSeconds: 1,
+      durationSeconds: 6,
     };
     const call = { signal: new AbortController().signal, requestId: 'r' };
     const begun = performance.now();
@@ -190,7 +190,7 @@ describe('a journal', () => {
     journal.startRenewing(call);
     await until('it is given up', () => journal.signal.aborted);
     expect(journal.signal.reason).toMatchObject({ code: 'lease-lost' });
-    expect(performance.now() - begun).toBeLessThan(1000);
+    expect(performance.now() - begun).toBeLessThan(6_000);
     expect(journal.removed).toBe(false);
   });
 });

@@ -76,6 +76,9 @@ test('only the leader reports that it can’t check ExternalSecrets', async () =
 });
 
 test('a lost answer to a save causes no second message', async () => {
+  // Use a long leader Lease, so that a stall on a busy machine doesn't add a change of leader to this test.
+  await world.close();
+  world = await startWatchWorld({ calmMs: 300, leaseSeconds: 60 });
   world.startReplica('first');
   const saved = () => JSON.stringify(world.leases.real.stored.get('incident-failures')) ?? '';
   world.leases.losing = 'incident-failures';

@@ -8,6 +8,7 @@ import {
   parseScope,
 } from '../../src/permissions/freeze-scope.ts';
 import { matchesPattern } from '../../src/permissions/patterns.ts';
+import { cpuMillisecondsOf } from '../support/cpu-time.ts';
 
 const scope = (text: string): FreezeScope => FreezeScope.parse(text);
 
@@ -45,9 +46,7 @@ describe('the scope of a freeze', () => {
   test('is rejected with too many wildcards, and matched quickly otherwise', () => {
     expect(FreezeScope.safeParse('*a'.repeat(7)).success).toBe(false);
     const costly = scope('**a**a**a**a**a**b');
-    const began = performance.now();
-    blocks(costly, ['a'.repeat(512)]);
-    expect(performance.now() - began).toBeLessThan(2_000);
+    expect(cpuMillisecondsOf(() => blocks(costly, ['a'.repeat(512)]))).toBeLessThan(2_000);
   });
 
   test.each([

@@ -5,6 +5,7 @@ import type { PropertyName } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { findLeaks } from '../../src/proposals/leak-check.ts';
 import { alphabets, createRecipe, generate, valueKinds } from '../../src/secrets/generate.ts';
+import { cpuMillisecondsOf } from '../support/cpu-time.ts';
 
 const key = 'api-key' as PropertyName;
 
@@ -53,11 +54,12 @@ test.each(Object.entries(forms))('finds any generated value as %s', (_name, form
 test('a value of thousands of lines is looked for in one pass', () => {
   const lines = Array.from({ length: 3_000 }, () => randomBytes(48).toString('base64'));
   const text = Array.from({ length: 3_000 }, () => randomBytes(48).toString('base64')).join('\n');
-  const started = performance.now();
-  expect(isFound(lines.join('\n'), text)).toBe(false);
-  expect(isFound(lines.join('\n'), `${text}\n    ${lines.at(-1)}`)).toBe(true);
-  // One search for each line took more than ten seconds.
-  expect(performance.now() - started).toBeLessThan(4_000);
+  const cpuMs = cpuMillisecondsOf(() => {
+    expect(isFound(lines.join('\n'), text)).toBe(false);
+    expect(isFound(lines.join('\n'), `${text}\n    ${lines.at(-1)}`)).toBe(true);
+  });
+  // Searching once per line would take more than ten seconds.
+  expect(cpuMs).toBeLessThan(4_000);
 });
 
 test('finds a value whose sixteenth character is half an emoji', () => {

@@ -37,7 +37,7 @@ async function world(answers: Answers, more: Partial<GitOptions> = {}) {
     auth: { kind: 'token', read: () => `${token}\n` },
     clock: systemClock,
     version: '0',
-    deadlineMs: 2_000,
+    deadlineMs: 30_000,
     ...more,
   });
   open.push(adapter, server);

@@ -75,8 +75,9 @@ function codeBlock(lines: readonly string[]): string {
 
 /** Formats flags and wildcard patterns as code, unless they are in a code span already. */
 function withCodeSpans(text: string): string {
-  return text.replace(/`[^`]*`|(--[a-z-]+|\w+\/\*+)/g, (match, bare) =>
-    bare === undefined ? match : `\`${match}\``,
+  return text.replace(
+    /`[^`]*`|(--(?:kind|category) (?:typed|certificate|bootstrap|ssh|htpasswd|password)\b(?!,)|--[a-z-]+|\w+\/\*+)/g,
+    (match, bare) => (bare === undefined ? match : `\`${match}\``),
   );
 }
 

@@ -46,7 +46,7 @@ export const activity = defineCommand({
     since: timeArgument().default('24h').meta({
       title: 'Since',
       description:
-        'Only list changes newer than a duration or UTC date, such as 12h, 7d or 2026-12-01 (default: 24h)',
+        'Only list changes from a recent period, such as 12h or 7d, or since a UTC date, such as 2026-12-01 (default: 24h)',
     }),
     by: z
       .string()

@@ -17,7 +17,7 @@ import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.t
 export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `Couldn’t link ${target} to a database`,
-  summary: 'Keep a database password in sync with a secret',
+  summary: 'Set up rotation for an existing database password',
   details: [
     `Opens a pull request that configures CloudNativePG to read a database user’s password from this secret. The password itself doesn’t change. After the pull request is merged, ${commandExample('/secret rotate')} will update the password in both Vault and the database.`,
     'If the password is managed by the Vault database secrets engine, use --overlap. The pull request then sets up zero-downtime rotation instead.',

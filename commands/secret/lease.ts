@@ -36,7 +36,7 @@ export const lease = defineCommand({
   notDone: (target) => `Access to ${target} was not requested`,
   summary: 'Request temporary credentials from Vault',
   details: [
-    'Requests access to a Vault role that generates credentials, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
+    'Asks for temporary credentials from a Vault role, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
     'You can run this command during a freeze.',
   ],
   guide: 'access.md',

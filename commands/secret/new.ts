@@ -65,7 +65,7 @@ export const newSecret = defineCommand({
   summary: 'Open a pull request that adds a secret',
   details: [
     'By default, the pull request adds an ExternalSecret, or adds keys to an existing ExternalSecret. After the pull request is approved and merged, Chatelaine generates the values and writes them to Vault. To enter your own values instead, use --kind typed.',
-    'To add a cert-manager Certificate, use --category certificate. To add a SOPS-encrypted file, use --category bootstrap. This command can’t edit an existing encrypted file, so use the sops CLI for that.',
+    'To add a cert-manager Certificate, use --category certificate. To add a SOPS-encrypted file, use --category bootstrap. To edit an existing encrypted file, use the sops CLI instead.',
   ],
   guide: 'creating-secrets.md',
   examples: [

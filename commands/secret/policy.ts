@@ -71,7 +71,7 @@ export const policy = defineCommand({
   summary: 'Configure a secret’s rotation policy',
   details: [
     `Use --every to set how often the secret should be rotated, and add --auto to rotate it automatically. To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts that list in the alerts channel once a week.`,
-    'Use --location to record whether a key’s value is also used outside Vault. Chatelaine uses this setting to decide whether the key is safe to rotate.',
+    'Use --location to record where else a value is stored, such as in an app’s own database. Chatelaine uses this setting to decide whether the key is safe to rotate.',
   ],
   guide: 'scheduled-rotation.md',
   examples: [

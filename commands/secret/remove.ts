@@ -18,7 +18,7 @@ export const remove = defineCommand({
   summary: 'Open a pull request that removes a secret or some of its keys',
   details: [
     'By default, this command only shows a preview. Add --confirm to open the pull request.',
-    'If you remove a whole secret, Chatelaine also deletes its data from Vault after the pull request is merged. The data is kept if anything else in Git or in the cluster still uses it. A Vault admin can restore deleted data.',
+    'If you remove a whole secret, Chatelaine also deletes its data from Vault after the pull request is merged. This is a soft delete, so a Vault admin can undo it. Chatelaine skips the deletion if anything else in Git or in the cluster still uses the data.',
   ],
   guide: 'removing-secrets.md',
   examples: [

@@ -31,7 +31,7 @@ export const undo = defineCommand({
   summary: 'Roll back a secret to an earlier version',
   details: [
     'Chatelaine can’t read secret values, so it shows a rollback command for you to run with your own Vault login. The rollback restores all keys at the secret’s Vault path. After you run it, Chatelaine syncs the secret and restarts its workloads.',
-    'If the secret alternates between two database users for zero-downtime rotation, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
+    'If you use zero-downtime rotation with two database users, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
   ],
   guide: 'history.md',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],

@@ -14,10 +14,10 @@ import { selectVaults, vaultArgument } from './select-vaults.ts';
 export const confirm = defineCommand({
   name: 'vault confirm',
   notDone: () => 'Nothing was confirmed',
-  summary: 'Record a manual disaster recovery check',
+  summary: 'Mark a disaster recovery check as done',
   details: [
-    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. Everyone who holds an unseal key must record the `shares` check for their own key.',
-    'Never include a key or token in the note. You can run this command during a freeze.',
+    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. For example, each person who holds an unseal key runs `/vault confirm shares` to confirm that they still have it.',
+    'Never put a key or token in --note. You can run this command during a freeze.',
   ],
   guide: 'snapshots.md',
   examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored to a test cluster"'],

@@ -98,6 +98,6 @@ function answersError(doing: string, wrong: string): ChatelaineError {
     doing,
     wrong,
     state: 'Nothing was written.',
-    next: 'Check the file that you pass to --answers. docs/install.md lists every key.',
+    next: 'Check the file that you pass to --answers. docs/init.md lists every key.',
   });
 }

@@ -79,7 +79,7 @@ const initFlags: readonly FlagSpec[] = [
   {
     name: 'answers',
     value: 'FILE',
-    description: 'Read the answers to the prompts from a YAML file. See docs/install.md',
+    description: 'Read the answers to the prompts from a YAML file. See docs/init.md',
   },
   {
     name: 'yes',

@@ -50,9 +50,9 @@ export async function startBot(options: StartOptions): Promise<Bot> {
   const shared = { ...options, clock: parts.kubernetes.clock };
   // The watchers start before Slack is connected. Alerts from that period are posted late, with their real times.
   const watch = startConfiguredWatch(shared, parts, {
-    threads: surfaceWithVaultCli(slack.surface, parts.vault.product),
+    threads: surfaceWithVaultCli(slack.surface, parts.connections.productOf),
     checkMember: (user) => slack.checkMember(user),
-    cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.vault.product),
+    cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.connections.productOf),
     refreshHomes: (call) => slack.refreshHomes(call),
   });
   const problems = (): readonly string[] => [
@@ -139,7 +139,7 @@ async function startPage(
     store: parts.requestStore,
     handlers: parts.valueHandlers,
     commandNames,
-    vaultProduct: parts.vault.product,
+    vaultProduct: parts.connections.productOf,
     clock,
     log,
   });

@@ -12,14 +12,14 @@ import { within } from './core/call.ts';
 import { clusterOf, withoutCluster } from './core/cluster-names.ts';
 import { isKnownError } from './core/errors.ts';
 import type { ClusterName } from './core/names.ts';
-import { findingInCluster } from './doctor-labels.ts';
+import { findingForVault, findingInCluster } from './doctor-labels.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { VaultReads } from './integrations/external-secrets/vault-reads.ts';
 import { mergeVaultReads } from './integrations/external-secrets/vault-reads.ts';
 import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
 import { findingsFor } from './ports/doctor.ts';
 import type { FleetLayout, FleetMount } from './ports/fleet.ts';
-import { clustersOfVault } from './ports/fleet.ts';
+import { clustersOfVault, shownVaultName } from './ports/fleet.ts';
 import { runChecks } from './ports/run-checks.ts';
 
 /** Returns the ExternalSecrets that were merged and are waiting for their first value. */
@@ -100,7 +100,8 @@ function vaultCheck(context: Context, section: VaultSection): DoctorCheck {
   const vault = configuration.vaults.length > 0 ? section.name : undefined;
   return {
     area: 'Vault',
-    inspect: async (call) => (await inspect(call)).map((each) => ({ ...each, vault })),
+    inspect: async (call) =>
+      (await inspect(call)).map((each) => ({ ...findingForVault(each, vault), vault })),
   };
 }
 
@@ -197,7 +198,13 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
         isSharedRemotely: name !== layout.home && clustersOfVault(layout, mount.vault).length > 1,
       },
     });
-    return checks.filter(({ area }) => at === 0 || mountAreas.includes(area));
+    const vault = shownVaultName(layout, mount.vault);
+    return checks
+      .filter(({ area }) => at === 0 || mountAreas.includes(area))
+      .map((check) => ({
+        ...check,
+        inspect: async (call) => (await check.inspect(call)).map((each) => findingForVault(each, vault)),
+      }));
   });
 }
 

@@ -1,36 +1,33 @@
-/** Labels doctor findings with their cluster, and makes the commands that they suggest target that cluster. */
+/** Labels doctor findings with their cluster or Vault, and makes the commands that they suggest target it. */
 
 import type { Inline } from './core/card.ts';
+import { textWithContext, wordsWithContext } from './core/kube-context.ts';
 import type { ClusterName } from './core/names.ts';
+import { textForVault } from './core/vault-cli.ts';
 import type { Finding } from './ports/doctor.ts';
 
 /**
- * Adds the cluster to a finding and to the commands in its fix. `cluster` is undefined if only one cluster is
- * configured, and the finding is then returned unchanged.
+ * Adds the cluster to a finding and to its commands. `cluster` is undefined if only one cluster is configured, and
+ * the finding is then returned unchanged.
  */
 export function findingInCluster(finding: Finding, cluster: ClusterName | undefined): Finding {
   if (cluster === undefined) return finding;
-  const { fix } = finding;
+  const fix = finding.fix && textWithContext(cluster, finding.fix);
   return {
     ...finding,
     cluster,
-    fix: typeof fix === 'object' ? fix.map((part) => inlineInCluster(part, cluster)) : fix,
+    evidence: wordsWithContext(cluster, finding.evidence),
+    fix: typeof fix === 'object' ? fix.map((part) => withClusterPrefix(part, cluster)) : fix,
   };
 }
 
-/**
- * Adds the cluster to a suggested command: as the kubeconfig context for kubectl, flux and helm, or as a prefix of
- * the secret's name for `/secret`.
- * Threat: without a context, a pasted command changes whichever cluster the user's current context selects.
- */
-function inlineInCluster(part: Inline, cluster: ClusterName): Inline {
-  if (typeof part === 'string') return part;
-  if ('code' in part) {
-    const code = part.code
-      .replaceAll(/(?<=^|[|&] )(?:kubectl|flux)(?= )/g, `$& --context ${cluster}`)
-      .replaceAll(/(?<=^|[|&] )helm(?= )/g, `$& --kube-context ${cluster}`);
-    return { ...part, code };
-  }
-  if (!('command' in part)) return part;
+/** Puts the cluster in front of the secret's name in a `/secret` command. */
+function withClusterPrefix(part: Inline, cluster: ClusterName): Inline {
+  if (typeof part === 'string' || !('command' in part)) return part;
   return { ...part, command: part.command.replace(/^\/secret [a-z-]+ (?=[a-z0-9-]+\/)/, `$&${cluster}:`) };
+}
+
+/** Marks the Vault commands in a finding as being for this Vault, which is undefined if only one is configured. */
+export function findingForVault(finding: Finding, vault: string | undefined): Finding {
+  return { ...finding, fix: finding.fix && textForVault(vault, finding.fix) };
 }

@@ -10,8 +10,8 @@ import type { StartOptions } from './connect.ts';
 import { openGit, openKubernetes, openVault } from './connect.ts';
 import { connectFleet } from './connect-fleet.ts';
 import { isKnownError } from './core/errors.ts';
-import type { VaultProduct } from './core/vault-cli.ts';
-import { answerFor } from './core/vault-cli.ts';
+import type { KnownProduct } from './core/vault-cli.ts';
+import { cardFor } from './core/vault-cli.ts';
 import { checkArguments } from './dispatcher/check-arguments.ts';
 import { helpFor } from './dispatcher/help.ts';
 import { parseWords } from './dispatcher/parse-words.ts';
@@ -61,7 +61,8 @@ export async function runDoctor(
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
     const answer = doctorAnswer(found, rawArgs['all'] === true);
-    const card = reportAnswer(doctor, answerFor(examination.product?.(), answer));
+    const { product = () => undefined } = examination;
+    const card = reportAnswer(doctor, { ...answer, card: answer.card && cardFor(product, answer.card) });
     print(context, card);
     if (card.state === 'failure') return exitCodes.failed;
     return card.state === 'warning' ? exitCodes.partial : exitCodes.done;
@@ -85,7 +86,7 @@ function readConfiguration(config: string): {
 
 export interface DoctorSession {
   readonly inspectors: readonly DoctorCheck[];
-  readonly product?: (() => VaultProduct | undefined) | undefined;
+  readonly product?: KnownProduct | undefined;
   close(): Promise<void>;
 }
 
@@ -126,7 +127,7 @@ export async function openDoctorSession(
       ...broken,
       ...createDoctorChecks(complete, { vault, kubernetes, fleet, git, records }),
     ],
-    product: vault?.product,
+    product: fleet?.productOf ?? vault?.product,
     async close() {
       await Promise.all(
         (fleet === undefined ? [vault, kubernetes, git] : [fleet, git]).map(async (each) => each?.close()),

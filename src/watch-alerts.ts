@@ -84,7 +84,9 @@ export function watchAlerts(options: AlertOptions): Watcher {
       }),
   );
   const snapshots =
-    options.snapshots === undefined ? [] : [new SnapshotWatch({ ...options, ...options.snapshots })];
+    options.snapshots === undefined
+      ? []
+      : [new SnapshotWatch({ ...options, ...options.snapshots, home: fleet?.home })];
   const overdue = options.countsOverdue === true ? mounts.map((mount) => new OverdueCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) =>
     each.nightly ? [{ ...each, ...each.nightly }] : [],

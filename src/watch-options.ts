@@ -256,6 +256,7 @@ function proposalOptions(
       const view = viewOfRecord(home, { view: name });
       return view && optionsIn(view, name);
     },
+    fleet: home.fleet,
     gitHost,
     surface,
     freezes,

@@ -4,23 +4,21 @@
  */
 
 import type { Answer, Card } from './core/card.ts';
-import type { VaultProduct } from './core/vault-cli.ts';
-import { cardFor } from './core/vault-cli.ts';
+import type { KnownProduct } from './core/vault-cli.ts';
+import { cardFor, hasVaultCommand, vaultHint } from './core/vault-cli.ts';
 import type { Dispatcher } from './dispatcher/dispatcher-interface.ts';
 import { aboutVault } from './incidents/named-vault.ts';
 import type { OperationSurface } from './ports/surface.ts';
 
-/** Returns whether the named Vault (by default the main one) is OpenBao or HashiCorp Vault, if that is known yet. */
-type KnownProduct = (vault?: string) => VaultProduct | undefined;
-
 function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
-  if (vault === undefined) return cardFor(product(), card);
+  if (vault === undefined) return cardFor(product, card);
   const { name, hasFailed } = vault;
-  const hasCommands = JSON.stringify(cardFor('hashicorp', card)) !== JSON.stringify(card);
-  const lines = [...(card.lines ?? []), `Point your Vault CLI at the ${name} Vault first.`];
+  const { lines = [], fields = [], steps = [], details = [] } = card;
+  const texts = [...lines, ...fields.map(({ value }) => value), ...steps.map(({ text }) => text), ...details];
+  const hinted = texts.some(hasVaultCommand) ? { ...card, lines: [...lines, vaultHint(name)] } : card;
   return aboutVault(
     hasFailed ? name : undefined,
-    cardFor(product(name), hasCommands ? { ...card, lines } : card),
+    cardFor((marked = name) => product(marked), hinted),
   );
 }
 

@@ -108,7 +108,7 @@ test('suggested commands select the cluster', () => {
     { code: 'helm get manifest bot | kubectl apply -f -' },
     { command: '/secret sync media/jellyfin' },
   ];
-  expect(findingInCluster({ fix }, 'staging').fix).toEqual([
+  expect(findingInCluster({ evidence: '', fix }, 'staging').fix).toEqual([
     { code: 'helm --kube-context staging get manifest bot | kubectl --context staging apply -f -' },
     { command: '/secret sync staging:media/jellyfin' },
   ]);

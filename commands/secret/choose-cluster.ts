@@ -51,9 +51,12 @@ export function viewForChange(fleet: Fleet, request: ChangeRequest): ViewName {
   if (category !== undefined) parseTarget(withoutCluster(target));
   const cluster = named ?? chooseCluster(fleet, request);
   const views = viewsOf(fleet, cluster);
-  if (mount !== undefined) return namedMount(views, mount);
   const reading = views.filter((view) => hasSecret(fleet, view, request));
-  return onlyOrMain(fleet, reading) ?? views[0] ?? defaultView(fleet);
+  if (mount === undefined) return onlyOrMain(fleet, reading) ?? views[0] ?? defaultView(fleet);
+  const chosen = namedMount(views, mount);
+  if (reading.length > 0 && !reading.includes(chosen))
+    throw mountUnclear(`the secret doesn’t read from the mount ${mount}`, reading);
+  return chosen;
 }
 
 /** Lists the Vault mounts that the cluster `focus` uses, with the main mount first. */

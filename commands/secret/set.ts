@@ -98,12 +98,13 @@ async function enterOnPage(
     requests,
   }: { readonly state: SetState; readonly requests: NonNullable<CommandContext['valueRequests']> },
 ): Promise<Answer> {
-  const { actor, replyTo, requestId, call } = context;
+  const { actor, replyTo, requestId, call, targetVault } = context;
   const fields = state.properties.map(({ name }) => name);
   const subject: ValueSubject = {
     what: describeSubject(state),
     where: `${state.mount}/${state.path}`,
     fields: [
+      ...(targetVault === undefined ? [] : [{ label: 'Vault', value: targetVault }]),
       ...affectedFields(state.readers, state.consumers).map(({ label, value }) => ({
         label,
         value: plainText(value),

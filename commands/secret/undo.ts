@@ -2,11 +2,12 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/card.ts';
+import { withoutCluster } from '../../src/core/cluster-names.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { Wording } from '../../src/core/message.ts';
 import { commandExample, say, suggest } from '../../src/core/message.ts';
 import type { VaultPath } from '../../src/core/names.ts';
-import { PropertyName } from '../../src/core/names.ts';
+import { formatObjectName, PropertyName } from '../../src/core/names.ts';
 import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -157,8 +158,12 @@ function leakWarnings(custom: SecretMetadata['custom'], version: number): readon
 }
 
 async function cancelUndo(context: CommandContext, typed: string, requestId: string): Promise<Answer> {
-  const target = context.secrets.identify(typed, 'set').name;
-  if (!(await requestCancellation(context, requestId, target)))
+  const { name: target, target: reader } = context.secrets.identify(typed, 'set');
+  // The rollback may know its secret with or without the cluster, for example if it started before a second cluster
+  // was added. It only notices a cancellation under that name.
+  const names = new Set([target, withoutCluster(target), formatObjectName(reader)]);
+  const areOpen = await Promise.all([...names].map((name) => requestCancellation(context, requestId, name)));
+  if (!areOpen.includes(true))
     throw undoError(
       target,
       `request ${requestId} is no longer waiting`,

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { clusterOf } from '../../src/core/cluster-names.ts';
+import { cardWithContext } from '../../src/core/kube-context.ts';
 import type { Actor, Namespace } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -36,7 +37,10 @@ export const status = defineCommand({
       reportFreezes(context),
     ]);
     const card = combineVaultCards(
-      all.map((each) => ({ name: each.name, card: vaultStatusCard(each.status) })),
+      all.map((each) => ({
+        name: each.name,
+        card: cardWithContext(context.fleet?.home, vaultStatusCard(each.status)),
+      })),
       { command: 'vault status', allWell: `All ${all.length} Vaults are up` },
     );
     const main = all.find(({ recordName }) => recordName === undefined) ?? (all[0] as ReadStatus);

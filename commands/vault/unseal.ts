@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { cardWithContext } from '../../src/core/kube-context.ts';
 import { quote } from '../../src/core/sanitize.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { needsUnsealKeys } from '../../src/incidents/seal-wording.ts';
@@ -41,7 +42,9 @@ export const unseal = defineCommand({
       const nodes = all.filter((each) => typed === undefined || each.name === typed);
       // `/vault unseal staging` names a Vault instead of a node.
       const requested = nodes.length === 0 && typed === name ? all : nodes;
-      return requested.length === 0 ? [] : [{ name, card: unsealCard(requested, all) }];
+      if (requested.length === 0) return [];
+      // The bot can reach a node at an in-cluster URL only if the node runs in the bot's own cluster.
+      return [{ name, card: cardWithContext(context.fleet?.home, unsealCard(requested, all)) }];
     });
     if (cards.length === 0)
       throw unknownReplica(

@@ -68,7 +68,8 @@ export type Inline =
   | string
   | { readonly person: Actor }
   | { readonly time: string }
-  | { readonly code: string }
+  /** `vault` names the Vault that a command is for, if several are configured. It selects `bao` or `vault`. */
+  | { readonly code: string; readonly vault?: string | undefined }
   /** One of the bot's commands, with its slash. It looks like code, and Slack shows it under its configured name. */
   | { readonly command: string };
 
@@ -211,9 +212,9 @@ export function storedMentions(text: string): readonly string[] {
  * Builds a reply to post in the Slack thread under a card. The reply mentions the requester, because editing the card
  * itself notifies nobody.
  */
-export function replyFor(asker: Actor, { state, title, lines = [], actions, links }: Card): Card {
+export function replyFor(asker: Actor, { state, title, lines = [], actions, links, vault }: Card): Card {
   const first = lines.slice(0, 1).flatMap((line) => [' ', line].flat());
-  return { state, title, lines: [[{ person: asker }, ...first]], actions, links };
+  return { state, title, lines: [[{ person: asker }, ...first]], actions, links, ...(vault && { vault }) };
 }
 
 function plainInline(part: Inline): string {

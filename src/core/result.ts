@@ -46,7 +46,10 @@ const write = z
     'Whether this command changed the value. `uncertain` means that the response from Vault was lost',
   );
 
+const vaultName = text('Name of the Vault. Only set if several clusters or mounts are configured').optional();
+
 const paths = listOf('Paths in the KV engine', {
+  vault: vaultName,
   mount: text('KV mount'),
   path: text('Path under the mount'),
   write,
@@ -72,6 +75,7 @@ const paths = listOf('Paths in the KV engine', {
 });
 
 const roles = listOf('Roles in the Vault database engine', {
+  vault: vaultName,
   mount: text('Database engine mount'),
   name: text('Role name'),
   type: z.enum(['static', 'dynamic']).describe('Role type'),
@@ -274,4 +278,14 @@ export function joinFacts(all: readonly ResultFacts[]): ResultFacts {
     [...new Set(group.flatMap(([, list]) => list))],
   ]);
   return Object.fromEntries(joined) as ResultFacts;
+}
+
+/** Names the Vault of each path and role that doesn't name one yet, because several Vaults can have the same path. */
+export function factsInVault(name: string | undefined, facts: ResultFacts): ResultFacts {
+  if (name === undefined) return facts;
+  return {
+    ...facts,
+    ...(facts.paths && { paths: facts.paths.map((each) => ({ vault: name, ...each })) }),
+    ...(facts.roles && { roles: facts.roles.map((each) => ({ vault: name, ...each })) }),
+  };
 }

@@ -14,7 +14,7 @@ import type { LogFields } from '../core/log.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
-import { errorFacts } from '../core/result.ts';
+import { errorFacts, factsInVault } from '../core/result.ts';
 import type { Operations } from '../engine/operation.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
@@ -202,12 +202,16 @@ async function runCommand(
     if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};
     const answer = await command.run(context, args);
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
-    const completed = withFacts(answer, ended, {
-      all: () => [
-        ...context.secrets.all(),
-        ...(options.fleet === undefined ? [] : secretsEverywhere(options, actor)),
-      ],
-    });
+    const completed = withFacts(
+      answer,
+      { ended, view: context.view },
+      {
+        all: () => [
+          ...context.secrets.all(),
+          ...(options.fleet === undefined ? [] : secretsEverywhere(options, actor)),
+        ],
+      },
+    );
     return answer.card === undefined
       ? completed
       : { ...completed, card: withVault({ requestId, ...answer.card }, vault) };
@@ -233,13 +237,16 @@ async function runCommand(
  */
 function withFacts(
   answer: Answer,
-  ended: OperationSnapshot | undefined,
+  { ended, view }: Pick<CommandContext, 'view'> & { readonly ended: OperationSnapshot | undefined },
   secrets: Pick<Secrets, 'all'>,
 ): Answer {
   const operation = ended ?? answer.planned;
   if (answer.facts === undefined && operation === undefined) return answer;
   const facts = (): ResultFacts =>
-    visibleFacts({ ...(operation && operationFacts(operation)), ...answer.facts?.() }, secrets);
+    factsInVault(
+      view?.vault,
+      visibleFacts({ ...(operation && operationFacts(operation)), ...answer.facts?.() }, secrets),
+    );
   return { ...answer, facts };
 }
 

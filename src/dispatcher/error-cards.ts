@@ -5,10 +5,11 @@ import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { commandExample } from '../core/message.ts';
 import { quote } from '../core/sanitize.ts';
-import type { Permissions } from '../permissions/permissions.ts';
+import type { DefaultView } from '../engine/views.ts';
 import type { Command } from './command.ts';
 import { isReadOnly } from './command.ts';
 import type { DispatchRequest } from './dispatcher-interface.ts';
+import { mountViews } from './fleet-secrets.ts';
 import { typedCommand } from './help.ts';
 import type { RawArguments } from './raw-arguments.ts';
 import { regenerateButton } from './regenerate.ts';
@@ -27,15 +28,17 @@ const buttonLabels: Readonly<Record<string, string>> = {
 
 /** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
 export function errorButtons(
-  { commands, permissions }: { readonly commands: readonly Command[]; readonly permissions: Permissions },
+  options: DefaultView & { readonly commands: readonly Command[] },
   { command, rawArgs, actor }: DispatchRequest,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
   const retry = { label: 'Try again', command: typedCommand(command, rawArgs).slice(1) };
   const suggestions = error.suggestions.flatMap((line) => {
-    const suggested = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
+    const suggested = options.commands.find(({ name }) => line === name || line.startsWith(`${name} `));
     const label = buttonLabels[suggested?.name ?? ''];
-    const mayUse = suggested !== undefined && permissions.allows(actor, suggested.permission, {});
+    const mayUse =
+      suggested !== undefined &&
+      mountViews(options).some(({ permissions }) => permissions.allows(actor, suggested.permission, {}));
     return label !== undefined && mayUse ? [{ label, command: line }] : [];
   });
   const actions = [

@@ -93,7 +93,12 @@ function routeOf(
 ): Route | undefined {
   if (fleet === undefined) return undefined;
   const chosen = command.viewFor?.(fleet, args, actor);
-  if (chosen !== undefined) return { view: chosen };
+  if (chosen !== undefined) {
+    // The command may still move to another mount of its cluster, so its Vault is known only if they are all in one.
+    const mounts = fleet.mounts.filter(({ clusters }) => !chosen.focus || clusters.includes(chosen.focus));
+    const hasTarget = command.spansMounts !== true && mounts.every(({ vault }) => vault === chosen.vault);
+    return { view: chosen, ...(hasTarget && { hasTarget }) };
+  }
   const field = fieldsOf(command).find(({ kind }) => kind === 'target');
   const target = field && (args as Readonly<Record<string, unknown>>)[field.key];
   if (typeof target !== 'string') return { view: defaultView(fleet) };

@@ -24,7 +24,7 @@ export interface Route {
    * is then the view of the first.
    */
   readonly stages?: readonly Stage[];
-  /** Set if the mount was chosen because the target secret reads from it. */
+  /** Set if the command is known to be about this view's Vault, because its target is there. */
   readonly hasTarget?: true;
   /** The target, if no secret has that name. */
   readonly unknownTarget?: string;

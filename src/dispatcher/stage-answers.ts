@@ -5,7 +5,9 @@ import { clusterOf, withoutCluster } from '../core/cluster-names.ts';
 import { errorCard } from '../core/error-card.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
 import type { ResultFacts } from '../core/result.ts';
-import { joinFacts } from '../core/result.ts';
+import { factsInVault, joinFacts } from '../core/result.ts';
+import { rewriteTexts } from '../core/shown-code.ts';
+import { textForVault } from '../core/vault-cli.ts';
 import type { Stage } from '../ports/fleet.ts';
 
 interface StageAnswer extends Pick<Answer, 'facts'> {
@@ -28,14 +30,14 @@ export async function answerEachStage(
     stages.map(async (stage): Promise<StageAnswer> => {
       try {
         const { card = { state: 'info', title: stage.target }, facts } = await run(stage);
-        return { stage, card, facts };
+        return { stage, card: markCommands(stage, card), facts };
       } catch (error) {
         if (!isTransient(error)) throw error;
         const card = errorCard(error, undefined, `Can’t check ${stage.target}`);
         const source = isKnownError(error, 'kubernetes-unreachable', 'cache-not-ready') ? 'cluster' : 'vault';
         return {
           stage,
-          card: { ...card, state: 'warning' },
+          card: { ...markCommands(stage, card), state: 'warning' },
           facts: () => ({ unchecked: [source], upToDate: false }),
         };
       }
@@ -43,6 +45,10 @@ export async function answerEachStage(
   );
   const name = withoutCluster(stages[0]?.target ?? '');
   return { card: joinCards(name, answers), facts: () => joinStageFacts(name, answers) };
+}
+
+function markCommands({ view }: Stage, card: Card): Card {
+  return rewriteTexts(card, (text) => textForVault(view.vault, text));
 }
 
 /** Joins the clusters' cards into one. It gets the worst of their states, so it is green only if all of them are. */
@@ -71,7 +77,7 @@ function joinCards(name: string, answers: readonly StageAnswer[]): Card {
 }
 
 function joinStageFacts(secret: string, answers: readonly StageAnswer[]): ResultFacts {
-  const all = answers.map(({ facts }) => facts?.() ?? {});
+  const all = answers.map(({ stage, facts }) => factsInVault(stage.view.vault, facts?.() ?? {}));
   const hasVerdict =
     all.some(({ upToDate }) => upToDate === true) || all.every(({ upToDate }) => upToDate === false);
   return {

@@ -2,13 +2,11 @@
 
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { withVault } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { waitUntil } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
-import { shownVaultName } from '../ports/fleet.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-entry.ts';
@@ -19,7 +17,7 @@ import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-mess
 import type { RecordStore } from './records.ts';
 import { parseStored } from './unknown-fields.ts';
 import type { DefaultView } from './views.ts';
-import { visibleInView } from './views.ts';
+import { cardInView, visibleInView } from './views.ts';
 
 export interface RunMessageOptions extends DefaultView {
   readonly records: RecordStore;
@@ -219,10 +217,9 @@ export class RunMessage {
       requestId: entry.requestId,
       fault,
     };
-    const card = this.#operation.card(state, status);
-    const view = this.#operation.spansMounts === true ? undefined : entry.view;
-    const vault = view && shownVaultName(this.#options.fleet, view.vault);
-    return withVault({ askedBy: entry.actor, requestId: entry.requestId, ...card }, vault, fault?.code);
+    const card = { askedBy: entry.actor, requestId: entry.requestId, ...this.#operation.card(state, status) };
+    if (this.#operation.spansMounts === true) return card;
+    return cardInView(this.#options.fleet, entry.view, card, fault?.code);
   }
 
   #cardOptions(): CardOptions {

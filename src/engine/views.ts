@@ -3,14 +3,17 @@
  * view (see ports/fleet.ts).
  */
 
+import type { Card } from '../core/card.ts';
+import { withVault } from '../core/card.ts';
 import { clusterOf, inCluster } from '../core/cluster-names.ts';
 import { amendError, ChatelaineError } from '../core/errors.ts';
+import { cardWithContext } from '../core/kube-context.ts';
 import type { Actor, ClusterName } from '../core/names.ts';
 import { plural } from '../core/text.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { ViewName } from '../ports/fleet.ts';
-import { defaultView, viewOfMount } from '../ports/fleet.ts';
+import { defaultView, shownVaultName, viewOfMount } from '../ports/fleet.ts';
 import type { Fleet, Operations, View } from './operation.ts';
 
 /** The clients for the bot's own cluster and the main mount. `fleet` gives access to any others. */
@@ -87,4 +90,19 @@ export function visibleInView(
   );
   const { focus } = view ?? defaultView(fleet);
   return (namespace) => tests.some((maySee) => maySee(inCluster(focus, namespace)));
+}
+
+/**
+ * Points the shell commands on a card at the Vault and the cluster of the view in which its work runs. If the card
+ * reports an error, pass the error's code.
+ */
+export function cardInView(
+  fleet: Fleet | undefined,
+  name: ViewName | undefined,
+  card: Card,
+  code?: string,
+): Card {
+  if (fleet === undefined) return card;
+  const { vault, focus } = name ?? defaultView(fleet);
+  return withVault(cardWithContext(focus, card), shownVaultName(fleet, vault), code);
 }

@@ -1,6 +1,8 @@
 /** Makes a card say which Vault it is about, if several are configured. */
 
 import type { Action, Card } from '../core/card.ts';
+import { rewriteTexts } from '../core/shown-code.ts';
+import { textForVault } from '../core/vault-cli.ts';
 import type { FleetLayout, FleetMount } from '../ports/fleet.ts';
 
 /** The first mount of each Vault, in rollout order. */
@@ -10,7 +12,7 @@ export function firstMounts({ mounts }: FleetLayout): readonly FleetMount[] {
 
 const commandsWithVault = ['vault status', 'vault unseal', 'vault readiness'];
 
-/** Puts the Vault's name in front of the title, and makes the buttons select that Vault. */
+/** Puts the Vault's name in front of the title, and makes the buttons and commands select that Vault. */
 export function aboutVault(name: string | undefined, card: Card): Card {
   if (name === undefined) return card;
   const select = (action: Action): Action =>
@@ -18,7 +20,7 @@ export function aboutVault(name: string | undefined, card: Card): Card {
       ? { ...action, command: `${action.command} --vault ${name}` }
       : action;
   return {
-    ...card,
+    ...rewriteTexts(card, (text) => textForVault(name, text)),
     title: typeof card.title === 'string' ? `[${name}] ${card.title}` : [`[${name}] `, ...card.title],
     ...(card.actions && { actions: card.actions.map(select) }),
   };

@@ -1,8 +1,10 @@
 /** Monitors the seal status of Vault's nodes for incidents. */
 
+import type { Card } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
+import { cardWithContext } from '../core/kube-context.ts';
 import type { Log } from '../core/log.ts';
-import type { Actor } from '../core/names.ts';
+import type { Actor, ClusterName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
@@ -43,6 +45,8 @@ export interface WatchSealsOptions {
   readonly instance?: string | undefined;
   /** The Vault's name in alerts. Undefined if there is only one. */
   readonly shownName?: string | undefined;
+  /** The bot's own cluster, if several are configured. A node with an in-cluster URL can only run there. */
+  readonly home?: ClusterName | undefined;
 }
 
 const dueIntervalMs = 30_000;
@@ -62,7 +66,8 @@ export class SealWatch {
 
   constructor(options: WatchSealsOptions) {
     this.#options = options;
-    const { mention, calmMs, instance, shownName, cluster } = options;
+    const { mention, calmMs, instance, shownName, cluster, home } = options;
+    const named = (card: Card): Card => aboutVault(shownName, cardWithContext(home, card));
     const addresses = this.#addresses;
     this.#incidents = new IncidentStore({
       ...options,
@@ -70,13 +75,9 @@ export class SealWatch {
       reconcile: reconcileSeals,
       cards: {
         incident: (state, incident) =>
-          aboutVault(
-            shownName,
-            sealCard(state, incident, { mention, addresses, calmMs, unseen: cluster.health().unseen }),
-          ),
-        entry: (entry, state, at) =>
-          aboutVault(shownName, sealEntryCard(entry, state, { at, mention, addresses })),
-        duplicate: (incident) => aboutVault(shownName, duplicateSealCard(incident)),
+          named(sealCard(state, incident, { mention, addresses, calmMs, unseen: cluster.health().unseen })),
+        entry: (entry, state, at) => named(sealEntryCard(entry, state, { at, mention, addresses })),
+        duplicate: (incident) => named(duplicateSealCard(incident)),
       },
     });
     this.#resyncLoop = new ResyncLoop(options, this.#incidents);

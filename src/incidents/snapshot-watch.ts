@@ -2,7 +2,9 @@
 
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
+import { cardWithContext } from '../core/kube-context.ts';
 import type { Log } from '../core/log.ts';
+import type { ClusterName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
@@ -27,6 +29,8 @@ export interface WatchSnapshotsOptions {
   readonly log: Log;
   readonly rules: SnapshotRules;
   readonly pollMs: number;
+  /** The bot's own cluster, where the CronJob runs. Undefined if there is only one cluster. */
+  readonly home?: ClusterName | undefined;
 }
 
 const checkTimeoutMs = 15_000;
@@ -50,7 +54,8 @@ export class SnapshotWatch {
       // Missing snapshots break nothing immediately, so the alert can wait for the end of quiet hours.
       mustWait: options.isQuiet,
       cards: {
-        incident: (_, incident) => snapshotCard(incident, cronJob, options.rules),
+        incident: (_, incident) =>
+          cardWithContext(options.home, snapshotCard(incident, cronJob, options.rules)),
         entry: (entry, _, at) => timelineCard(entry, at),
         duplicate: duplicateSnapshotCard,
       },

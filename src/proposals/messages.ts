@@ -4,12 +4,13 @@ import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { replyFor } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { cardInView } from '../engine/views.ts';
 import type { ProposalRecord, StoredProposal } from './proposal.ts';
 import { waitingCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { idAfterMerge } from './watch-options.ts';
 
-type MessageOptions = Pick<ProposalWatchOptions, 'surface' | 'gitops' | 'operations' | 'role'>;
+type MessageOptions = Pick<ProposalWatchOptions, 'surface' | 'gitops' | 'operations' | 'role' | 'fleet'>;
 
 export class ProposalMessages {
   readonly #options: MessageOptions;
@@ -41,23 +42,22 @@ export class ProposalMessages {
    * no duplicate, because the earlier reply is found by `event`. Throws if the reply may not have been posted.
    */
   async reply(
-    { id, actor, messageRef }: ProposalRecord,
+    { id, actor, messageRef, view }: ProposalRecord,
     card: Card,
     event: string,
     call: Call,
   ): Promise<void> {
     if (messageRef === undefined) return;
     await this.#options.surface
-      .reply(messageRef, replyFor(actor, card), call, `${id} ${event}`)
+      .reply(messageRef, replyFor(actor, cardInView(this.#options.fleet, view, card)), call, `${id} ${event}`)
       .catch(ignoreRefusal);
   }
 
   /** Posts a new message to ask people for something. It is posted once per `event`. */
   async post(record: ProposalRecord, card: Card, event: string, call: Call): Promise<void> {
-    const { id, replyTo, actor, requestId } = record;
-    await this.#options.surface
-      .show(replyTo, { ...card, askedBy: actor, requestId }, call, `${id} ${event}`)
-      .catch(ignoreRefusal);
+    const { id, replyTo, actor, requestId, view } = record;
+    const fullCard = cardInView(this.#options.fleet, view, { ...card, askedBy: actor, requestId });
+    await this.#options.surface.show(replyTo, fullCard, call, `${id} ${event}`).catch(ignoreRefusal);
   }
 
   /**
@@ -97,13 +97,13 @@ export class ProposalMessages {
   }
 
   async #update(
-    { id, actor, requestId, messageRef }: ProposalRecord,
+    { id, actor, requestId, messageRef, view }: ProposalRecord,
     card: Card,
     { isFinal }: { readonly isFinal: boolean },
     call: Call,
   ): Promise<void> {
-    const { surface, role } = this.#options;
-    const fullCard = { askedBy: actor, requestId, ...card };
+    const { surface, role, fleet } = this.#options;
+    const fullCard = cardInView(fleet, view, { askedBy: actor, requestId, ...card });
     const cardText = JSON.stringify(fullCard);
     if (messageRef === undefined || this.#lastShown.get(id) === cardText) return;
     this.#lastShown.set(id, cardText);

@@ -3,7 +3,7 @@
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Role } from '../engine/leader-election.ts';
-import type { Operations } from '../engine/operation.ts';
+import type { Fleet, Operations } from '../engine/operation.ts';
 import type { BlockingFreeze } from '../freeze/state.ts';
 import { findBlockingFreeze } from '../freeze/state.ts';
 import type { Freezes } from '../freeze/store.ts';
@@ -34,6 +34,8 @@ export interface ProposalWatchOptions {
   readonly changeView?: ChangeView | undefined;
   /** Returns the clients for a proposal's cluster and mount. Undefined if either is no longer configured. */
   readonly inView?: (view: ViewName) => ViewOptions | undefined;
+  /** Absent if only one cluster and one mount are configured. */
+  readonly fleet?: Fleet | undefined;
   readonly role: () => Role;
   /** Whether it is quiet hours now. */
   readonly isQuiet?: () => boolean;

@@ -5,6 +5,7 @@ import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
 import { quoteWord } from '../core/sanitize.ts';
 import { count, plural } from '../core/text.ts';
+import { textForVault } from '../core/vault-cli.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
@@ -121,7 +122,9 @@ function bulletLines(items: readonly ManualStep[]): readonly Text[] {
   return [
     ...items
       .slice(0, maxListedLines)
-      .map(({ what, next }) => formatWords(`• ${what}: ${next}`, storedMentions(next))),
+      .map(({ what, next, vault }) =>
+        textForVault(vault, formatWords(`• ${what}: ${next}`, storedMentions(next))),
+      ),
     ...(more > 0 ? [`… and ${more} more.`] : []),
   ];
 }
@@ -174,7 +177,10 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
       each.why === undefined
         ? describeItem(each)
         : formatWords(`${describeItem(each)}: ${each.why}`, storedMentions(each.why));
-    return { text, state: isCurrent ? 'working' : stepStates[each.state] };
+    return {
+      text: textForVault(each.view?.vault, text),
+      state: isCurrent ? 'working' : stepStates[each.state],
+    };
   });
   const done = rotations.filter((each) => each.state === 'rotated');
   if (phase === 'working') {
@@ -233,7 +239,7 @@ export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): 
     {
       state: 'failure',
       title: `Scheduled rotation stopped: ${stopped.target} needs attention`,
-      lines: [[...mentions, ...formatWords(stopped.why ?? '')]],
+      lines: [textForVault(stopped.view?.vault, [...mentions, ...formatWords(stopped.why ?? '')])],
     },
   ];
 }
@@ -241,7 +247,11 @@ export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): 
 export function remainingManualSteps(batch: BatchState): readonly ManualStep[] {
   const unfinished = finalItems(batch).filter(({ state }) => state === 'unproven' || state === 'failed');
   return [
-    ...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'Couldn’t verify the new value.' })),
+    ...unfinished.map(({ target, why, view }) => ({
+      what: target,
+      next: why ?? 'Couldn’t verify the new value.',
+      ...(view && { vault: view.vault }),
+    })),
     ...batch.left,
   ];
 }

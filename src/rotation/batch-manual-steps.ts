@@ -5,7 +5,9 @@ import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample } from '../core/message.ts';
 import { formatObjectName, namespaceOf, PropertyName } from '../core/names.ts';
+import { hasVaultCommand, vaultHint } from '../core/vault-cli.ts';
 import type { RequestContext } from '../engine/operation.ts';
+import { shownVaultName } from '../ports/fleet.ts';
 import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { findLeaves, hasKey } from '../secrets/nested-keys.ts';
@@ -83,11 +85,23 @@ export function stepsForMissingPath(
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
-export function explainFailure({ call }: Pick<RequestContext, 'call'>, error: unknown): string {
+export function explainFailure(
+  context: Pick<RequestContext, 'call' | 'fleet' | 'view'>,
+  error: unknown,
+): string {
   const isOutage: boolean = isTransient(error);
-  if (isOutage || !isRecoverable(error, call)) throw error;
+  if (isOutage || !isRecoverable(error, context.call)) throw error;
   const { wrong, next } = error;
-  return `${capitalise(wrong)}. ${next}`;
+  const vault = vaultOfCommands(context, next);
+  return `${capitalise(wrong)}. ${next}${vault === undefined ? '' : ` ${vaultHint(vault)}`}`;
+}
+
+/** The Vault that the commands in some advice are for. Undefined if there are none, or there is only one Vault. */
+export function vaultOfCommands(
+  { fleet, view }: Pick<RequestContext, 'fleet' | 'view'>,
+  advice: string,
+): string | undefined {
+  return view !== undefined && hasVaultCommand(advice) ? shownVaultName(fleet, view.vault) : undefined;
 }
 
 export function adviceForLocation(

@@ -29,6 +29,7 @@ import {
   stepsForDynamicRoles,
   stepsForFindQueries,
   stepsForMissingPath,
+  vaultOfCommands,
 } from './batch-manual-steps.ts';
 import { mountsToSearch, shortestName } from './batch-mounts.ts';
 import type { PlannedPath, PlannedRole, SelectedSecret } from './batch-selection.ts';
@@ -78,7 +79,9 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     location,
     rotations: inOrder(plans, context.fleet?.clusters),
     left: [
-      ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
+      ...plans.flatMap(({ left }) =>
+        left.map(({ what, next, vault }) => ({ what, next, ...(vault && { vault }) })),
+      ),
       ...stepsForDynamicRoles(selected),
       ...stepsForFindQueries(selected),
       ...manual,
@@ -180,8 +183,14 @@ async function planItems(
   const limit = pLimit(maxConcurrentPlans);
   const plans = selections.flatMap(({ context, paths, roles }) => {
     const { view } = context;
+    const withVault = (step: PlannedManualStep): PlannedManualStep => {
+      const vault = vaultOfCommands(context, step.next);
+      return vault === undefined ? step : { ...step, vault };
+    };
     const inView = (plan: ItemPlan): ItemPlan =>
-      view === undefined ? plan : { ...plan, rotation: plan.rotation && { ...plan.rotation, view } };
+      view === undefined
+        ? plan
+        : { ...plan, left: plan.left.map(withVault), rotation: plan.rotation && { ...plan.rotation, view } };
     return [
       ...[...paths].map(([path, target]) =>
         limit(() => planPath(context, request, { path, target }).then(inView)),

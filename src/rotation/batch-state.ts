@@ -46,7 +46,12 @@ export type RoleRotation = z.infer<typeof RoleRotation>;
 export type ItemRotation = PathRotation | RoleRotation;
 
 /** A value that the batch can't replace (`what`), with instructions for replacing it manually (`next`). */
-export const ManualStep = z.strictObject({ what: z.string(), next: z.string() });
+export const ManualStep = z.strictObject({
+  what: z.string(),
+  next: z.string(),
+  /** The Vault that a command in `next` is for. Only set if there is such a command and there are several Vaults. */
+  vault: z.string().max(63).optional(),
+});
 
 export type ManualStep = z.infer<typeof ManualStep>;
 

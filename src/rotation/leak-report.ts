@@ -1,7 +1,9 @@
 /** The report that follows a batch of rotations after a leak. */
 
-import type { Card } from '../core/card.ts';
+import type { Card, Text } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
+import { splitVaultCommands, textForVault } from '../core/vault-cli.ts';
 import type { OperationEnd } from '../engine/operation.ts';
 import {
   deletionLines,
@@ -11,6 +13,7 @@ import {
   remainingManualSteps,
 } from './batch-cards.ts';
 import { finalItems } from './batch-progress.ts';
+import type { ManualStep } from './batch-state.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
 /** The longest text that every user interface, such as Slack, can show in one card without truncating it. */
@@ -42,19 +45,16 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
       }),
     ...deletionLines(state),
     ...(open.length === 0 ? ['Chatelaine found nothing else to replace.'] : []),
-    ...open.flatMap(({ heading, items }) => [
-      `${heading}:`,
-      ...items.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
-    ]),
+    ...open.flatMap(({ heading, items }) => [`${heading}:`, ...items.map(manualLine)]),
     leakCoverage(state),
   ];
-  const parts: string[][] = [[]];
+  const parts: Text[][] = [[]];
   let length = 0;
   for (const line of lines) {
-    length += line.length + 1;
+    length += plainText(line).length + 1;
     if (length > maxReportLength) {
       parts.push([]);
-      length = line.length + 1;
+      length = plainText(line).length + 1;
     }
     parts.at(-1)?.push(line);
   }
@@ -66,6 +66,14 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
     ],
     lines: part,
   }));
+}
+
+/** Removes the markup, except that Vault commands stay code, so that they are shown with the right CLI name. */
+function manualLine({ what, next, vault }: ManualStep): Text {
+  const parts = splitVaultCommands(`• ${what}: ${next}`).map((part) =>
+    typeof part === 'string' ? part.replaceAll('`', '') : part,
+  );
+  return parts.length === 1 ? plainText(parts) : textForVault(vault, parts);
 }
 
 /** Formats a time in UTC, because the report may be read in several time zones. */

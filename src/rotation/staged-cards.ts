@@ -4,7 +4,7 @@ import type { Action, Card, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { clusterOf } from '../core/cluster-names.ts';
 import type { ResultFacts } from '../core/result.ts';
-import { joinFacts } from '../core/result.ts';
+import { factsInVault, joinFacts } from '../core/result.ts';
 import { describeDuration } from '../core/time.ts';
 import { reasonLines } from '../delivery/delivery-card.ts';
 import { deliveryInventory } from '../delivery/inventory.ts';
@@ -178,9 +178,12 @@ function inventoryOf({ stages }: StagedState): Inventory {
  * ExternalSecret.
  */
 export function stagedFacts({ target, stages }: StagedState): ResultFacts {
-  const all = stages.map(({ target: name, work }): ResultFacts => {
+  const all = stages.map(({ target: name, view, work }): ResultFacts => {
     if (work === undefined) return { externalSecrets: [{ name, state: 'pending' }] };
-    return operationOf(work).facts?.(operationOf(work).state.parse(work.state)) ?? {};
+    return factsInVault(
+      view.vault,
+      operationOf(work).facts?.(operationOf(work).state.parse(work.state)) ?? {},
+    );
   });
   return { ...joinFacts(all), secret: target };
 }

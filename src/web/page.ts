@@ -11,7 +11,7 @@ import { renameCommands } from '../core/command-names.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { PropertyName } from '../core/names.ts';
-import type { VaultProduct } from '../core/vault-cli.ts';
+import type { KnownProduct } from '../core/vault-cli.ts';
 import { wordsFor } from '../core/vault-cli.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { ValueHandler, ValueOutcome, ValueRequest } from '../secrets/value-request.ts';
@@ -37,7 +37,7 @@ export interface PageOptions {
    */
   readonly commandNames?: CommandNames;
   /** Decides whether the commands on the page use `bao` or `vault`. */
-  readonly vaultProduct?: () => VaultProduct | undefined;
+  readonly vaultProduct?: KnownProduct;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -183,7 +183,7 @@ class Page {
       { ...fields, outcome: outcome.state, ms: Math.round(clock.monotonic() - started) },
       'values processed',
     );
-    const lines = this.#withCommandNames(outcome.lines);
+    const lines = this.#withCommandNames(outcome.lines, request.view?.vault);
     return outcome.state === 'refused'
       ? { status: 409, body: renderOutcome({ ...outcome, lines: [...lines, pageTexts.usedUp] }) }
       : { status: 200, body: renderOutcome({ ...outcome, lines }) };
@@ -218,9 +218,9 @@ class Page {
     return { status, body, closeConnection };
   }
 
-  #withCommandNames(lines: readonly string[]): readonly string[] {
+  #withCommandNames(lines: readonly string[], vault?: string): readonly string[] {
     const { commandNames = {}, vaultProduct } = this.#options;
-    return lines.map((line) => wordsFor(vaultProduct?.(), renameCommands(line, commandNames)));
+    return lines.map((line) => wordsFor(vaultProduct?.(vault), renameCommands(line, commandNames)));
   }
 
   #call(request?: ValueRequest): Call {

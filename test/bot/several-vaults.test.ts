@@ -70,3 +70,9 @@ test('an unreachable cluster is mentioned once', async () => {
     await expect.poll(mentions, { timeout: 20_000 }).toHaveLength(1);
   }
 });
+
+test('a suggested kubectl command selects its cluster', async () => {
+  const world = await start();
+  world.production.kubernetes.faults.jobsFail = true;
+  expect((await ask(world, '/vault snapshot')).text).toContain('kubectl --context production logs');
+});

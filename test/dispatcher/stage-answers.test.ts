@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { answerEachStage } from '../../src/dispatcher/stage-answers.ts';
 
-const stages = [{ target: 'staging:media/jellyfin' }, { target: 'production:media/jellyfin' }];
+const stages = [
+  { view: { vault: 'vault' }, target: 'staging:media/jellyfin' },
+  { view: { vault: 'vault' }, target: 'production:media/jellyfin' },
+];
 const answer = (state: string, upToDate: boolean) => ({
   card: { state, title: state },
   facts: () => ({ upToDate }),

@@ -5,12 +5,14 @@
  * and only production has the rest of the homelab, including `home/homarr`, which also reads the jellyfin path.
  */
 
+import { expect } from 'vitest';
 import type { RemoteCluster } from '../../playground/clusters/remote-cluster.ts';
 import type { ClustersOptions, ClustersWorld } from '../../playground/clusters/world.ts';
 import { startClustersWorld } from '../../playground/clusters/world.ts';
 import type { VaultStandIn } from '../../playground/vault/stand-in.ts';
 import type { BotWorld, BotWorldOptions } from './bot-world.ts';
 import { startBotWith } from './bot-world.ts';
+import { until } from './until.ts';
 
 /** A cluster, with the Vault and the mount that it reads. */
 export type MockCluster = Pick<RemoteCluster, 'name' | 'kubernetes' | 'vault' | 'mount'>;
@@ -43,6 +45,14 @@ export function clustersOf(world: ClustersWorld): Pick<FleetWorld, 'staging' | '
   const [staging] = remotes;
   if (staging === undefined) throw new Error('a fleet needs at least two clusters');
   return { staging, production: { name: 'production', kubernetes, vault, mount: 'kv' } };
+}
+
+/** Waits until the bot is ready, and its cache shows `media/jellyfin` as Ready in both clusters. */
+export async function untilLoaded(world: FleetWorld): Promise<void> {
+  await until('the bot to be ready', () => world.bot.problems().length === 0);
+  const list = async () => (await world.say('/secret list media')).text;
+  for (const cluster of ['staging', 'production'])
+    await expect.poll(list, { timeout: 30_000 }).toMatch(new RegExp(`${cluster}:media/jellyfin\\W+Ready`));
 }
 
 export function sealVault(vault: VaultStandIn): void {

@@ -48,7 +48,9 @@ export function federateSecretSync(members: Members): SecretSync {
     },
     async failures(call) {
       const found = await askReachable(members.all, async (member) =>
-        (await member.request(({ secretSync }) => secretSync.failures(call))).map(member.qualify),
+        (await member.request(({ secretSync }) => secretSync.failures(call))).map((failure) =>
+          member.withContext(member.qualify(failure)),
+        ),
       );
       return found.flat();
     },
@@ -59,10 +61,13 @@ export function federateSecretSync(members: Members): SecretSync {
       );
       return { ...ticket, name: member.qualify(ticket.name) };
     },
-    awaitSync: async (ticket, call) =>
-      members
-        .of(ticket.name.namespace)
-        .request(({ secretSync }) => secretSync.awaitSync({ ...ticket, name: unqualify(ticket.name) }, call)),
+    async awaitSync(ticket, call) {
+      const member = members.of(ticket.name.namespace);
+      const outcome = await member.request(({ secretSync }) =>
+        secretSync.awaitSync({ ...ticket, name: unqualify(ticket.name) }, call),
+      );
+      return 'message' in outcome ? member.withContext(outcome) : outcome;
+    },
     async revalidateStore(store, mark, call) {
       // If the caller doesn't say which cluster a ClusterSecretStore is in, revalidate it in every cluster that has a
       // store of that name. An unnecessary validation is harmless.

@@ -41,12 +41,13 @@ export function federateWorkloads(members: Members): Workloads {
     },
     restart: (workload, mark, call) => baselineOf(workload, (port, name) => port.restart(name, mark, call)),
     watchRollout: (workload, call) => baselineOf(workload, (port, name) => port.watchRollout(name, call)),
-    awaitRollout: async (ticket, call) =>
-      members
-        .of(ticket.workload.namespace)
-        .request(({ workloads }) =>
-          workloads.awaitRollout({ ...ticket, workload: unqualify(ticket.workload) }, call),
-        ),
+    async awaitRollout(ticket, call) {
+      const member = members.of(ticket.workload.namespace);
+      const outcome = await member.request(({ workloads }) =>
+        workloads.awaitRollout({ ...ticket, workload: unqualify(ticket.workload) }, call),
+      );
+      return 'message' in outcome ? member.withContext(outcome) : outcome;
+    },
   };
 }
 

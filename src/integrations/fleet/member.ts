@@ -5,6 +5,7 @@
 
 import { inCluster, withoutCluster } from '../../core/cluster-names.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
+import { wordsWithContext } from '../../core/kube-context.ts';
 import type { ClusterName } from '../../core/names.ts';
 import type { Certificates } from '../../ports/certificates.ts';
 import type { Cluster } from '../../ports/cluster.ts';
@@ -60,6 +61,16 @@ export class Member {
     this.#translated.set(object, translated);
     return translated;
   };
+
+  /** Adds this cluster's kubeconfig context to the commands that a failure suggests. */
+  withContext<T extends { readonly fix?: string; readonly message?: string }>(failure: T): T {
+    const { fix, message } = failure;
+    return {
+      ...failure,
+      ...(fix && { fix: wordsWithContext(this.name, fix) }),
+      ...(message && { message: wordsWithContext(this.name, message) }),
+    };
+  }
 
   /** The reasons why this cluster's caches may be incomplete or outdated. Empty if they are current. */
   problems(): readonly string[] {

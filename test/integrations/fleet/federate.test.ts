@@ -65,3 +65,17 @@ test('a restart never goes to a guessed cluster', async () => {
   });
   expect([...staging.restarted, ...production.restarted]).toEqual([]);
 });
+
+test('the commands that a failure suggests select its cluster', async () => {
+  const { staging, secretSync, workloads } = open('production');
+  const name = { namespace: 'staging:media', name: 'jellyfin' };
+  const [advice, shown] = ['Run `kubectl get events`', 'Run `kubectl --context staging get events`'];
+  Object.assign(staging, {
+    failures: async () => [{ ...name, fix: advice }],
+    awaitSync: async () => ({ state: 'failed', message: 'failed', fix: advice }),
+    awaitRollout: async () => ({ state: 'failed', message: advice }),
+  });
+  expect(await secretSync.failures(call)).toMatchObject([{ fix: shown }]);
+  expect(await secretSync.awaitSync({ name } as never, call)).toMatchObject({ fix: shown });
+  expect(await workloads.awaitRollout({ workload: name } as never, call)).toMatchObject({ message: shown });
+});

@@ -63,6 +63,17 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'real-resync': measureHealing,
 };
 
+/** A benchmark that fails makes the run fail, but the others still run and report their results. */
+async function runBenchmark(name: string): Promise<readonly Row[]> {
+  try {
+    return (await benchmarks[name]?.()) ?? [];
+  } catch (error) {
+    console.error(error);
+    process.exitCode = 1;
+    return [{ what: name, measured: 'failed: see the error above' }];
+  }
+}
+
 async function measure(): Promise<readonly Row[]> {
   const options = { real: { type: 'boolean', default: false }, against: { type: 'string' } } as const;
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
@@ -78,7 +89,7 @@ async function measure(): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const name of names) {
     console.error(`Running ${name}`);
-    const measured = (await benchmarks[name]?.()) ?? [];
+    const measured = await runBenchmark(name);
     // A full run takes many minutes, so results are also printed as they arrive.
     if (names.length > 1) for (const row of measured) console.error(`  ${row.what}: ${row.measured}`);
     rows.push(...measured);

@@ -22,10 +22,10 @@ export async function measureMany(bench: RealBench, plan: Plan): Promise<readonl
   const least = await startLoop(bench, ofLoop, leastOf(plan));
   const bot = await startBot(bench, ofBot);
   try {
-    const bare = await perSecond(writes, () => writeBare(bench, byLeast));
-    const ofLeast = await perSecond(rotations, () => least.repeat(byLeast, atOnce));
-    const ofSame = await perSecond(rotations, () => same.repeat(byLoop, atOnce));
-    const ofAll = await perSecond(rotations, () => rotateAll(ofBot, byBot));
+    const bare = await perSecond(writes, 'plain writes', () => writeBare(bench, byLeast));
+    const ofLeast = await perSecond(rotations, 'minimal rotations', () => least.repeat(byLeast, atOnce));
+    const ofSame = await perSecond(rotations, 'replayed rotations', () => same.repeat(byLoop, atOnce));
+    const ofAll = await perSecond(rotations, 'rotations by the bot', () => rotateAll(ofBot, byBot));
     return rowsOf({ bare, ofLeast, ofSame, ofAll });
   } finally {
     await Promise.all([bot.stop(), same.stop(), least.stop()]);
@@ -33,7 +33,8 @@ export async function measureMany(bench: RealBench, plan: Plan): Promise<readonl
   }
 }
 
-async function perSecond(count: number, work: () => Promise<unknown>): Promise<number> {
+async function perSecond(count: number, what: string, work: () => Promise<unknown>): Promise<number> {
+  console.error(`  Timing ${count} ${what}`);
   const began = performance.now();
   await work();
   return (count / (performance.now() - began)) * 1000;
@@ -75,7 +76,10 @@ async function rotateAll(side: Side, names: readonly string[]): Promise<void> {
   if (wrong.length > 0) throw new Error(`${wrong.length} rotations went wrong, such as: ${wrong[0]}`);
 }
 
-/** A refused command is answered privately, so it has no card that could end. */
+/**
+ * Summarizes what Slack shows. On an overloaded machine, the API server may take too long to save a request. The bot
+ * then refuses the command with a private message, and no card ever ends.
+ */
 function countMessages({ slack }: Side): string {
   const texts = slack
     .conversation(people.admin, channels.platform)

@@ -1,19 +1,43 @@
 /** Copies an operation's state for a step to read. */
 
-const longList = 50;
+/** A list with at least this many items is too expensive to copy or compress again for every change. */
+export const longList = 50;
+
+const immutable = new WeakSet<object>();
 
 /**
- * Returns a deep copy in which long lists are copied only when they are read. That keeps batch operations fast: their
- * state has a list of up to a thousand items, and for each item they read the state's other fields dozens of times.
+ * Returns a copy through which a step can't change the state. The items of long lists are frozen and shared instead of
+ * copied, because a batch has up to a thousand items and reads its state dozens of times for each.
  */
 export function copyState(state: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const lists = Object.keys(state).filter(
-    (key) => Array.isArray(state[key]) && state[key].length >= longList,
+  const lists = Object.entries(state).filter(
+    (entry): entry is [string, unknown[]] => Array.isArray(entry[1]) && entry[1].length >= longList,
   );
-  const copy = structuredClone({ ...state, ...Object.fromEntries(lists.map((key) => [key, undefined])) });
-  for (const key of lists) {
+  const copy = structuredClone({ ...state, ...Object.fromEntries(lists.map(([key]) => [key, undefined])) });
+  for (const [key, items] of lists) {
     let list: unknown;
-    Object.defineProperty(copy, key, { get: () => (list ??= structuredClone(state[key])) });
+    Object.defineProperty(copy, key, { get: () => (list ??= items.map(toImmutable)) });
   }
   return copy;
+}
+
+/** Whether this is a list item from `copyState`. Nothing in such an item can change, at any depth. */
+export function isImmutable(item: unknown): item is object {
+  return isObject(item) && immutable.has(item);
+}
+
+function toImmutable(item: unknown): unknown {
+  if (!isObject(item) || immutable.has(item)) return item;
+  const copy = structuredClone(item);
+  freezeDeeply(copy);
+  immutable.add(copy);
+  return copy;
+}
+
+function freezeDeeply(value: unknown): void {
+  if (isObject(value)) for (const field of Object.values(Object.freeze(value))) freezeDeeply(field);
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }

@@ -6,6 +6,7 @@
  */
 
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { jsonParts } from './json-parts.ts';
 
 /** The first format has no version prefix. */
 export const firstFormat = 1;
@@ -20,7 +21,7 @@ export interface RecordText {
 const maxStoredBytes = 256 * 1024;
 
 /** Longer JSON is compressed. A thousand ExternalSecrets take about 10 KB when compressed. */
-export const maxPlainBytes = 32_000;
+const maxPlainBytes = 32_000;
 
 /** No valid record is larger than this when decompressed. */
 const maxUnpackedBytes = 8 * 1024 * 1024;
@@ -30,9 +31,11 @@ const packedPrefix = 'gzip:';
 const formatPrefix = /^v([1-9]\d{0,8}):/;
 
 export function formatRecordText({ format, content }: RecordText): string {
-  const json = JSON.stringify(content);
+  const parts = jsonParts(content);
   const body =
-    Buffer.byteLength(json) <= maxPlainBytes ? json : `${packedPrefix}${gzipSync(json).toString('base64')}`;
+    parts.reduce((sum, { bytes }) => sum + bytes, 0) <= maxPlainBytes
+      ? parts.map(({ text }) => text).join('')
+      : `${packedPrefix}${Buffer.concat(parts.map((part) => part.gzip())).toString('base64')}`;
   return format === firstFormat ? body : `v${format}:${body}`;
 }
 

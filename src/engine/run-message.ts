@@ -42,7 +42,10 @@ interface ShownRun {
 /** A card with more steps than this takes milliseconds to build, so it is updated less often. */
 const longCardSteps = 50;
 
-const longCardPauseMs = 1_000;
+/** The pause grows with the card, so that updates take the same share of the CPU in a batch of any size. */
+function pauseAfter({ steps = [] }: Card): number {
+  return steps.length > longCardSteps ? Math.max(1_000, steps.length * 5) : 0;
+}
 
 export class RunMessage {
   readonly #options: RunMessageOptions;
@@ -50,7 +53,7 @@ export class RunMessage {
   readonly #journal: Journal;
   readonly #run: ShownRun;
   #isDrawScheduled = false;
-  #isCardLong = false;
+  #drawPauseMs = 0;
   /** True if this operation reuses the message of a finished one, until that message has been reopened. */
   #reopens: boolean;
   /** Resolves when the first card was posted. Steps don't wait for it, unless they need the message. Never rejects. */
@@ -156,7 +159,8 @@ export class RunMessage {
       this.#isDrawScheduled = false;
       this.#draw().catch(() => undefined);
     };
-    if (this.#isCardLong) this.#options.clock.sleep(longCardPauseMs, this.#run.call.signal).then(draw, draw);
+    if (this.#drawPauseMs > 0)
+      this.#options.clock.sleep(this.#drawPauseMs, this.#run.call.signal).then(draw, draw);
     else setImmediate(draw);
   }
 
@@ -167,7 +171,7 @@ export class RunMessage {
     this.#reopens = false;
     const change = { ...this.#onlyWhileHeld(), final: false, reopen };
     const card = this.card();
-    this.#isCardLong = (card.steps?.length ?? 0) > longCardSteps;
+    this.#drawPauseMs = pauseAfter(card);
     await this.#options.surface.update(messageRef, card, change, this.#run.call);
   }
 

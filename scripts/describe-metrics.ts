@@ -39,7 +39,7 @@ function alertTable(): string {
   const rows = rules.map(({ alert, labels, annotations }) => {
     const runbook = annotations.runbook_url;
     const summary = annotations.summary
-      .replace('{{ $labels.replica }}', 'A Vault node')
+      .replace('{{ $labels.replica }}', 'POD')
       .replace(/\{\{ \$labels\.\w+ \}\}/, 'NAME');
     return `| \`${alert}\` | ${labels.severity} | ${summary.replace(': {{ $value }}', '')} | [${runbook}](runbooks/${runbook}) |`;
   });

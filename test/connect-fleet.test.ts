@@ -102,7 +102,7 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
       { server: undefined, tokenFile: undefined, kubeconfig: '/missing/kubeconfig' },
       'the kubeconfig can’t be read',
     ],
-    ['is too large', { maxObjects: 1 }, 'which is the cluster’s cache limit'],
+    ['is too large', { maxObjects: 1 }, 'exceeds this cluster’s cache limit of 1'],
   ])('%s', async ([, changes, expected]) => {
     const world = await startWorld();
     const fleet = await connect(world, withStaging(world, changes));
@@ -116,7 +116,10 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     const fleet = await connect(world, withStaging(world, { maxObjects: 20 }));
     await fleet.clusterOf('staging', main).ready(call().signal);
     for (let at = 0; at < 20; at++) world.staging.kubernetes.put(manifest(`media/extra-${at}`));
-    await until(() => problemsOf(fleet).includes('more than 20 externalsecrets'), 'the limit');
+    await until(
+      () => problemsOf(fleet).includes('externalsecrets exceeds this cluster’s cache limit of 20'),
+      'the limit',
+    );
     expect(fleet.home.cluster.health()).toMatchObject({ ready: true, problems: [] });
   });
 
@@ -125,7 +128,8 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     const { server, tokenFile } = world.configuration.kubernetes;
     const fleet = await connect(world, withStaging(world, { server: await aliasOf(server), tokenFile }));
     const staging = fleet.clusterOf('staging', main);
-    const expected = 'staging and production are the same cluster, so staging isn’t used';
+    const expected =
+      'the entries for staging and production point to the same cluster, so staging is ignored';
     await until(() => problemsOf(fleet) === expected, expected);
     await expect(staging.ready(call().signal)).rejects.toThrow(expected);
     await expect(staging.schemaOf('ExternalSecret', call())).rejects.toThrow(expected);

@@ -58,7 +58,7 @@ test('names each broken cluster with its own problem', async () => {
   expect(errorsIn(findings, noOperator.name)).toEqual(['External Secrets is not installed']);
   expect(errorsIn(findings, noPolicy.name)).toEqual([expect.stringContaining('policy is not enforced')]);
   expect(errorsIn(findings, duplicate.name)).toEqual([
-    'staging-5 and production are the same cluster, so staging-5 isn’t used',
+    'the entries for staging-5 and production point to the same cluster, so staging-5 is ignored',
   ]);
   expect([...errorsIn(findings, healthy.name), ...errorsIn(findings, 'production')]).toEqual([]);
   const leases = findings.filter(({ what }) => what.startsWith('Leases can be written'));

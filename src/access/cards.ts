@@ -115,7 +115,7 @@ function activeCard(state: AccessState, fields: Fields): Card {
   if (fetchUntil === undefined || mayHaveEnded === true) {
     const why =
       fetchUntil === undefined
-        ? `No approval was seen. ${unknownLogin}`
+        ? `Chatelaine didn’t detect an approval. ${unknownLogin}`
         : 'Several people logged in at about the same time, and Vault doesn’t report which session belongs to whom. Some of those sessions have ended, and others are still active.';
     return {
       state: 'warning',
@@ -166,8 +166,8 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
     case 'ended':
       return login === undefined
         ? {
-            title: ` may have used ${name}, but has no open login from this request`,
-            line: `The approval no longer exists in Vault, and no login was detected. The approval may have expired, been withdrawn, or been used for a session that has already ended. ${again}`,
+            title: ` may have used ${name}, but no session from this request is active`,
+            line: `The approval no longer exists in Vault, and Chatelaine didn’t detect a login. The approval may have expired or been withdrawn, or it may have been used for a session that has already ended. ${again}`,
           }
         : {
             title: ` no longer has access to ${name}`,
@@ -175,7 +175,7 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
           };
     case 'not used':
       return {
-        title: ` did not use the access to ${name}`,
+        title: ` did not use their access to ${name}`,
         line: `The request was approved, but no one logged in before the approval expired. ${again}`,
       };
     // Say only that no approval was seen, because an approval, a login and the end of that login can all happen
@@ -183,7 +183,7 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
     case 'not approved':
       return {
         title: `’s request for ${name} has expired`,
-        line: `No approval was seen in time. ${login === undefined ? '' : `${unknownLogin} All such logins have ended. `}${again}`,
+        line: `Chatelaine didn’t detect an approval in time. ${login === undefined ? '' : `${unknownLogin} All such logins have ended. `}${again}`,
       };
   }
 }

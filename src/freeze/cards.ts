@@ -24,7 +24,7 @@ export function frozenCard({ scope, by, since, reason }: Freeze): Card {
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `Reason: ${quoted(reason)}.`,
-      'Chatelaine won’t change these secrets until someone thaws them. External Secrets keeps syncing.',
+      'Chatelaine won’t change these secrets until someone lifts the freeze. External Secrets will keep syncing them.',
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     askedBy: by,

@@ -43,12 +43,12 @@ export function frozenError(
 
 function describeUnseen(clusters: readonly string[] | undefined): string {
   if (clusters === undefined) return '';
-  return `Chatelaine can’t reach ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, so it can’t rule out that a frozen secret there reads this value. `;
+  return `Chatelaine can’t reach ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, so it can’t check whether a frozen secret there uses this value. `;
 }
 
-/** Returns text like `secret changes in media/** have been frozen since … by @ada: “…”`. */
+/** Returns text like `secret changes in media/** have been frozen since … by @ada (reason: “…”)`. */
 export function describeFreeze({ scope, since, by, reason }: Freeze): string {
-  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name}: ${quoted(reason)}`;
+  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name} (reason: ${quoted(reason)})`;
 }
 
 function withoutMilliseconds(iso: string): string {
@@ -59,7 +59,7 @@ function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
     permitted.text === ''
-      ? 'No one has permission to lift it. Ask an admin to add a grant with the `thaw` permission to the configuration.'
-      : say`It can be lifted by ${permitted} with ${commandExample(`/${command}`)}`;
-  return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
+      ? 'No one has permission to lift it, so an admin would first need to add a grant with the `thaw` permission to the configuration.'
+      : say`To lift it, ask ${permitted} to run ${commandExample(`/${command}`)}`;
+  return say`Check with @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

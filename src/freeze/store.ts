@@ -179,7 +179,7 @@ function readError({ code, wrong }: ChatelaineError): ChatelaineError {
     code,
     doing: 'checking for a freeze',
     wrong,
-    state: 'Chatelaine can’t check for freezes, so nothing was changed.',
-    next: say`Try again when the Kubernetes API server is responding. To diagnose the problem, run ${suggest('/vault doctor')}.`,
+    state: 'Chatelaine couldn’t check whether a freeze is in effect, so nothing was changed.',
+    next: say`Freezes are stored in Kubernetes. Run ${suggest('/vault doctor')} to check the bot’s access to the API server, then try again.`,
   });
 }

@@ -29,7 +29,7 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
       state: 'warning',
       title: `Cluster ${cluster} is unavailable`,
       lines: [
-        ['Chatelaine hasn’t been able to watch it since ', { time: since }, `: ${why}.`],
+        ['Chatelaine has had no data from this cluster since ', { time: since }, ` (${why}).`],
         'Until the cluster is available again, Chatelaine can’t verify changes or report failing ExternalSecrets there. Scheduled rotations are paused for the Vault mounts that it uses.',
       ],
       actions: [doctorAction],
@@ -41,7 +41,7 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
     title: `Cluster ${cluster} is available again`,
     lines: [
       [
-        `It was unavailable for ${took}. If a secret was changed during that time, finish the change with `,
+        `It was unavailable for ${took}. If a secret was changed during that time, finish the change by running `,
         { command: '/secret sync NAME' },
       ],
     ],

@@ -41,7 +41,7 @@ function openCard(incident: FailureIncident): Card {
   return {
     state: noSecret ? 'failure' : 'warning',
     title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
-    lines: [repairLine(incident), ['Since ', { time: since }, `. ${impact}`]],
+    lines: [repairLine(incident), ['Failing since ', { time: since }, `. ${impact}`]],
     actions: [
       ...repairActions(incident),
       ...(first === undefined ? [] : [{ label: 'Status', command: `secret status ${first.name}` }]),
@@ -64,7 +64,7 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   const [first] = members;
   if (first !== undefined && missing !== undefined) {
     const names = missing.replaceAll(' ', ', ');
-    return `Vault has no ${names} for ${first.name}. Generate a value or enter an existing one.`;
+    return `${first.name} needs ${names}, which Vault doesn’t have. Generate a value or enter an existing one.`;
   }
   const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)

@@ -26,7 +26,7 @@ export function describeResyncProgress({ total, live, stores }: Resync): string 
     return `External Secrets hasn’t reconnected yet, which can take a few minutes: ${stores}. No action is needed.`;
   if (total === 0)
     return 'Checking whether any ExternalSecrets failed during the outage and need to be resynced.';
-  return `Resyncing after the outage: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
+  return `Resyncing ${count(total, 'ExternalSecret')} after the outage (${live} Ready so far).`;
 }
 
 /** Returns the end of a title, like `home/paperless still fails`. */

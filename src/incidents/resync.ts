@@ -302,7 +302,7 @@ export class ResyncRun {
   #describe(store: Store): string {
     const name = storeName(store);
     const why = this.#storeErrors.get(name);
-    return `${name} (${store.ready.reason || 'no reason given'}${why === undefined ? '' : `; not asked: ${why}`})`;
+    return `${name} (${store.ready.reason || 'no reason given'}${why === undefined ? '' : `; not revalidated: ${why}`})`;
   }
 
   /**

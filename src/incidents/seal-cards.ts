@@ -104,9 +104,15 @@ function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'tit
 }
 
 function describeConsequences(state: SealState, { since, severity, due }: SealIncident): Text {
-  if (severity === 'warning') return ['Since ', { time: since }, `. ${describeRedundancy(state)}`];
+  if (severity === 'warning')
+    return ['The problem began ', { time: since }, `. ${describeRedundancy(state)}`];
   const downSince = state.leaderlessSince ?? since;
-  return ['Since ', { time: downSince }, `. ${describeImpact(state.replicas)}`, ...nextToFail(due)];
+  return [
+    'The outage began ',
+    { time: downSince },
+    `. ${describeImpact(state.replicas)}`,
+    ...nextToFail(due),
+  ];
 }
 
 function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
@@ -206,7 +212,7 @@ function troubleshootingLine(
   const pod = podTarget(addresses.get(silent?.name ?? '') ?? '');
   const stays = `If ${silent?.name ?? 'Vault'} isn’t back in 10 minutes, a Vault admin should investigate`;
   return pod === undefined
-    ? [`${stays}, starting with its log.`]
+    ? [`${stays}, starting with the Vault logs.`]
     : [`${stays}: `, { code: `kubectl describe pod -n ${pod.namespace} ${pod.name}` }];
 }
 
@@ -233,7 +239,9 @@ function keysEntered({ unseal }: BrokenReplica): number {
 
 function nextToFail(due: SecretsDue | undefined): readonly Inline[] {
   const [next] = due?.next ?? [];
-  return next === undefined ? [] : [` Next sync to fail: ${next.name}, `, { time: next.at }, '.'];
+  return next === undefined
+    ? []
+    : [` The next sync that will fail is ${next.name}, due `, { time: next.at }, '.'];
 }
 
 function dueLines(due: SecretsDue | undefined): readonly string[] {
@@ -281,7 +289,7 @@ function describeRecovery({ worst, since, calmSince = since, endedAt }: SealInci
   const impact =
     worst === 'emergency'
       ? 'Vault was temporarily unable to serve secrets'
-      : 'Vault kept serving secrets, apart from any brief leader election';
+      : 'Vault kept serving secrets, except possibly during a brief leader election';
   if (endedAt === undefined) return `${impact}.`;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
   return `${impact}. Recovery took ${took}.`;
@@ -316,7 +324,7 @@ function repairLines(healing: Resync): readonly Text[] {
     ...stillFailingLines(healing).slice(0, 1),
     first === undefined
       ? 'Once that is fixed, External Secrets will retry automatically within a few minutes.'
-      : ['Then: ', { command: `/secret sync ${first.name}` }],
+      : ['Then run ', { command: `/secret sync ${first.name}` }],
   ];
 }
 

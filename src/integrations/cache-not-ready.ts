@@ -17,12 +17,12 @@ export function cacheNotReady(missing: readonly InformerState[]): ChatelaineErro
     doing: 'reading the cluster state',
     wrong:
       failure === undefined
-        ? `the bot is still loading the cluster state (${kinds})`
-        : `the bot can’t load the cluster state: ${failure}`,
+        ? `the bot is still loading Kubernetes resources (${kinds})`
+        : `the bot can’t load Kubernetes resources, because ${failure}`,
     state: 'Nothing was changed.',
     next:
       failure === undefined
         ? 'Try again in a moment.'
-        : say`The bot keeps trying. If the problem persists, run ${suggest('/vault doctor')}.`,
+        : say`The bot will keep retrying. If the problem persists, run ${suggest('/vault doctor')}.`,
   });
 }

@@ -23,7 +23,10 @@ export function loadRemoteConfig(
     return loadKubeConfig(access);
   } catch (error) {
     if (!isKnownError(error, 'config-invalid')) throw error;
-    usability.disable({ wrong: error.wrong, next: 'Correct its entry in `clusters`, then restart the bot.' });
+    usability.disable({
+      wrong: error.wrong,
+      next: 'Correct this cluster’s entry in `clusters`, then restart the bot.',
+    });
     return emptyKubeConfig();
   }
 }
@@ -33,7 +36,7 @@ export function cacheLimitOf({ maxObjects }: RemoteCluster, usability: ClusterUs
     maxObjects,
     onExceeded: (kind) =>
       usability.disable({
-        wrong: `there are more than ${maxObjects} ${resources[kind].plural}, which is the cluster’s cache limit`,
+        wrong: `the number of ${resources[kind].plural} exceeds this cluster’s cache limit of ${maxObjects}`,
         next: 'Increase `maxObjects` for this cluster in `clusters`, raise the bot’s memory limit, then restart the bot.',
       }),
   };

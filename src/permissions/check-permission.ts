@@ -74,7 +74,7 @@ export function permissionsFrom(
       const explanation = near && place && explainClusters(near, place.layout, needed);
       throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving, explanation);
     },
-    whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ', '),
+    whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ' or '),
   };
 }
 
@@ -142,7 +142,7 @@ function pathGap(rule: Rule, permission: Permission, scope: Scope, ports: Reader
   if (reason === undefined) return undefined;
   return () => ({
     reason: `Your grant (${rule.grant.key}) ${reason}.`,
-    remedy: `Ask an admin to add ${scope.role === undefined ? scope.path : credentialsPath(scope.role)} to its \`paths\`.`,
+    remedy: `Ask an admin to add ${scope.role === undefined ? scope.path : credentialsPath(scope.role)} to the grant’s \`paths\`.`,
   });
 }
 
@@ -175,7 +175,7 @@ function whyNotCovered(
     return matchesGrantPaths(rule, scope) ? undefined : 'covers this namespace, but not this path';
   if (!writePermissions.has(permission)) return undefined;
   const reason = whyNotExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports);
-  return reason && `has no \`paths\`, so it only covers ${reason}`;
+  return reason && `doesn’t set \`paths\`, so it only covers ${reason}`;
 }
 
 /**
@@ -218,7 +218,7 @@ function whyNotExclusive(
       .some((source) => !inNamespaces(namespaces, source));
   if (readers.length > 0 && readers.every(isApproved)) return undefined;
   return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are verified to match Git, and Chatelaine can’t verify that in this cluster'
+    ? 'secrets that are known to match Git. Chatelaine can’t verify that in this cluster'
     : 'secrets that Flux deploys from Git';
 }
 

@@ -134,9 +134,9 @@ export function parseScope(given: FreezeScope | undefined, cluster?: string): Fr
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: 'checking the scope',
-      wrong: `the scope names cluster ${named}, but --cluster is ${cluster}`,
+      wrong: `the scope specifies cluster ${named}, but --cluster specifies ${cluster}`,
       state: 'Nothing was changed.',
-      next: 'Name the cluster only once.',
+      next: 'Specify the cluster in only one place.',
     });
   }
   const rest = withoutCluster<string>(given ?? '');

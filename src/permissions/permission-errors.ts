@@ -44,7 +44,7 @@ export function notPermittedError(
   const advice =
     grants.length === 0
       ? remedy
-      : say`Ask ${names.length > 1 ? 'one of ' : ''}${joinMessages(names, ', ')} (see ${rules} in the configuration).`;
+      : say`Ask ${joinMessages(names, ' or ')} for help (see ${rules} in the configuration).`;
   return new ChatelaineError({
     code: 'not-permitted',
     doing: 'checking your permissions',
@@ -71,7 +71,7 @@ function isPerson(name: string): boolean {
 }
 
 function describeName(name: string): Wording {
-  if (name === '*') return 'the full members of the workspace';
+  if (name === '*') return 'any full member of the workspace';
   if (name === 'agent') return 'coding agents';
   return name === 'terminal' ? 'anyone with terminal access' : mention(name);
 }
@@ -100,17 +100,17 @@ export function explainClusters(
   const shared = why === 'shared' ? `This value may also be read in ${named.join(', ')}. ` : '';
   return {
     reason: `${shared}Your grant (${grant.key}) ${describeCoverage(grant, layout)}. To extend it, an admin can set ${clustersSetting(all)}.`,
-    remedy: 'No other grant allows this.',
+    remedy: 'No one else has this permission.',
   };
 }
 
 function describeCoverage({ clusters }: Grant, { home, main, mounts }: FleetLayout): string {
-  if (clusters !== undefined) return `only covers ${clustersSetting(clusters)}`;
+  if (clusters !== undefined) return `is limited to ${clustersSetting(clusters)}`;
   const covered = [
     ...(home === undefined ? [] : [`cluster ${home}`]),
     ...(mounts.length > 1 ? [`the \`${main.mount}\` mount of the main Vault`] : []),
   ];
-  return `has no \`clusters\`, so it only covers ${covered.join(' and ')}`;
+  return `doesn’t set \`clusters\`, so it only covers ${covered.join(' and ')}`;
 }
 
 function clustersSetting(patterns: readonly string[]): string {
@@ -127,6 +127,6 @@ export function unknownReadersError(grant: Grant, cause: ChatelaineError): Chate
     doing: 'checking your permissions',
     wrong: cause.wrong,
     state: 'Nothing was read or changed.',
-    next: `Your grant (${grant.key}) only allows this change if it covers every secret that reads the value. Chatelaine can’t check that right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
+    next: `Your grant (${grant.key}) must cover every secret that uses this value, and Chatelaine can’t list those secrets right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
   });
 }

@@ -299,7 +299,7 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
   return new ChatelaineError({
     code: 'no-such-secret',
     doing: `looking for ${quote(target)}`,
-    wrong: 'there is no secret of that name, or you don’t have access to it',
+    wrong: 'there is no secret with that name, or you don’t have access to it',
     state: 'Nothing was changed.',
     next:
       similarNames.length === 0
@@ -362,7 +362,7 @@ function choosePaths(
       doing: `looking for ${formatObjectName(secret)}`,
       wrong: `its ExternalSecret doesn’t refer to any path in ${mount}`,
       state: 'Nothing was changed.',
-      next: 'It uses `find`, or reads from another store. Specify a secret that reads a fixed path.',
+      next: 'The ExternalSecret either uses `find` or reads from another store. Choose a secret that reads a specific path.',
     });
   }
   if (properties.length === 0 || paths.length === 1) return paths;

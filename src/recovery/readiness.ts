@@ -3,6 +3,7 @@
 import type { Inline, Step, Text } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
+import { count } from '../core/text.ts';
 import { dayMs, describeDuration } from '../core/time.ts';
 import type { SnapshotStatus } from '../ports/snapshots.ts';
 import type { Replica } from '../ports/vault.ts';
@@ -33,7 +34,7 @@ export function readinessSteps(facts: ReadinessFacts): readonly Step[] {
 
 function snapshotStep({ snapshots, maxAgeMs, now }: ReadinessFacts): Step {
   const title = 'Last snapshot: ';
-  if (typeof snapshots === 'string') return { text: `${title}unknown, ${snapshots}`, state: 'unsure' };
+  if (typeof snapshots === 'string') return { text: `${title}unknown (${snapshots})`, state: 'unsure' };
   const { cronJob, lastGood, runs } = snapshots;
   if (cronJob === undefined)
     return { text: `${title}none, because the snapshot CronJob doesn’t exist`, state: 'failed' };
@@ -56,7 +57,7 @@ function replicasStep({ replicas }: ReadinessFacts): Step {
   const others = replicas
     .filter((each) => !unsealed.includes(each))
     .map(({ name, state }) => `${name} is ${state}`);
-  const text = `Nodes: ${unsealed.length} of ${Math.max(replicas.length, minReplicas)} unsealed${others.map((each) => `; ${each}`).join('')}`;
+  const text = `Nodes: ${unsealed.length} of ${Math.max(replicas.length, minReplicas)} unsealed${others.length === 0 ? '' : ` (${others.join(', ')})`}`;
   return { text, state: unsealed.length >= minReplicas && others.length === 0 ? 'done' : 'failed' };
 }
 
@@ -70,7 +71,7 @@ interface ConfirmationText {
 export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> = {
   'restore-drill': {
     title: 'Restore drill',
-    claim: 'a snapshot was restored into an empty cluster, and its data was readable',
+    claim: 'a snapshot was restored into an empty cluster and its data was readable',
     validDays: 90,
   },
   shares: {
@@ -80,13 +81,13 @@ export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> 
   },
   'age-key': {
     title: 'Age key',
-    claim: 'a copy stored outside the cluster can decrypt the secrets in Git',
+    claim: 'a copy of the key stored outside the cluster can decrypt the secrets in Git',
     validDays: 90,
   },
   'root-token': { title: 'Root token', claim: 'the root token was revoked', validDays: 180 },
   'audit-device': {
     title: 'Audit device',
-    claim: 'an audit device is enabled, and its log is retained',
+    claim: 'an audit device is enabled and its log is retained',
     validDays: 180,
   },
 };
@@ -105,14 +106,14 @@ function titleOf(item: Confirmable, { replicas }: ReadinessFacts): string {
 function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
   const title = titleOf(item, facts);
   if (typeof facts.confirmations === 'string')
-    return { text: `${title}: unknown, ${facts.confirmations}`, state: 'unsure' };
+    return { text: `${title}: unknown (${facts.confirmations})`, state: 'unsure' };
   const confirmations = facts.confirmations.filter((each) => each.item === item);
   if (item === 'shares' && facts.shareHolders.length > 0) return shareHoldersStep(confirmations, facts);
   const [newest] = confirmations;
   if (newest === undefined) {
     return {
       text: [
-        `${title}: no one has confirmed that ${confirmationTexts[item].claim}. `,
+        `${title}: no one has confirmed that ${confirmationTexts[item].claim}. To confirm, run `,
         confirmCommand(item, facts),
       ],
       state: 'failed',
@@ -145,12 +146,12 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
   const missing = shareHolders.filter((holder) => !confirmed.includes(holder));
   const oldest = confirmations.filter((each) => confirmed.some(({ id }) => id === each.by.id)).at(-1);
   const names = missing.flatMap((person, index): Inline[] => [
-    index === 0 ? '; missing: ' : ', ',
+    index === 0 ? '. Still waiting for ' : ', ',
     { person },
   ]);
   return {
     text: [
-      `${titleOf('shares', facts)}: confirmed by ${confirmed.length} of ${shareHolders.length} holders`,
+      `${titleOf('shares', facts)}: confirmed by ${confirmed.length} of ${count(shareHolders.length, 'key holder')}`,
       ...(oldest === undefined ? [] : [' since ', { time: oldest.at }]),
       ...names,
       ...(missing.length === 0

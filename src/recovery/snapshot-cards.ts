@@ -73,7 +73,7 @@ function resultOf({
         title: 'No Vault snapshot was taken',
         lines: [
           `The Job failed: ${outcome.why}. Older snapshots are not affected.`,
-          ['To see its log: ', log],
+          ['To see the Job’s log, run ', log],
         ],
       };
     case 'gone':
@@ -88,7 +88,7 @@ function resultOf({
         title: 'The Vault snapshot hasn’t finished yet',
         lines: [
           `The Job is still running after ${describeDuration(waitMs)}. To see the result later, press Readiness.`,
-          ['To see its log: ', log],
+          ['To see the Job’s log, run ', log],
         ],
       };
   }

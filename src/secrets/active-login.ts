@@ -80,7 +80,7 @@ export async function requireActiveLogin(
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw dualLoginError(name, {
-      wrong: `it reads two database passwords, but its template doesn’t choose between them based only on \`${activeLogin}\``,
+      wrong: `it reads two database passwords, but its template doesn’t use \`${activeLogin}\` alone to choose between them`,
       next: 'Update the template to match the example in docs/databases.md.',
     });
   }
@@ -89,7 +89,7 @@ export async function requireActiveLogin(
   if (login !== undefined) return login;
   const where = `${context.vault.mount}/${dualLogin.path}`;
   throw dualLoginError(name, {
-    wrong: `\`${activeLogin}\` in the metadata of ${where} is neither ${one.key} nor ${other.key}`,
+    wrong: `the \`${activeLogin}\` setting in the metadata of ${where} must be \`${one.key}\` or \`${other.key}\``,
     next: `Ask someone with write access in Vault to record which user the app logs in as: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
   });
 }
@@ -138,7 +138,7 @@ export function assertIdle(target: string, login: ActiveLogin): void {
   if (isActiveLoginVerified(login)) return;
   const { active, idle } = login;
   throw dualLoginError(target, {
-    wrong: `an app may still be logging in with ${idle.role.name}, and this would change its password`,
+    wrong: `an app may still be logging in with ${idle.role.name}, and continuing would change that user’s password`,
     next: say`First switch every app to ${active.role.name} with ${suggest(`/secret sync ${target} --restart`)}. Then try again.`,
   });
 }
@@ -186,7 +186,7 @@ export async function findDualLoginOfIdleRole(
   if (credentialsPath(login.active.role) === credentialsPath(role)) {
     throw dualLoginError(name, {
       wrong: `apps are currently logging in with ${role.name}`,
-      next: say`First switch them to a new password with ${suggest(`/secret rotate ${name} --overlap`)}. Then you can revoke this one.`,
+      next: say`First switch them to a new password with ${suggest(`/secret rotate ${name} --overlap`)}. Then you can revoke the old password.`,
     });
   }
   assertIdle(name, login);

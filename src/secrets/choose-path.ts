@@ -178,7 +178,7 @@ function wrongPath(
     doing: `looking for ${secret.name}`,
     wrong: `${secret.name} gets this value from ${listPaths(paths, mount) || secret.where}, not from ${mount}/${chosen}`,
     state: 'Nothing was changed.',
-    next: say`Check which paths it reads: ${suggest(`/secret get ${secret.name}`)}`,
+    next: say`To see which paths it reads, run ${suggest(`/secret get ${secret.name}`)}`,
   });
 }
 
@@ -206,7 +206,7 @@ function noSuchKey(secret: Secret, names: readonly PropertyName[]): ChatelaineEr
     doing: `looking for ${secret.name}`,
     wrong: `it doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
     state: 'Nothing was changed.',
-    next: say`List its keys: ${suggest(`/secret get ${secret.name}`)}`,
+    next: say`To list its keys, run ${suggest(`/secret get ${secret.name}`)}`,
     argument: 'properties',
   });
 }

@@ -66,7 +66,7 @@ function combine(strategy: Decoding | undefined, inTemplate: boolean): KeyDecodi
  * not-rotatable.
  *
  * With `decodingStrategy: Auto`, External Secrets decodes anything that is valid base64, and a password of 32 letters
- * and digits is. Go's decoders reject any length that isn't a multiple of four. So the password gets one more
+ * and digits is. Go's decoders reject any length that isn’t a multiple of four. So the password gets one more
  * character to prevent decoding, unless the user chose its length.
  */
 export function recipeThatArrives(
@@ -79,17 +79,17 @@ export function recipeThatArrives(
   const harmless = ['None', 'Auto', ...(isBinary ? ['Base64'] : [])];
   const strict = decodings.find(({ decoding }) => !harmless.includes(decoding));
   if (strict !== undefined) {
-    const bytes = strict.decoding === 'Base64' ? 'For random bytes, use `--kind base64`. ' : '';
+    const bytes = strict.decoding === 'Base64' ? 'To generate random bytes, use `--kind base64`. ' : '';
     throw notIntact(
       doing,
       strict,
-      say`${bytes}For text, encode a value yourself and enter it with ${suggest('/secret set')}.`,
+      say`${bytes}To store text, encode it yourself and enter it with ${suggest('/secret set')}.`,
     );
   }
   const auto = decodings.find(({ decoding }) => decoding === 'Auto');
   if (auto === undefined || isBinary || recipe.length % 4 !== 0) return recipe;
   if (recipe.kind === 'password' && !isLengthChosen) return { ...recipe, length: recipe.length + 1 };
-  throw notIntact(doing, auto, `Choose a length that isn't a multiple of 4, or ${stopDecoding}.`);
+  throw notIntact(doing, auto, `Choose a length that isn’t a multiple of 4, or ${stopDecoding}.`);
 }
 
 const stopDecoding = 'set `decodingStrategy: None` in Git';
@@ -159,18 +159,21 @@ export function assertPasswordArrives(readers: readonly SyncedSecret[], doing: s
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `${formatObjectName(reader)} decodes the password as base64, so the new password might not arrive intact`,
+    wrong: `${formatObjectName(reader)} decodes the password as base64, so the new password could be corrupted`,
     state: 'Nothing was changed.',
     next: `To rotate this password, ${stopDecoding}.`,
   });
 }
 
 function notIntact(doing: string, { reader, key, decoding }: KeyDecoding, next: Wording): ChatelaineError {
-  const how = decoding === 'unknown' ? 'in a way that Chatelaine can’t predict' : `(${decoding})`;
+  const how =
+    decoding === 'unknown'
+      ? 'in a way that Chatelaine can’t predict'
+      : `with \`decodingStrategy: ${decoding}\``;
   return new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `${formatObjectName(reader)} decodes ${key} ${how}, so the new value would not arrive intact`,
+    wrong: `${formatObjectName(reader)} decodes ${key} ${how}, so the new value ${decoding === 'unknown' ? 'could' : 'would'} be corrupted`,
     state: 'Nothing was changed.',
     next: decoding === 'unknown' ? `To change this key, ${stopDecoding}.` : next,
   });

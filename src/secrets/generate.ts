@@ -118,14 +118,15 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     length: kind === 'uuid' ? defaultLengths.uuid : (options.length ?? defaultLengths[kind]),
     alphabet: options.alphabet ?? 'alphanumeric',
   };
-  const problem = unusableOption(recipe, options) ?? recipeProblem(recipe);
+  const unusable = unusableOption(recipe, options);
+  const problem = unusable?.wrong ?? recipeProblem(recipe);
   if (problem === undefined) return recipe;
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: 'choosing what to generate',
     wrong: problem,
     state: 'Nothing was changed.',
-    next: `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
+    next: unusable?.next ?? `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
     argument: 'length',
   });
 }
@@ -133,10 +134,14 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
 function unusableOption(
   recipe: Recipe,
   options: { length?: number; alphabet?: Alphabet },
-): string | undefined {
-  if (recipe.kind === 'uuid' && options.length !== undefined) return 'a uuid has a fixed length';
+): { readonly wrong: string; readonly next: string } | undefined {
+  if (recipe.kind === 'uuid' && options.length !== undefined)
+    return { wrong: 'a UUID has a fixed length', next: 'Omit the length and try again.' };
   if (recipe.kind !== 'password' && options.alphabet !== undefined)
-    return `an alphabet only applies to passwords, not to ${recipe.kind}`;
+    return {
+      wrong: `an alphabet only applies to passwords, not to ${recipe.kind} values`,
+      next: 'Omit the alphabet, or generate a password instead.',
+    };
   return undefined;
 }
 
@@ -148,11 +153,11 @@ export function recipeProblem(recipe: Recipe): string | undefined {
   if (recipe.kind === 'base64' && recipe.length % 4 !== 0)
     return 'for base64, the length must be a multiple of 4';
   if (recipe.kind === 'base64url' && recipe.length % 4 === 1)
-    return `a base64url value can’t be ${recipe.length} characters long; add or remove one character`;
+    return `a base64url value can’t be ${recipe.length} characters long. Add or remove one character`;
   if (recipe.kind === 'hex' && recipe.length % 2 !== 0) return 'for hex, the length must be a multiple of 2';
   const bits = entropyBits(recipe);
   if (bits >= minBits) return undefined;
-  return `${recipe.length} characters of ${recipe.kind} give only ${bits} bits of entropy; the minimum is ${minBits}`;
+  return `with a length of ${recipe.length}, the value would have only ${bits} bits of entropy, and at least ${minBits} are required`;
 }
 
 /** Rounded down. */

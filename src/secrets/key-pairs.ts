@@ -290,13 +290,13 @@ export function createKeyPairRecipe(options: {
     throw badArgument(
       'comment',
       'an SSH key comment must be a single word of up to 100 characters',
-      'Use letters, digits, @ and -.',
+      'Use only letters, digits, `@` and `-`.',
     );
   }
   if (!/^[A-Za-z0-9._@-]{1,64}$/.test(user)) {
     throw badArgument(
       'user',
-      'the username can only contain letters, digits and . _ @ -',
+      'the username can only contain letters, digits, dots, underscores, @ signs and hyphens',
       'Choose a different username.',
     );
   }

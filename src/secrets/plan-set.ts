@@ -145,7 +145,7 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
     doing: `setting ${target}`,
     wrong: `${target} now reads ${path}, but the value was entered for ${shown}`,
     state: 'Nothing was written.',
-    next: say`Check who changed the ExternalSecret, then try again: ${suggest(`/secret set ${target}`)}`,
+    next: say`Check who changed the ExternalSecret, then try again with ${suggest(`/secret set ${target}`)}`,
   });
 }
 

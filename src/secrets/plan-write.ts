@@ -205,11 +205,11 @@ function assertNotManagedElsewhere({
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
-    wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where} (managed-by in its metadata)`,
+    wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where}, according to the path’s \`managed-by\` metadata`,
     state: 'Any value that Chatelaine writes would be overwritten. Nothing was changed.',
     next: isPushed
-      ? `Change the value in the Secret that the PushSecret copies. If the PushSecret no longer exists, remove managed-by from the metadata.`
-      : 'Change the value at its source. If nothing writes this path any more, remove managed-by from the metadata.',
+      ? `Change the value in the Secret that the PushSecret copies. If the PushSecret no longer exists, remove \`managed-by\` from the metadata.`
+      : 'Change the value at its source. If nothing writes this path any more, remove `managed-by` from the metadata.',
   });
 }
 
@@ -225,21 +225,21 @@ function assertSomeReaderUpdates(
   );
   const problems = visible.map(
     ({ reader, updateBlocker }) =>
-      `${formatObjectName(reader)} would not sync a new value: ${updateBlocker?.why}`,
+      `${formatObjectName(reader)} would not sync a new value, because ${updateBlocker?.why}`,
   );
   const fixes = visible.map(
-    ({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`,
+    ({ reader, updateBlocker }) => `${updateBlocker?.fix} in ${formatObjectName(reader)}`,
   );
   if (visible.length < reasons.length) {
-    const hidden = `${count(reasons.length - visible.length, 'ExternalSecret')} that you can’t see`;
+    const hidden = `${count(reasons.length - visible.length, 'ExternalSecret')} that you don’t have access to`;
     problems.push(`${hidden} would not sync a new value`);
     fixes.push(`ask an admin to fix the ${hidden}`);
   }
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
-    wrong: problems.join('; '),
+    wrong: problems.join('. '),
     state: 'Nothing was changed.',
-    next: `Fix that in Git first: ${fixes.join('; ')}.`,
+    next: `Fix that in Git first: ${fixes.join(', and ')}.`,
   });
 }

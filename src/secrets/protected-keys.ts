@@ -64,15 +64,15 @@ export function encryptionKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
     wrong: `\`${name}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
-    next: `Change it with the app’s own procedure. Then enter the new key for ${target} with the \`set\` command and \`--replace-encryption-key\`.`,
+    next: `Follow the app’s own procedure for changing its encryption key. Then enter the new key for ${target} by running the \`set\` command with \`--replace-encryption-key\`.`,
   };
 }
 
 export function unreadableLocation(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
-    wrong: `the location stored for \`${name}\` is not recognised`,
-    next: say`A newer release or a manual edit may have written it. Check the path’s custom metadata, then set the location again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)} (${locations.join(', ')}).`,
+    wrong: `Chatelaine doesn’t recognise the location recorded for \`${name}\``,
+    next: say`It may have been set by a newer release or edited by hand. Check the path’s custom metadata, then set the location again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)}. Valid locations are ${locations.join(', ')}.`,
   };
 }
 
@@ -87,7 +87,7 @@ function suspectedKey(target: string, name: PropertyName): Protection {
 function unreadableRecipe(name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
-    wrong: `the format stored for \`${name}\` is not recognised, so the app might reject a new value`,
+    wrong: `Chatelaine doesn’t recognise the format recorded for \`${name}\`, so the app might reject a new value`,
     next: 'Rotate this key on its own, and choose the format with `--kind`.',
   };
 }

@@ -48,7 +48,7 @@ export function assertWithinLimits(check: {
   if (last !== undefined && last.ageMs >= 0 && last.ageMs < settings.pauseSeconds * 1000) {
     throw limitError(
       check,
-      `it was ${check.words.done} ${describeDuration(last.ageMs)} ago as v${last.version}`,
+      `it was ${check.words.done} ${describeDuration(last.ageMs)} ago (v${last.version})`,
       pauseRule(settings),
     );
   }
@@ -59,7 +59,7 @@ export function assertWithinLimits(check: {
   throw limitError(
     check,
     `it was ${check.words.done} ${recent.length} times in 24 hours`,
-    `The limit is ${limit}. Vault keeps ${describeMaxVersions(metadata)}, so more changes could discard the last working version.${good} Find out why it is ${check.words.done} so often.`,
+    `The daily limit is ${limit}. Vault keeps ${describeMaxVersions(metadata)}, so more changes could discard the last working version.${good} Find out why this secret is being ${check.words.done} so often.`,
   );
 }
 

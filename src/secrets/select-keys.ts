@@ -109,8 +109,8 @@ function unknownProperties(
   all: readonly PropertyName[],
 ): MissingChoice {
   return {
-    wrong: `${where} has no ${unknown.join(', ')}`,
-    next: say`${suggestProperties(unknown, all)}To add a new key: ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
+    wrong: `${where} has no ${unknown.length === 1 ? 'key' : 'keys'} named ${unknown.join(', ')}`,
+    next: say`${suggestProperties(unknown, all)}To add a new key, run ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
   };
 }
 
@@ -121,17 +121,17 @@ function noneNamed(
   if (all.length === 0) {
     return {
       wrong: `${where} has no keys, and no ExternalSecret refers to a key by name`,
-      next: say`To add the first key: ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
+      next: say`To add the first key, run ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
     };
   }
   const commands = all.slice(0, 5).map((name) => suggest(`/secret ${words.verb} ${secret.name} ${name}`));
   const missing =
     expected.length === 0
       ? ''
-      : ` Vault has no ${expected.join(', ')} yet. To write the first value, specify that key.`;
+      : ` Vault has no value for ${expected.join(', ')} yet. To write the first value, specify the key by name.`;
   return {
     wrong: `it has ${all.length} keys, and you didn’t specify one`,
-    next: say`Choose a key: ${joinMessages(commands, ' or ')}.${missing}`,
+    next: say`To choose a key, run ${joinMessages(commands, ' or ')}.${missing}`,
   };
 }
 

@@ -44,7 +44,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ['Run this command with your own Vault login: ', { code: state.command }],
           commandHelpLine(state.properties),
           [
-            'Chatelaine waits for the new version until ',
+            'Chatelaine will wait for the new version until ',
             { time: state.until },
             '. The secret isn’t locked in the meantime.',
           ],

@@ -56,7 +56,7 @@ function describeSynced({ readers }: SyncState): string {
 function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {
   return {
     holders: [{ type: 'other', name: target, state: 'unverifiable' }],
-    conclusion: { state: 'warning', title: `Found no ExternalSecret to sync for ${target}` },
+    conclusion: { state: 'warning', title: `${target} has no ExternalSecret to sync` },
   };
 }
 
@@ -79,7 +79,9 @@ function unknownWorkloads(state: SyncState, canSee: Visibility): DeliveryWording
     conclusion: {
       state: 'info',
       title: `Synced ${target}, but ${names} may need a restart`,
-      lines: [`${describeSynced(state)} Can’t tell whether ${names} restarted after the value was written.`],
+      lines: [
+        `${describeSynced(state)} Chatelaine can’t tell whether ${names} restarted after the value was written.`,
+      ],
       actions: state.mayRestart
         ? [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }]
         : [],

@@ -36,7 +36,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     return { ...card, title, actions: [{ label: 'Show history', command: `secret history ${target}` }] };
   }
   return card.state === 'success'
-    ? { ...card, title: `Delivered v${write.version} of ${target} for the rollback to v${restores}` }
+    ? { ...card, title: `Delivered v${write.version} of ${target} (intended as a rollback to v${restores})` }
     : card;
 }
 
@@ -46,7 +46,7 @@ function cancelledCard({ target }: SetByHandState): Card {
     title: `Cancelled the rollback of ${target}`,
     lines: [
       [
-        'Chatelaine changed nothing. If you run the rollback command anyway, sync the result with ',
+        'Nothing was changed. If you run the rollback command anyway, sync the result with ',
         { command: `/secret sync ${target}` },
         '.',
       ],
@@ -64,7 +64,7 @@ function instructions({ mount, path, command, until }: SetByHandState, restores:
   return [
     ['Run this command with your own Vault login: ', { code: command }],
     `It restores every key of ${mount}/${path} to its value in v${restores}.`,
-    ['Chatelaine waits for the new version until ', { time: until }, '.'],
+    ['Chatelaine will wait for the new version until ', { time: until }, '.'],
   ];
 }
 

@@ -59,7 +59,7 @@ export function valueSources(
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: 'choosing what to generate',
-    wrong: `\`${duplicate}\` is named twice`,
+    wrong: `\`${duplicate}\` would be created twice`,
     state: 'Nothing was changed.',
     next: 'Specify each key only once. A key pair creates two keys, each with its own suffix.',
     argument: 'properties',

@@ -168,7 +168,7 @@ function missingDelivery({ readers, consumers }: VersionState): string {
 
 function deliveredLine(state: VersionState, verdict: Verdict): string {
   return state.readers.length === 0
-    ? `${versionName(state)} is in Vault. Found no ExternalSecret that reads it.`
+    ? `${versionName(state)} is in Vault, but Chatelaine didn’t find an ExternalSecret that reads it.`
     : `${databaseWords(state)}${describeDelivered(state, verdict, versionName(state))}`;
 }
 

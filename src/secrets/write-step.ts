@@ -219,7 +219,7 @@ async function valuesLost(
     doing: `writing ${vault.mount}/${path}`,
     wrong: 'the bot pod that held the value stopped before writing it to Vault',
     state: `${newest === 0 ? 'The path is still empty in Vault' : `Vault still has v${newest}`}. The value you entered wasn’t saved anywhere.`,
-    next: say`Enter it again: ${suggest(`/secret set ${target}`)}`,
+    next: say`To enter it again, run ${suggest(`/secret set ${target}`)}`,
   });
 }
 
@@ -230,6 +230,6 @@ function noAnswer({ vault }: WriteContext, options: WriteOptions): ChatelaineErr
     doing: `writing ${vault.mount}/${path}`,
     wrong: `Vault did not respond to any of ${maxRequests(options)} requests`,
     state: 'A new version may or may not have been written.',
-    next: say`Before you try again, check the current version: ${suggest(`/secret status ${target}`)}`,
+    next: say`Before you try again, check the current version with ${suggest(`/secret status ${target}`)}`,
   });
 }

@@ -60,6 +60,6 @@ function toOptions(choices: readonly { value: string; label: string }[]): unknow
     .filter((option) => option !== undefined);
   const left = choices.length - options.length;
   if (left === 0) return options.slice(0, maxOptions);
-  const mark = toOption('…', `… ${left} more with names too long for this list: type them in the command`);
+  const mark = toOption('…', `… ${left} more have names too long for this list. Type them in the command`);
   return [...options.slice(0, maxOptions - 1), mark];
 }

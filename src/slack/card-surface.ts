@@ -52,7 +52,7 @@ export function directMessageNotice(
     botUser !== undefined;
   return {
     state: 'info',
-    title: 'I sent you the reply as a direct message',
+    title: 'The reply was sent to you as a direct message',
     lines: canInvite
       ? [
           [

@@ -46,7 +46,7 @@ function lateCard(request: LateRequest, sentAt: string): Card {
       [
         'You sent it ',
         { time: sentAt },
-        '. If it hasn’t been answered and you still need it, use the button:',
+        '. If you haven’t had a reply and still want to run this command, press the button below.',
       ],
       [{ command: `/${action.command}` }],
     ],

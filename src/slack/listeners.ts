@@ -168,6 +168,6 @@ export function listen(app: App, options: ListenOptions): void {
 /** The request was not stored in time, so no part of it may run. */
 const tooSlowCard: Card = {
   state: 'failure',
-  title: 'Nothing was started: Slack or the cluster is responding too slowly',
-  lines: ['Nothing was changed. Try again in a moment.'],
+  title: 'Slack or the cluster is responding too slowly',
+  lines: ['The command was not run, and nothing was changed. Try again in a moment.'],
 };

@@ -77,7 +77,7 @@ describe('with Argo CD', () => {
 
   test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
     const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
-    expect(text).toContain('verified to match Git, and Chatelaine can’t verify that in this cluster');
+    expect(text).toContain('known to match Git. Chatelaine can’t verify that in this cluster');
     const doctor = await ask(world, '/vault doctor --all', { about: 'grants[1]' });
     expect(doctor.text).toMatch(/grants\[1\] has no paths.*needs paths/);
     expect(doctor.text).toContain('Argo CD is deploying to this cluster');

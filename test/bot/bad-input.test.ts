@@ -151,7 +151,7 @@ describe('a hostile target', () => {
         { 'secret policy': ' api-key --location external', 'secret adopt': ' api-key' }[name] ?? '';
       const text = await refused(`/${name} ${target}${more}`);
       expect(text).toMatch(
-        /is not a valid name|There is no secret of that name|That is not a valid pattern|is longer than 320 characters|was not run/,
+        /is not a valid name|There is no secret with that name|That is not a valid pattern|is longer than 320 characters|was not run/,
       );
       expect(text).toMatch(/Nothing was changed\.|Nothing was read or changed\./);
       expect(text.length).toBeLessThan(900);
@@ -204,21 +204,24 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
     [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Keys can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 arguments'],
-    ['/secret rotate media/jellyfin --reason "open', 'The closing quote (") is missing'],
+    ['/secret rotate media/jellyfin --reason "open', 'The opening quote (") has no closing quote'],
     ['/secret list media home', 'unexpected argument “home”'],
     ['/secret list --failing=no', '--failing doesn’t take a value'],
     ['/secret status media/jellyfin api-key', 'unexpected argument “api-key”'],
     ['/secret sync media/jellyfin now', 'unexpected argument “now”'],
     ['/secret policy media/jellyfin api-key --location', '--location needs a value'],
     ['/vault status please', 'unexpected argument “please”'],
-    ['/secret rotate media/jellyfin --kind uuid --length 36', 'A uuid has a fixed length'],
+    ['/secret rotate media/jellyfin --kind uuid --length 36', 'A UUID has a fixed length'],
     [
       '/secret rotate media/jellyfin --kind hex --alphabet symbols',
-      'An alphabet only applies to passwords, not to hex',
+      'An alphabet only applies to passwords, not to hex values',
     ],
-    ['/secret rotate media/jellyfin --length 4', '4 characters of password give only 23 bits of entropy'],
+    [
+      '/secret rotate media/jellyfin --length 4',
+      'With a length of 4, the value would have only 23 bits of entropy',
+    ],
     ['/secret rotate media/jellyfin --kind base64 --length 43', 'the length must be a multiple of 4'],
-    ['/secret rotate media/jellyfin api_key', 'kv/media/jellyfin has no api_key'],
+    ['/secret rotate media/jellyfin api_key', 'kv/media/jellyfin has no key named api_key'],
     ['/secret rotate media/sonarr', 'It has 2 keys, and you didn’t specify one'],
     [
       '/secret rotate home/homarr',
@@ -300,7 +303,7 @@ describe('who is no member', () => {
   test('a member without a grant is told whom to ask', async () => {
     const text = await refused('/secret rotate media/jellyfin', people.viewer);
     expect(text).toContain('You don’t have permission to rotate secrets');
-    expect(text).toContain('Ask one of @platform-admins, @media-team');
+    expect(text).toContain('Ask @platform-admins or @media-team');
   });
 
   test('who may not look into a namespace is not told what is in it', async () => {

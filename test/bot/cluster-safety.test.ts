@@ -172,7 +172,7 @@ test('a grant for production syncs there, and reveals no name in staging', async
   const as = people.requester;
   const replyFor = async (name: string) => {
     const { text } = await ask(world, `/secret status media/${name}`, { as });
-    return /there is no secret of that name/i.test(text) && !text.includes('staging');
+    return /there is no secret with that name/i.test(text) && !text.includes('staging');
   };
   expect([await replyFor('preview'), await replyFor('nothing')]).toEqual([true, true]);
 

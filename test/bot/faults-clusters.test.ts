@@ -82,7 +82,7 @@ describe('a token that staging rejects', () => {
     await restart(world, { clusters: [{ ...staging, tokenFile: kubernetes.tokenFile }, production] });
     expectProblem(
       await ask(world, '/secret rotate staging:media/jellyfin api-key'),
-      'In cluster staging, the bot can’t load the cluster state: the API server rejected the bot’s token',
+      'In cluster staging, the bot can’t load Kubernetes resources, because the API server rejected the bot’s token',
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
     expectProblem(await ask(world, '/secret status media/jellyfin'), 'staging');
@@ -137,8 +137,8 @@ describe('two entries that are the same cluster', () => {
     await untilSucceeds(world, '/secret uses staging:media/jellyfin');
     const status = async (): Promise<string> =>
       (await ask(world, '/secret status preview:media/jellyfin')).text;
-    await expect.poll(status, patiently).toContain('preview and staging are the same cluster');
-    expectProblem(await ask(world, rotate), 'preview and staging are the same cluster');
+    await expect.poll(status, patiently).toContain('preview and staging point to the same cluster');
+    expectProblem(await ask(world, rotate), 'preview and staging point to the same cluster');
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
     await ask(world, '/secret rotate staging:media/jellyfin api-key');
     expect(appState(world.staging)).toMatchObject(delivered);

@@ -237,7 +237,7 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
-      expect(card.text).toContain('The bot can’t load the cluster state: the API server');
+      expect(card.text).toContain('The bot can’t load Kubernetes resources, because the API server');
       expect(card.text).toContain('Nothing was changed.');
       expect(card.text).toContain('/vault doctor');
       assertReadable(card);

@@ -195,7 +195,7 @@ describe('names', () => {
       line,
       'info',
       why,
-      'There is no secret of that name',
+      'There is no secret with that name',
       'Nothing was changed.',
       next,
     );

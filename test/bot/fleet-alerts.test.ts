@@ -121,7 +121,9 @@ test('a grant for staging covers only the values that production is known not to
   await alerting('Cluster staging is unavailable');
   expect(await rotate('production:media/sonarr', people.requester)).toContain('cluster staging');
   await world.say('/secret freeze staging: --reason test');
-  expect(await rotate('production:media/sonarr', people.admin)).toContain('can’t rule out');
+  expect(await rotate('production:media/sonarr', people.admin)).toContain(
+    'can’t check whether a frozen secret',
+  );
 }, 90_000);
 
 test('with a mount for each cluster, each failing ExternalSecret is reported once, with its cluster', async () => {

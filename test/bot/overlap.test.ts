@@ -128,7 +128,7 @@ test('nothing is rotated while pods may still have the last login, and a sync fi
 
   const again = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(again.text).toContain(
-    'An app may still be logging in with wallabag-b, and this would change its password',
+    'An app may still be logging in with wallabag-b, and continuing would change that user’s password',
   );
   const synced = await withoutOutage(() => ask(world, '/secret sync home/wallabag'));
   expect(synced.text).toContain('✅ home/wallabag is up to date');

@@ -229,7 +229,7 @@ describe('limits', () => {
     const card = await ask(world, '/secret rotate often');
     expect(card.state).toBe('failure');
     expect(card.text).toContain('It was rotated 5 times in 24 hours.');
-    expect(card.text).toContain('The limit is 5');
+    expect(card.text).toContain('The daily limit is 5');
     expect(card.text).toContain('The last verified version is v6.');
     expect(world.vault.read('media/often')?.version).toBe(6);
   });
@@ -241,7 +241,7 @@ describe('limits', () => {
       expect((await ask(slow, '/secret rotate paused')).state).toBe('success');
       const card = await ask(slow, '/secret rotate paused');
       expect(card.text).toMatch(
-        /media\/paused was not rotated[^]*It was rotated \d+(?:\.\d)? m?s ago as v2\./,
+        /media\/paused was not rotated[^]*It was rotated \d+(?:\.\d)? m?s ago \(v2\)\./,
       );
       expect(card.text).toContain('Wait at least 60 s between rotations');
       expect(slow.vault.read('media/paused')?.version).toBe(2);
@@ -311,7 +311,7 @@ describe('a button', () => {
     const refused = await ask(world, '/secret sync home/homarr', { as: people.viewer });
     expect(refused.text).toContain('🔴 You don’t have permission to sync secrets');
     expect(refused.text).toContain('Nothing was read or changed.');
-    expect(refused.text).toContain('Ask one of @platform-admins, @media-team');
+    expect(refused.text).toContain('Ask @platform-admins or @media-team');
     expect(refused.text).toContain('(see grants[0], grants[1]');
     expect(world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations).toEqual(before);
   });

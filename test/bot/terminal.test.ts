@@ -104,7 +104,7 @@ describe.concurrent('the exit code and the words', () => {
       run('vault status', { over }),
     ]);
     expect(list.code).toBe(1);
-    expect(list.err).toMatch(/The bot (?:is still loading|can’t load) the cluster state/);
+    expect(list.err).toMatch(/The bot (?:is still loading|can’t load) Kubernetes resources/);
     expect(status.out).toContain('reach the cluster right now');
   });
 });

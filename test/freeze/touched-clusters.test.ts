@@ -95,7 +95,7 @@ test.each([
 
 test('a scope can only name one cluster', () => {
   expect(() => parseScope(FreezeScope.parse('staging:media'), 'production')).toThrow(
-    '--cluster is production',
+    '--cluster specifies production',
   );
   for (const text of [':media', 'a:b:c', 'a/b:c', 'Production:'])
     expect(FreezeScope.safeParse(text).success).toBe(false);

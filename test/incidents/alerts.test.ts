@@ -46,7 +46,7 @@ test('a seal is reported in one message, with a thread and the ExternalSecrets t
   world.vault.seal('vault-0');
   world.vault.seal('vault-2');
   await alerting('Vault is sealed and can’t serve secrets');
-  await alerting('Next sync to fail: ');
+  await alerting('The next sync that will fail is ');
   await waitFor(() => thread().length > 0, 'an entry in the thread', 10_000);
   expect(JSON.stringify(thread().map(({ blocks }) => blocks))).toContain(`<@${people.admin}>`);
   expect(thread().every(({ threadTs }) => threadTs === alerts()[0]?.ts)).toBe(true);
@@ -71,7 +71,7 @@ test('failed ExternalSecrets are healed after the unseal, and the message has th
     ready('ClusterSecretStore', undefined, 'vault') && ready('ExternalSecret', 'media', 'jellyfin');
   await waitFor(both, 'the store and the ExternalSecret to be Ready', 10_000);
   // Some ExternalSecrets of the homelab fail from the start, for other reasons.
-  await alerting('Ready again');
+  await alerting('Ready so far');
 });
 
 test('a share is refused wherever it is typed, and stored nowhere', async () => {

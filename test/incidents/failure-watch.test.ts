@@ -42,7 +42,7 @@ test('failing ExternalSecrets get one message per cause, which is edited in plac
 test('a value that Vault lacks can be generated or entered from the alert', async () => {
   world.startReplica('first');
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];
-  await saying('Vault has no api-key, token for media/jellyfin');
+  await saying('media/jellyfin needs api-key, token, which Vault doesn’t have');
   expect(world.messages[0]?.cards.at(-1)?.actions?.map(({ command }) => command)).toEqual([
     'secret rotate media/jellyfin api-key token',
     'secret set media/jellyfin api-key token',

@@ -149,7 +149,7 @@ describe('after an unseal', () => {
     const gate = Promise.withResolvers<void>();
     cluster.gate = gate.promise;
     unsealAll();
-    await saying('Resyncing after the outage: 0 of 60 ExternalSecrets Ready again');
+    await saying('Resyncing 60 ExternalSecrets after the outage (0 Ready so far)');
     await waitFor(() => cluster.asked.length >= 16, 'the first to be asked', 5_000);
     expect(cluster.maxRunning).toBe(16);
     gate.resolve();
@@ -167,7 +167,7 @@ describe('after an unseal', () => {
     unsealAll();
     await saying('13 of 14 ExternalSecrets Ready,');
     expect(says(world.messages[0])).toContain('media/app-3: permission denied');
-    expect(says(world.messages[0])).toContain('Then: /secret sync media/app-3');
+    expect(says(world.messages[0])).toContain('Then run /secret sync media/app-3');
     expect(world.messages[0]?.cards.at(-1)?.state).toBe('warning');
     expect(cluster.asked.filter((each) => each.startsWith('media/app-3 ')).length).toBeGreaterThanOrEqual(3);
     expect(cluster.asked.filter((each) => each.startsWith('media/app-2 '))).toHaveLength(1);
@@ -202,7 +202,7 @@ describe('after an unseal', () => {
     const gate = Promise.withResolvers<void>();
     cluster.gate = gate.promise;
     unsealAll();
-    await saying('Resyncing after the outage: 0 of 14 ExternalSecrets Ready again');
+    await saying('Resyncing 14 ExternalSecrets after the outage (0 Ready so far)');
     cluster.external.delete('media/app-3');
     gate.resolve();
     await saying('13 of 13 ExternalSecrets Ready,');
@@ -214,7 +214,7 @@ describe('after an unseal', () => {
     await sealAll();
     cluster.fails.set('revalidateStore', fault('policy-not-enforced'));
     unsealAll();
-    await saying('a few minutes: ClusterSecretStore vault (InvalidProviderConfig; not asked:');
+    await saying('a few minutes: ClusterSecretStore vault (InvalidProviderConfig; not revalidated:');
     expect(cluster.asked).toEqual([]);
     cluster.fails.delete('revalidateStore');
     await saying('14 of 14 ExternalSecrets Ready,');

@@ -230,7 +230,7 @@ describe('an alert does not depend on what it alerts about', () => {
     expect(world.messages).toEqual([]);
     world.slackDown = false;
     await inThread('vault-2 is now sealed');
-    const since = /Since (\S+?)\. /.exec(says(world.messages[0]))?.[1] ?? '';
+    const since = /began (\S+?)\. /.exec(says(world.messages[0]))?.[1] ?? '';
     expect(Date.parse(since)).toBeLessThan((world.messages[0]?.at ?? 0) - 200);
     expect(Date.parse(since)).toBeGreaterThanOrEqual(sealedAt);
     expect(world.messages).toHaveLength(1);

@@ -227,7 +227,7 @@ describe('snapshot monitoring', () => {
       'Vault isn’t being backed up: the snapshot CronJob is missing',
     ]);
     const details = world.messages[0]?.cards.at(-1)?.details ?? [];
-    expect(details.map(plainText).join('\n')).toMatch(/Posted late, 2026-11-24T14:0\d/);
+    expect(details.map(plainText).join('\n')).toMatch(/wasn’t posted until 2026-11-24T14:0\d/);
   });
 
   test('posts nothing while the API server is unreachable or another replica leads', async () => {

@@ -122,7 +122,7 @@ describe('permissions', () => {
     expect(refusal.code).toBe('not-permitted');
     expect(refusal.wrong).toBe('you don’t have permission to rotate secrets in media (path media/jellyfin)');
     expect(refusal.state).toBe('Nothing was read or changed.');
-    expect(refusal.next).toBe('Ask @platform-admins (see grants[1] in the configuration).');
+    expect(refusal.next).toBe('Ask @platform-admins for help (see grants[1] in the configuration).');
   });
 
   test('a refusal names the grant whose paths leave this one out', () => {
@@ -132,7 +132,7 @@ describe('permissions', () => {
       'you don’t have permission to open pull requests for secrets in media (path media/jellyfin)',
     );
     expect(refusal.next).toBe(
-      'Your grant (grants[0]) covers this namespace, but not this path. Ask an admin to add media/jellyfin to its `paths`.',
+      'Your grant (grants[0]) covers this namespace, but not this path. Ask an admin to add media/jellyfin to the grant’s `paths`.',
     );
   });
 
@@ -178,7 +178,7 @@ describe('a grant for a namespace that names no paths', () => {
     const adviceAt = (path: string) =>
       refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).next;
     expect(adviceAt('security/dex')).toBe(
-      'Your grant (grants[0]) has no `paths`, so it only covers paths that no other namespace reads. Ask an admin to add security/dex to its `paths`.',
+      'Your grant (grants[0]) doesn’t set `paths`, so it only covers paths that no other namespace reads. Ask an admin to add security/dex to the grant’s `paths`.',
     );
     expect(adviceAt('talos/root')).toContain('only covers secrets that Flux deploys from Git');
   });

@@ -81,7 +81,7 @@ describe('the clusters of a grant', () => {
     expect(['production:media', 'staging:media'].map(open(grants).reads)).toEqual([true, false]);
     expect(open(grants, { view: { mount: 'team' } }).reads('production:media')).toBe(false);
     expect(open(grants).refusal({ path }).next).toMatch(
-      /has no `clusters`.*`clusters: \[production, staging\]`/,
+      /doesn’t set `clusters`.*`clusters: \[production, staging\]`/,
     );
   });
 

@@ -279,7 +279,7 @@ describe('a key pair', () => {
     const card = await house.ask(
       'secret new media/jellyseerr identity identity.pub --category application --kind ssh',
     );
-    expect(JSON.stringify(card)).toContain('is named twice');
+    expect(JSON.stringify(card)).toContain('would be created twice');
     expect(house.vault.writes).toEqual([]);
   });
 });

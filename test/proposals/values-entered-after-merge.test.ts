@@ -67,7 +67,7 @@ describe('a value that only a person has, for an existing secret', () => {
     const card = await house.ask(ask);
     expect(stepsOf(card)).toContain('waiting ask for smtp, then write smtp to kv/media/jellyfin');
     expect(house.gitHost.texts.join()).toContain('entered manually');
-    expect(shownText(await house.ask(bring))).toContain('has no smtp');
+    expect(shownText(await house.ask(bring))).toContain('has no key named smtp');
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(titles(house)).toEqual([
@@ -271,7 +271,7 @@ describe('while a value is awaited', () => {
     house.vault.overwrite(path, { 'api-key': 'x' });
     await merged(house);
     const text = shownText(await house.ask('secret set media/jellyfin'));
-    expect(text).toContain('Vault has no smtp yet');
+    expect(text).toContain('Vault has no value for smtp yet');
     expect(text).toContain('/secret set media/jellyfin smtp');
   });
 
@@ -285,7 +285,7 @@ describe('while a value is awaited', () => {
     );
     expect((await giveByPage(house, 'secret set media/whole smtp')).state).toBe('written');
     const refused = shownText(await house.ask('secret set media/whole smtp-user'));
-    expect(refused).toContain('kv/media/jellyfin has no smtp-user');
+    expect(refused).toContain('kv/media/jellyfin has no key named smtp-user');
     expect(refused).toContain('/secret new media/whole smtp-user --kind typed');
   });
 
@@ -331,11 +331,11 @@ describe('while a value is awaited', () => {
 
 describe('a property that is not awaited', () => {
   test.each([
-    ['if nothing reads it', 'secret set media/jellyfin other', 'has no other'],
+    ['if nothing reads it', 'secret set media/jellyfin other', 'has no key named other'],
     [
       'if it is only part of the name of another property',
       'secret set media/jellyfin api-key.inner',
-      'has no api-key.inner',
+      'has no key named api-key.inner',
     ],
   ])('is refused %s', async (_what, line, why) => {
     const house = openProposingHouse({ page: true });

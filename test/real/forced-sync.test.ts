@@ -120,7 +120,7 @@ test('a password arrives intact under decodingStrategy Auto', async () => {
 });
 
 test('decodingStrategy Base64 gets random bytes on request, and never a password', async () => {
-  expect((await say('/secret rotate media/encoded token')).text).toContain('would not arrive intact');
+  expect((await say('/secret rotate media/encoded token')).text).toContain('would be corrupted');
   expect(await inVault('encoded')).toBe(btoa('first'));
   const { ok, text } = await say('/secret rotate media/encoded token --kind base64');
   expect(ok, text).toBe(true);

@@ -119,7 +119,7 @@ const inThread = (number: number, words: string): Promise<boolean> =>
 /** The message of an incident that began with something that was done just now. */
 async function expectSoon(number: number, done: number): Promise<void> {
   const { ts } = await until(async () => messageOf(number), { what: `message ${number}` });
-  const [, since = ''] = /Since (\S+Z)/.exec(alerts()[number - 1] ?? '') ?? [];
+  const [, since = ''] = /began (\S+Z)/.exec(alerts()[number - 1] ?? '') ?? [];
   // Slack's dates are whole seconds.
   expect(Date.parse(since)).toBeGreaterThan(done - 1_000);
   expect(Date.parse(since)).toBeLessThanOrEqual(done + soon);
@@ -155,7 +155,7 @@ describe('one replica', () => {
     await inThread(1, `${sealed.name} was unsealed`);
     await inThread(1, 'All Vault nodes are up again');
     expect(await saying(1, 'Vault has recovered', 'Recovery took')).toContain(
-      'Vault kept serving secrets, apart from any brief leader election. Recovery took ',
+      'Vault kept serving secrets, except possibly during a brief leader election. Recovery took ',
     );
     expect(JSON.stringify(site.slack.history)).not.toContain(first);
   });
@@ -188,7 +188,7 @@ describe('all replicas', () => {
     await Promise.all(vault.replicas.map((each) => vault.restart(each)));
     await expectSoon(3, done);
     // What is due next is looked up after the alarm.
-    const consequences = 'Running apps keep their current secrets. Next sync to fail: media/';
+    const consequences = 'Running apps keep their current secrets. The next sync that will fail is media/';
     const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
     expect(text).toContain('@ada You hold an unseal key, and 3 keys are required');
     for (const { name } of vault.replicas)

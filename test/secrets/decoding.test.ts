@@ -40,7 +40,7 @@ describe('a generated value', () => {
     const house = openHouse();
     house.cluster.add(reader(decoding, 'home/homarr', path));
     const card = await house.ask(`secret rotate ${path} api-key ${flags}`);
-    expect(wordsOf(card)).toMatch(/home\/homarr decodes api-key .* would not arrive intact/i);
+    expect(wordsOf(card)).toMatch(/home\/homarr decodes api-key .* [cw]ould be corrupted/i);
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -48,7 +48,7 @@ describe('a generated value', () => {
     const house = openProposingHouse();
     house.cluster.add(reader('Auto', 'home/homarr', path));
     expect(wordsOf(await house.ask(`secret new ${path} peer --kind wireguard`))).toContain(
-      'would not arrive intact',
+      'would be corrupted',
     );
     await house.ask(`secret new ${path} another-key`);
     house.gitHost.merge(1);

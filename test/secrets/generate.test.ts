@@ -161,16 +161,16 @@ describe('createRecipe', () => {
     expect(problemOf({ ...asked, length })).toBe('');
     expect(entropyBits(createRecipe({ ...asked, length }))).toBeGreaterThanOrEqual(64);
     const less = asked.kind === 'base64' ? 4 : asked.kind === 'hex' ? 2 : 1;
-    expect(problemOf({ ...asked, length: length - less })).toMatch(/the minimum is 64/);
+    expect(problemOf({ ...asked, length: length - less })).toMatch(/at least 64 are required/);
   });
 
   test.each<[{ kind?: ValueKind; length?: number; alphabet?: Alphabet }, string]>([
-    [{ kind: 'uuid', length: 36 }, 'a uuid has a fixed length'],
-    [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet only applies to passwords, not to hex'],
+    [{ kind: 'uuid', length: 36 }, 'a UUID has a fixed length'],
+    [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet only applies to passwords, not to hex values'],
     [{ kind: 'hex', length: 33 }, 'the length must be a multiple of 2'],
     [{ kind: 'base64', length: 43 }, 'the length must be a multiple of 4'],
     [{ kind: 'base64url', length: 41 }, 'can’t be 41 characters long'],
-    [{ length: 0 }, '0 characters of password give only 0 bits'],
+    [{ length: 0 }, 'with a length of 0, the value would have only 0 bits'],
   ])('%j is refused: %s', (asked, why) => {
     expect(problemOf(asked)).toContain(why);
   });

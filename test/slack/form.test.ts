@@ -205,7 +205,7 @@ describe('a form', () => {
     };
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     const sent = await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
-    expect(JSON.stringify(sent.view?.definition.blocks)).toContain('Nothing was started');
+    expect(JSON.stringify(sent.view?.definition.blocks)).toContain('The command was not run');
     kept.resolve();
     await slack.say({ ...robin, text: '/secret list' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
@@ -237,7 +237,7 @@ describe('a form', () => {
     const offered = await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     expect(offered.options.map(({ text }) => text.text)).toEqual([
       'media/a',
-      '… 1 more with names too long for this list: type them in the command',
+      '… 1 more have names too long for this list. Type them in the command',
     ]);
   });
 

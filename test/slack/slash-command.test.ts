@@ -69,7 +69,7 @@ describe('a slash command', () => {
     await slack.until(() => said().length > 0, 'the line in the channel');
     await bot.close();
     expect(said()).toEqual([
-      `I sent you the reply as a direct message. To get replies here, add <@${app.botUser}> to this channel.`,
+      `The reply was sent to you as a direct message. To get replies here, add <@${app.botUser}> to this channel.`,
     ]);
     expect(visibleMessages(slack, robin.user, elsewhere.channel)).toEqual([]);
   });
@@ -124,7 +124,7 @@ describe('a slash command', () => {
     const said = await slack.say({ ...robin, text: '/secret list' });
     expect(said.kind).toBe('acknowledged');
     const [answer, ...others] = visibleMessages(slack, robin.user, robin.channel);
-    expect(answer).toContain('🔴 Nothing was started');
+    expect(answer).toContain('🔴 Slack or the cluster is responding too slowly');
     expect(others).toEqual([]);
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual([]);
     kept.resolve();
@@ -184,7 +184,7 @@ describe('a slash command', () => {
     await slack.say({ ...robin, text: '/secret rotate a --reason "because' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the refusal');
     const [answer] = slack.conversation(robin.user, robin.channel);
-    expect(answer?.text).toContain('The closing quote (") is missing');
+    expect(answer?.text).toContain('The opening quote (") has no closing quote');
     expect(JSON.stringify(answer?.blocks)).toContain('--reason \\"requested by the owner\\"');
     expect(dispatcher.readings).toEqual([]);
   });

@@ -17,7 +17,7 @@
   labels:
     severity: warning
   annotations:
-    summary: '{{ $labels.replica }} is sealed'
+    summary: 'Vault node {{ $labels.replica }} is sealed'
     description: >-
       Vault is still available, but has less redundancy.
       Run `/vault unseal` in Slack to see how to unseal the node.
@@ -52,7 +52,7 @@
   labels:
     severity: warning
   annotations:
-    summary: '{{ $labels.replica }} of Vault {{ $labels.vault }} is sealed'
+    summary: 'Node {{ $labels.replica }} is sealed in Vault {{ $labels.vault }}'
     description: >-
       This Vault is still available, but has less redundancy.
       Run `/vault unseal` in Slack to see how to unseal the node.

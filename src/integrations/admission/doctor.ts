@@ -78,7 +78,7 @@ export async function inspectPolicy(
 function notEnforced(unenforced: readonly ProtectedKind[], policy: string, fix: Text): Finding {
   return findings.error(
     `the admission policy is not enforced for ${unenforced.join(', ')}, so the bot could gain access to Secrets`,
-    `${policy} allowed a dry run of a forbidden change: the policy, its binding or the Deny action is missing`,
+    `${policy} allowed a dry run of a forbidden change, which means that the policy, its binding or the Deny action is missing`,
     fix,
   );
 }

@@ -70,7 +70,9 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       doing,
       wrong: guard.why,
       state: 'Nothing was changed. The bot won’t write to the cluster until the policy is enforced.',
-      next: advice ?? say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`,
+      next:
+        advice ??
+        say`Reapply the policy from the Helm chart. To get the command for that, run ${suggest('/vault doctor')}.`,
     });
   }
 

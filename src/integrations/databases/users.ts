@@ -111,10 +111,10 @@ function findUpdateBlocker(
   { user, keys }: DeclaredUser,
   { reader, content }: SecretSource,
 ): UpdateBlocker | undefined {
-  const where = `of ExternalSecret ${formatObjectName(reader)}`;
+  const where = `in ExternalSecret ${formatObjectName(reader)}`;
   if (content.labels[label] === undefined) {
     return {
-      why: `${operator} only notices Secrets with the label ${label}`,
+      why: `${operator} only watches Secrets that have the label ${label}`,
       fix: `add \`${label}: "true"\` to spec.target.template.metadata.labels ${where}`,
     };
   }

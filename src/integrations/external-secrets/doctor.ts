@@ -104,7 +104,7 @@ function suggestFix([first]: readonly SyncFailure[]): Text {
   const name = formatObjectName(first);
   if (first.lacksValue)
     return ['To see the affected key and the fix, run ', { command: `/secret status ${name}` }];
-  return [`${first.fix === undefined ? '' : `${first.fix}. `}Then: `, { command: `/secret sync ${name}` }];
+  return [`${first.fix === undefined ? '' : `${first.fix}. `}Then run `, { command: `/secret sync ${name}` }];
 }
 
 function checkUnsupported({ unsupportedReferences }: ExternalSecretsCheckOptions): readonly Finding[] {

@@ -148,6 +148,6 @@ export function explainFailure(text: string): Explanation | undefined {
 /** Replaces `PATH` in the fix with the first key that the ExternalSecret reads, as written there. */
 export function withPath<T extends Explanation | undefined>(why: T, { references }: SecretSummary): T {
   const keys = references.flatMap((each) => (each.how === 'find' ? [] : each.key));
-  const fix = why?.fix?.replace('PATH', keys[0] ?? 'it');
+  const fix = why?.fix?.replace('PATH', keys[0] ?? 'the Vault path');
   return why?.fix === undefined ? why : { ...why, fix };
 }

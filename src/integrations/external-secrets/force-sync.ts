@@ -60,7 +60,7 @@ function syncWouldRegenerate(doing: string, values: readonly GeneratedValue[]): 
     doing,
     wrong: `a sync would also replace its generated values (${describeGenerated(values)})`,
     state: 'It was not synced.',
-    next: 'To replace them, sync it with `--regenerate`.',
+    next: 'To replace the generated values too, sync it with `--regenerate`.',
   });
 }
 

@@ -157,9 +157,9 @@ function checkServiceUrls(stores: readonly InspectedStore[]): readonly Finding[]
 
 function describeStore(store: InspectedStore): string {
   const { vault, auth } = store;
-  if (vault === undefined) return `${describeResource(storeResource(store))} of another provider`;
+  if (vault === undefined) return `${describeResource(storeResource(store))} (not a Vault store)`;
   const login = auth === undefined ? '' : `, auth/${auth.mountPath}, role ${auth.role}`;
-  return `${describeResource(storeResource(store))} at ${vault.server}, mount ${vault.path ?? 'in the keys'}${login}`;
+  return `${describeResource(storeResource(store))} at ${vault.server}, mount ${vault.path ?? 'set in each key'}${login}`;
 }
 
 function checkStore(store: InspectedStore, role: string | undefined): readonly Finding[] {

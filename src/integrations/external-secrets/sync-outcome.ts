@@ -19,7 +19,7 @@ export function timedOutSync(latest: SecretSummary | undefined, stores: readonly
   const { reason, message, status } = latest?.ready ?? { reason: '', message: '', status: 'Unknown' };
   const store = latest === undefined ? undefined : storeProblem(latest, stores);
   if (store !== undefined) return { state: 'late', reason, message: store };
-  const still = `External Secrets is still failing: ${message}`;
+  const still = `External Secrets is still failing (${message})`;
   return {
     state: 'late',
     reason,

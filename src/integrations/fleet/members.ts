@@ -51,7 +51,7 @@ export class Members {
       doing: `looking for the cluster of ${namespace}`,
       wrong:
         cluster === undefined
-          ? `${namespace} doesn’t say which cluster it is in`
+          ? `no cluster was specified for namespace ${namespace}`
           : `cluster ${cluster} is not configured for this Vault`,
       state: 'Nothing was changed in that cluster.',
       next:

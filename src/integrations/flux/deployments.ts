@@ -126,9 +126,9 @@ function explainMissingSource(
 ): string {
   if (sources.length > 0) {
     const followed = sources.map(
-      (source) => `${formatObjectName(source)} follows ${source.branch ?? 'a tag or a commit'}`,
+      (source) => `${formatObjectName(source)} tracks ${source.branch ?? 'a tag or a commit'}`,
     );
-    return `no GitRepository follows the branch ${branch} of this repository: ${followed.join(', ')}`;
+    return `no GitRepository tracks the branch ${branch} of this repository (${followed.join(', ')})`;
   }
   const others = [...new Set(flux.kustomizations.map(({ source }) => source.kind))].filter(
     (kind) => kind !== 'GitRepository',

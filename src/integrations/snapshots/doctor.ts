@@ -68,7 +68,7 @@ async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): 
     return findings.unknown('whether the admission policy is enforced for snapshot Jobs', guard.why, fix);
   return findings.error(
     'the admission policy is not enforced for Jobs, so the bot could run anything in that namespace',
-    `${policy} allowed a dry run of a forbidden Job: the policy, its binding or the Deny action is missing`,
+    `${policy} allowed a dry run of a forbidden Job, which means that the policy, its binding or the Deny action is missing`,
     fix,
   );
 }

@@ -55,7 +55,7 @@ export class SnapshotGuard {
       state: 'Nothing was changed. The bot won’t start a snapshot until the policy is enforced.',
       next:
         guard.state === 'not-enforced'
-          ? say`Reapply the policy from the chart. ${suggest('/vault doctor')} shows the command.`
+          ? say`Reapply the policy from the Helm chart. To get the command for that, run ${suggest('/vault doctor')}.`
           : say`Fix that, then try again. To check the installation, run ${suggest('/vault doctor')}.`,
     });
   }

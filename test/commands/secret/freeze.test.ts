@@ -22,9 +22,9 @@ describe('secret freeze and thaw', () => {
       const card = await house.ask(line);
       expect(card.state, line).toBe('failure');
       expect(wordsOf(card)).toMatch(
-        /^\S.* was not .*\nAll secret changes have been frozen since \S+Z by @robin: “maintenance”/,
+        /^\S.* was not .*\nAll secret changes have been frozen since \S+Z by @robin \(reason: “maintenance”\)/,
       );
-      expect(wordsOf(card)).toContain('It can be lifted by @platform-admins with /secret thaw');
+      expect(wordsOf(card)).toContain('To lift it, ask @platform-admins to run /secret thaw');
     }
     expectUntouched(house);
     const thawed = await house.ask('secret thaw');
@@ -109,7 +109,7 @@ describe('secret freeze and thaw', () => {
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
     const card = await house.ask('secret policy media/sonarr token --location external');
     expect(wordsOf(card)).toContain('The policy for media/sonarr was not changed\nIt can’t be reached.');
-    expect(wordsOf(card)).toContain('can’t check for freezes, so nothing was changed');
+    expect(wordsOf(card)).toContain('couldn’t check whether a freeze is in effect, so nothing was changed');
     expectUntouched(house);
   });
 

@@ -100,7 +100,7 @@ describe('secret leaked', () => {
       Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
       Needs manual action:
       • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use it in namespaces that you can’t see. Ask an admin to check them: 1 couldn’t be verified. The old versions are still readable.
-      • token of media/sonarr: If it is stored only in Vault, confirm that with /secret policy media/sonarr token --location vault-only. Ask @platform-admins (see grants[0] in the configuration).
+      • token of media/sonarr: If it is stored only in Vault, confirm that with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help (see grants[0] in the configuration).
       • the private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
       Can’t be fixed from here:
       • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.

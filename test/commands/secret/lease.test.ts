@@ -110,7 +110,7 @@ describe('secret lease', () => {
     house.vault.access.approve(one);
     one.endsAt = Date.now() - 60_000;
     const card = await ended;
-    expect(card.title).toEqual([{ person: mediaPerson }, ' did not use the access to database/readonly']);
+    expect(card.title).toEqual([{ person: mediaPerson }, ' did not use their access to database/readonly']);
     expect(card.actions).toEqual([
       { label: 'Request again', command: 'secret lease database/readonly --for 30m', opensForm: true },
     ]);
@@ -164,7 +164,9 @@ describe('secret lease', () => {
     const house = openLeasing();
     const card = await resumeWith(house, {});
     expect(card?.title).toEqual([{ person: mediaPerson }, '’s request for database/readonly has expired']);
-    expect(card?.lines).toEqual(['No approval was seen in time. Request access again if you still need it.']);
+    expect(card?.lines).toEqual([
+      'Chatelaine didn’t detect an approval in time. Request access again if you still need it.',
+    ]);
   });
 
   const saying = (house: House, words: string): Promise<unknown> =>

@@ -172,7 +172,7 @@ describe('decoding', () => {
     };
     const house = houseWith({ 'api.key': canary }, [read]);
     const card = await house.ask('secret rotate wiki/wiki api.key --location vault-only');
-    expect(wordsOf(card)).toContain('would not arrive intact');
+    expect(wordsOf(card)).toContain('would be corrupted');
     expect(house.vault.writes).toEqual([]);
   });
 });

@@ -45,7 +45,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'the template does more than choose',
-    'its template doesn’t choose between them based only on active',
+    'its template doesn’t use active alone to choose between them',
     ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: [] } })),
   ],
   [

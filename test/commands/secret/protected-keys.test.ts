@@ -33,7 +33,12 @@ describe.each<[string, string, Record<string, string>, string]>([
     { 'chatelaine-locations': 'APP_KEY=vault-only' },
     'unreadable',
   ],
-  ['a key with an unknown location', 'key', { 'chatelaine-locations': 'key=in-hsm' }, 'is not recognised'],
+  [
+    'a key with an unknown location',
+    'key',
+    { 'chatelaine-locations': 'key=in-hsm' },
+    'doesn’t recognise the location',
+  ],
   ['a key that is external in the legacy list', 'key', { 'chatelaine-natures': 'key=external' }, 'Get a new'],
   ['a key with an unknown format', 'key', { 'chatelaine-recipes': 'key=base32:52:alphanumeric' }, '--kind'],
   ['half of an unknown kind of key pair', 'id.pub', { 'chatelaine-key-pairs': 'id=ml-dsa' }, 'key pair'],

@@ -78,21 +78,29 @@ describe('secret rotate', () => {
       'It has 3 keys, and you didn’t specify one',
       '/secret rotate home/paperless db-password or /secret rotate home/paperless secret-key',
     ],
-    ['home/paperless api-key', 'kv/home/paperless has no api-key', '/secret new home/paperless api-key'],
+    [
+      'home/paperless api-key',
+      'kv/home/paperless has no key named api-key',
+      '/secret new home/paperless api-key',
+    ],
     ['media/gallery', 'It reads 2 paths', 'Specify a key'],
     [
       'home/search',
       'Its ExternalSecret doesn’t refer to any path in kv',
-      'Specify a secret that reads a fixed path',
+      'Choose a secret that reads a specific path',
     ],
-    ['media/nothing', 'There is no secret of that name, or you don’t have access to it', '/secret list'],
+    ['media/nothing', 'There is no secret with that name, or you don’t have access to it', '/secret list'],
     ['../../sys', '“../../sys” is not a valid name', 'media/jellyfin'],
-    ['media/jellyfin --kind hex --length 8', '8 characters of hex give only 32 bits', 'Omit the length'],
-    ['media/jellyfin --kind uuid --length 36', 'A uuid has a fixed length', 'Omit the length'],
+    [
+      'media/jellyfin --kind hex --length 8',
+      'With a length of 8, the value would have only 32 bits',
+      'Omit the length',
+    ],
+    ['media/jellyfin --kind uuid --length 36', 'A UUID has a fixed length', 'Omit the length'],
     [
       'media/jellyfin --kind hex --alphabet symbols',
       'An alphabet only applies to passwords',
-      'Omit the length',
+      'Omit the alphabet',
     ],
   ])('%s is refused: %s', async (line, why, next) => {
     const house = openHouse();
@@ -109,7 +117,7 @@ describe('secret rotate', () => {
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before rotating media/sonarr: where else is token stored?
-        Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system also stores the value, such as a database, changing it only in Vault would lock the app out.
+        Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system, such as a database, also stores the value, changing it only in Vault would lock the app out.
         If the app encrypts stored data with this value or keeps its own copy, don’t rotate it, because the data could become unreadable. Choose the last option instead.
         Nothing has changed yet. Your answer will be saved with the secret.
         Only in Vault and its Secrets: rotate: /secret rotate media/sonarr token --location vault-only
@@ -213,14 +221,14 @@ describe('secret rotate', () => {
     ],
     [
       { reads: [{ ...reads('media/sonarr#token'), version: '3' }] },
-      'in media/sonarr remove remoteRef.version',
+      'remove remoteRef.version in media/sonarr',
     ],
   ])('writes nothing that nobody would take: %o', async (more, fix) => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/sonarr', ['media/sonarr#token'], more));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toContain('media/sonarr would not sync a new value: it');
+    expect(wordsOf(card)).toContain('media/sonarr would not sync a new value, because it');
     expect(wordsOf(card)).toContain(fix);
     expectUntouched(house);
   });
@@ -232,7 +240,7 @@ describe('secret rotate', () => {
     const words = wordsOf(await house.ask('secret rotate media/sonarr --location vault-only', mediaPerson));
     expect(words).not.toContain('home/hidden');
     expect(words).toContain('media/sonarr would not sync a new value');
-    expect(words).toContain('1 ExternalSecret that you can’t see would not sync a new value');
+    expect(words).toContain('1 ExternalSecret that you don’t have access to would not sync a new value');
     expectUntouched(house);
   });
 
@@ -277,7 +285,7 @@ describe('secret rotate', () => {
     }
     const card = await house.ask('secret rotate media/jellyfin');
     expect(wordsOf(card)).toContain('It was rotated 5 times in 24 hours');
-    expect(wordsOf(card)).toContain('The limit is 5');
+    expect(wordsOf(card)).toContain('The daily limit is 5');
   });
 
   test('a limit above the default is counted correctly', async () => {
@@ -295,7 +303,7 @@ describe('secret rotate', () => {
     const house = openHouse({ settings: { pauseSeconds: 600 } });
     await house.ask('secret rotate media/jellyfin');
     const card = await house.ask('secret rotate media/jellyfin');
-    expect(wordsOf(card)).toMatch(/It was rotated .* ago as v8/);
+    expect(wordsOf(card)).toMatch(/It was rotated .* ago \(v8\)/);
     expect(house.vault.writes.filter((write) => write.startsWith('patch'))).toHaveLength(1);
   });
 
@@ -316,7 +324,7 @@ describe('secret rotate', () => {
     );
     const card = await house.ask('secret rotate home/paperless secret-key', mediaPerson);
     expect(card.title).toBe('You don’t have permission to rotate secrets in home');
-    expect(wordsOf(card)).toContain('Ask @platform-admins (see grants[0] in the configuration).');
+    expect(wordsOf(card)).toContain('Ask @platform-admins for help (see grants[0] in the configuration).');
     expectUntouched(house);
   });
 

@@ -40,7 +40,7 @@ describe('secret set with the one-time page', () => {
       .replace(/[A-Z2-9]{3}-[A-Z2-9]{3}/, 'CHE-CKK');
     expect(text).toMatchInlineSnapshot(`
       "· Enter smtp-password in home/paperless
-        Enter the value on the one-time page. Don’t share the link. It works once, and expires TIME.
+        Enter the value on the one-time page. Don’t share the link. It can only be used once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
         Nothing changes until you submit the value. Never paste the value into a message.
         Written to   kv/home/paperless
@@ -129,7 +129,7 @@ describe('secret set with the one-time page', () => {
     const house = openHouse({ page: true });
     const card = await house.ask('secret set media/jellyfin other');
     expect(card.state).toBe('failure');
-    expect(shownText(card)).toContain('has no other');
+    expect(shownText(card)).toContain('has no key named other');
   });
 });
 

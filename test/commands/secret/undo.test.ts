@@ -24,7 +24,7 @@ describe('secret undo', () => {
     const card = await asked;
     expect(card).toMatchObject({
       state: 'success',
-      title: 'Delivered v8 of media/jellyfin for the rollback to v6',
+      title: 'Delivered v8 of media/jellyfin (intended as a rollback to v6)',
     });
     expect(wordsOf(card)).toContain('can’t confirm that v8 matches v6');
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);

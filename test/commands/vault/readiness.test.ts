@@ -34,10 +34,10 @@ describe('vault readiness', () => {
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
       "▲ 4 disaster-recovery checks to confirm
         This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.
-        ✗ Restore drill: no one has confirmed that a snapshot was restored into an empty cluster, and its data was readable. /vault confirm restore-drill
-        ✗ Root token: no one has confirmed that the root token was revoked. /vault confirm root-token
-        ✗ Audit device: no one has confirmed that an audit device is enabled, and its log is retained. /vault confirm audit-device
-        ▲ Unseal keys: confirmed by 1 of 2 holders since TIME; missing: @kim. Each holder should check that they still have their key, then run /vault confirm shares
+        ✗ Restore drill: no one has confirmed that a snapshot was restored into an empty cluster and its data was readable. To confirm, run /vault confirm restore-drill
+        ✗ Root token: no one has confirmed that the root token was revoked. To confirm, run /vault confirm root-token
+        ✗ Audit device: no one has confirmed that an audit device is enabled and its log is retained. To confirm, run /vault confirm audit-device
+        ▲ Unseal keys: confirmed by 1 of 2 key holders since TIME. Still waiting for @kim. Each holder should check that they still have their key, then run /vault confirm shares
         ✓ Last snapshot: TIME (AGO)
         ✓ Nodes: 3 of 3 unsealed
         ✓ Age key: confirmed by @robin, TIME (“in the safe”)
@@ -88,7 +88,7 @@ describe('vault readiness', () => {
         next: '',
       }),
       '▲',
-      'unknown, the API server can not be reached',
+      'unknown (the API server can not be reached)',
     ],
   ])('reports the last snapshot: %s', async (_what, sight, mark, words) => {
     const card = await openWith(sight).ask('vault readiness');

@@ -209,7 +209,7 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     const { databases, change } = startWorld({ objects: { [kind]: object }, data });
     const [found] = await databases.databaseUsers(change, call());
     expect(found?.updateBlocker).toMatchObject({
-      why: `${words.operator} only notices Secrets with the label ${label}`,
+      why: `${words.operator} only watches Secrets that have the label ${label}`,
       fix: expect.stringContaining(`add \`${label}: "true"\``),
     });
   });

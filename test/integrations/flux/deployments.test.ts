@@ -40,7 +40,7 @@ describe('the Kustomization of a file in Git is', () => {
 
   test('unknown if Flux follows another branch or repository', () => {
     expect(told(fluxDeployments(sight).coverageOf(at('kubernetes/apps/x', { branch: 'next' })))).toBe(
-      'no GitRepository follows the branch next of this repository: flux-system/home-ops follows main',
+      'no GitRepository tracks the branch next of this repository (flux-system/home-ops tracks main)',
     );
     expect(told(fluxDeployments(sight).coverageOf(at('x', { url: 'https://github.com/robin/other' })))).toBe(
       'no GitRepository points at this repository; the bot can’t track which commit Flux applies from Bucket',

@@ -48,7 +48,7 @@ export async function planRenewal(
 function assertNotBeingIssued(certificate: Certificate): void {
   const { issuing } = certificate;
   if (!issuing.now) return;
-  const wrong = `cert-manager is already issuing it${issuing.message === '' ? '' : `: ${issuing.message}`}`;
+  const wrong = `the certificate is already being issued${issuing.message === '' ? '' : ` (${issuing.message})`}`;
   const next = `To check its progress, run ${commandExample(`/secret status ${formatObjectName(certificate)}`)}.`;
   throw refusal(certificate, 'already-at-work', wrong, next);
 }
@@ -56,8 +56,8 @@ function assertNotBeingIssued(certificate: Certificate): void {
 function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
   // Allow the renewal if the age is negative: the clocks disagree then, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
-  const wrong = `it was last requested ${describeDuration(age)} ago, and the minimum interval is ${describeDuration(pauseMs)}`;
-  const next = 'Wait before you try again. Issuers rate-limit frequent requests.';
+  const wrong = `the certificate was last requested ${describeDuration(age)} ago, and the minimum interval between renewals is ${describeDuration(pauseMs)}`;
+  const next = 'Wait before you try again, because issuers rate-limit frequent requests.';
   throw refusal(certificate, 'limit-reached', wrong, next);
 }
 
@@ -73,7 +73,7 @@ function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[])
   if (issuer === undefined || (issuer !== 'missing' && issuer.ready.status === 'True')) return;
   const why =
     issuer === 'missing' ? 'doesn’t exist' : `is not Ready (${issuer.ready.reason || 'no status yet'})`;
-  const wrong = `its issuer ${describeIssuer(certificate)} ${why}`;
+  const wrong = `the certificate’s issuer, ${describeIssuer(certificate)}, ${why}`;
   const next = 'Fix the issuer first. The current certificate stays in use in the meantime.';
   throw refusal(certificate, 'not-rotatable', wrong, next);
 }

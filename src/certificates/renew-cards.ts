@@ -31,7 +31,7 @@ function detailsOf(
 ): readonly Text[] {
   return [
     `Issuer: ${issuer}`,
-    `Names: ${dnsNames.join(', ') || 'none'}`,
+    `DNS names: ${dnsNames.join(', ') || 'none'}`,
     `Secret: ${secret}`,
     ...(reason === undefined ? [] : [`Reason: ${quoted(reason)}`]),
     `Took ${describeDuration(tookMs)}.`,
@@ -71,7 +71,7 @@ function endedCard(
           [
             'Valid until ',
             { time: progress.notAfter },
-            `. Pods that mount ${secret} get it within minutes; some apps load it only when they restart.`,
+            `. Pods that mount ${secret} will get the new certificate within a few minutes, but some apps need a restart to load it.`,
           ],
         ],
       };

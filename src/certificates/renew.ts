@@ -31,9 +31,9 @@ export async function renewCertificate(
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `renewing certificate ${name}`,
-      wrong: `${notApplicable.join(', ')} can’t be used with a certificate, because cert-manager issues it`,
+      wrong: `certificates are issued by cert-manager, so you can’t specify ${notApplicable.join(' or ')}`,
       state: 'Nothing was changed.',
-      next: say`To renew it, run ${suggest(`/secret rotate ${name}`)}`,
+      next: say`To renew the certificate, run ${suggest(`/secret rotate ${name}`)}`,
     });
   }
   const state = await planRenewal(context, certificate, reason);

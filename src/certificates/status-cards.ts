@@ -20,7 +20,7 @@ export async function showCertificate(context: RequestContext, certificate: Cert
     title: titleOf(certificate, name, left),
     fields: [
       { label: 'Issuer', value: issuer },
-      { label: 'Names', value: certificate.dnsNames.join(', ') || 'none' },
+      { label: 'DNS names', value: certificate.dnsNames.join(', ') || 'none' },
       { label: 'Secret', value: `${certificate.namespace}/${certificate.secret}` },
       ...timeFields(certificate),
     ],
@@ -52,7 +52,7 @@ function titleOf({ ready, issuing, revision, notAfter }: Certificate, name: stri
     return `Certificate ${name} expired ${describeDuration(-left)} ago`;
   if (ready.status !== 'True')
     return `Certificate ${name} is not Ready (${ready.reason || 'no reason given'})`;
-  return `Certificate ${name} is Ready as revision ${revision}, valid for ${describeDuration(left)}`;
+  return `Certificate ${name} is Ready and expires in ${describeDuration(left)} (revision ${revision})`;
 }
 
 function timeFields({ notBefore, notAfter, renewalTime, lastFailure }: Certificate): readonly Field[] {
@@ -61,7 +61,7 @@ function timeFields({ notBefore, notAfter, renewalTime, lastFailure }: Certifica
   return [
     ...field('Issued', notBefore),
     ...field('Expires', notAfter),
-    ...field('Renews itself', renewalTime),
+    ...field('Next renewal', renewalTime),
     ...field('Last failure', lastFailure),
   ];
 }

@@ -10,6 +10,11 @@ export function count(amount: number, noun: string): string {
   return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }
 
+/** Lists names for use in a sentence: `a, b and c`. */
+export function listInProse(names: readonly string[]): string {
+  return new Intl.ListFormat('en-GB').format(names);
+}
+
 /** Lists up to two names (`a and b`), and counts them if there are more (`5 workloads`). */
 export function nameOrCount(names: readonly string[], noun: string): string {
   const different = [...new Set(names)];

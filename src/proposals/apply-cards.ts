@@ -4,7 +4,7 @@ import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { adviceLine } from '../core/error-card.ts';
 import { commandExample } from '../core/message.ts';
-import { plural } from '../core/text.ts';
+import { listInProse, plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/value-sources.ts';
 import { isWriteFinished } from '../secrets/write-step.ts';
@@ -80,7 +80,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
     ...(generated.length === 0
       ? []
       : [
-          `${progress.where} may still be missing ${generated.join(', ')}. After fixing the problem, run ${commandExample('/secret new')} for ${generated.join(', ')} again. No new pull request is needed.`,
+          `The ${plural(generated.length, 'key', 'keys')} ${listInProse(generated)} may not have been written to ${progress.where} yet. Once the problem is fixed, run ${commandExample('/secret new')} again for ${plural(generated.length, 'that key', 'those keys')}. You won’t need a new pull request.`,
         ]),
     ...(missing.length === 0
       ? []
@@ -107,13 +107,16 @@ function actionsOf({ change, kind, target, properties, live }: ProposalProgress)
     : [{ label: 'Status', command: `secret status ${target}` }];
 }
 
-const outcomes: Readonly<Record<ProposalProgress['change'], string>> = {
-  new: 'applied',
-  add: 'applied',
-  adopt: 'ready to rotate',
-  overlap: 'ready to alternate between two database users',
-  remove: 'removed',
-  edit: 'applied',
+const outcomes: Readonly<Record<ProposalProgress['change'], readonly [one: string, several: string]>> = {
+  new: ['has been applied', 'have been applied'],
+  add: ['has been applied', 'have been applied'],
+  adopt: ['is ready to rotate', 'are ready to rotate'],
+  overlap: [
+    'is ready to alternate between two database users',
+    'are ready to alternate between two database users',
+  ],
+  remove: ['has been removed', 'have been removed'],
+  edit: ['has been applied', 'have been applied'],
 };
 
 function liveCard(state: ApplyState): Card {
@@ -121,7 +124,7 @@ function liveCard(state: ApplyState): Card {
   const { change, applied, deleted, written } = progress;
   const unfinished = [written, deleted, applied].find((each) => each !== undefined && each.state !== 'done');
   const shown = unfinished ?? deleted;
-  const outcome = `${changedSubject(progress)} ${verbFor(progress, 'is', 'are')} ${outcomes[change]}`;
+  const outcome = `${changedSubject(progress)} ${verbFor(progress, ...outcomes[change])}`;
   return proposalCard(progress, {
     state: cardStateOf(verdictOf(applyInventory(state))),
     title: `${outcome}${caveatOf(state)}`,
@@ -166,7 +169,7 @@ function restartLines({ progress: { change, kind }, isUnused }: ApplyState): rea
   const changesValues = change === 'new' || change === 'add' || change === 'edit';
   const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
   return changesValues && isReadByApps && isUnused !== true
-    ? ['Running pods need a restart to see a new or changed environment variable.']
+    ? ['Running pods need a restart to pick up new or changed environment variables.']
     : [];
 }
 
@@ -183,9 +186,9 @@ function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
       ? [`envFrom: [{ secretRef: { name: ${secret} } }]`]
       : properties.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
   const first = isUnused
-    ? 'No app uses it yet. To use it, add this to the app’s env: '
-    : 'To use it, add this to the app’s env: ';
-  return snippets.map((code, index) => [index === 0 ? first : 'And: ', { code }]);
+    ? 'No app uses it yet. To use it, add this to your app’s env: '
+    : `To use ${plural(properties.length, 'it', 'them')}, add this to your app’s env: `;
+  return snippets.map((code, index) => [index === 0 ? first : `For ${properties[index]}, add: `, { code }]);
 }
 
 function notLiveCard(state: ApplyState): Card {
@@ -202,7 +205,7 @@ function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly 
   const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
   return [
     ...(cause === undefined ? [] : [describeStep(cause)]),
-    'The change will take effect once the cause is fixed.',
+    'The change will take effect once whatever is blocking it is resolved.',
   ];
 }
 

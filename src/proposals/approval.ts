@@ -210,8 +210,8 @@ function pendingReason(attributed: readonly AttributedReview[], head: CommitId):
   if (outdated !== undefined) {
     const { by, commit } = outdated.review;
     return commit === undefined
-      ? `needs a new approval: the bot can’t confirm that ${by} reviewed commit ${head.slice(0, 8)}`
-      : `needs a new approval: ${by} approved an earlier commit, not ${head.slice(0, 8)}`;
+      ? `needs a new approval, because the bot can’t confirm that ${by} reviewed commit ${head.slice(0, 8)}`
+      : `needs a new approval, because ${by} approved an earlier commit. The latest commit is ${head.slice(0, 8)}`;
   }
   if (refused !== undefined)
     return `needs approval from someone other than the requester: ${refused.account.reason}`;

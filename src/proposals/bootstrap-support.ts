@@ -20,8 +20,8 @@ export async function assertCanDecrypt(
   throw new ChatelaineError({
     code: 'manifest-refused',
     doing: `planning the bootstrap secret ${formatObjectName(target)}`,
-    wrong: 'a bootstrap secret is stored in a SOPS file, which Argo CD can’t decrypt without a plugin',
+    wrong: 'bootstrap secrets are stored in SOPS files, which Argo CD can’t decrypt without a plugin',
     state: 'Nothing was changed.',
-    next: `Store the value in Vault instead: run ${commandExample('/secret new')} with the category infrastructure. If the Secret must exist before Vault is available, create it in the cluster yourself.`,
+    next: `To store the value in Vault instead, run ${commandExample('/secret new')} with \`--category infrastructure\`. If the Secret must exist before Vault is available, create it in the cluster yourself.`,
   });
 }

@@ -51,7 +51,8 @@ function pageNotConfigured(): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'asking for the value of a new secret',
-    wrong: 'values for an encrypted file must be entered on the one-time page, which is not configured',
+    wrong:
+      'values for an encrypted file must be entered on a one-time web page, but that page is not configured',
     state: 'Nothing was changed.',
     next: 'Set `web.page` in the configuration.',
   });

@@ -15,6 +15,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { commandExample } from '../core/message.ts';
 import type { Namespace, ObjectName, ResourceName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import { listInProse } from '../core/text.ts';
 import type {
   Category,
   ManifestKind,
@@ -55,7 +56,7 @@ export async function assertNamespaceExists(
   throw new ChatelaineError({
     code: 'manifest-refused',
     doing: 'planning a new secret',
-    wrong: `namespace ${namespace} doesn’t exist, so ${deployer.name} couldn’t apply the secret`,
+    wrong: `namespace ${namespace} doesn’t exist, so ${deployer.name} wouldn’t be able to apply the secret`,
     state: 'Nothing was changed.',
     next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}To use a new namespace, add it to Git first.`,
   });
@@ -94,7 +95,10 @@ export async function assertNoFileDefinesSecret(
 ): Promise<void> {
   const found = await manifests.find(snapshot, { kind: 'Secret', target });
   if (found !== undefined)
-    throw alreadyExists(`it is already defined in ${found.path}`, { kind: 'Secret', target });
+    throw alreadyExists(`a Secret with this name is already defined in ${found.path}`, {
+      kind: 'Secret',
+      target,
+    });
 }
 
 /** Throws manifest-exists if the cluster already has an object with this kind and name. */
@@ -152,8 +156,8 @@ export async function assertSecretIsFree(
   const owner = await ownerOfSecret(context, snapshot, { kind, namespace, secret });
   const users = owner === undefined ? await snapshot.neededBy({ namespace, name: secret }, 'working') : [];
   if (owner === undefined && users.length === 0) return;
-  const reason = owner === undefined ? `it is required by ${users.join(', ')}` : `it is created by ${owner}`;
-  throw alreadyExists(`the Secret ${namespace}/${secret} already exists: ${reason}`, { kind, target });
+  const reason = owner === undefined ? `is required by ${listInProse(users)}` : `is managed by ${owner}`;
+  throw alreadyExists(`the Secret ${namespace}/${secret} already exists and ${reason}`, { kind, target });
 }
 
 /** The kinds of object that create Secrets. Each Secret is named after the object, followed by one of the suffixes. */
@@ -194,7 +198,7 @@ async function ownerOfSecret(
       const name = secret.slice(0, secret.length - suffix.length);
       const applied = await snapshot.appliedBy({ ...maker, namespace, name });
       if (applied !== undefined)
-        return `the ${maker.kind} ${name} of ${applied.kind} ${formatObjectName(applied)}`;
+        return `${maker.kind} ${name}, which is deployed by ${applied.kind} ${formatObjectName(applied)}`;
     }
   }
   return undefined;
@@ -217,7 +221,7 @@ export function overwriteWarnings(
   const names = users.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
   return [
     mergeWarning(
-      `${names} already uses a Secret named ${secret}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
+      `A Secret named ${secret} is already used by ${names}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
     ),
   ];
 }
@@ -225,7 +229,7 @@ export function overwriteWarnings(
 function alreadyExists(wrong: string, { kind, target }: ManifestName): ChatelaineError {
   const look =
     kind === 'Secret'
-      ? 'Check where it is defined'
+      ? 'Check the existing Secret'
       : `Inspect it with ${commandExample(`/secret status ${formatObjectName(target)}`)}`;
   return new ChatelaineError({
     code: 'manifest-exists',

@@ -156,13 +156,13 @@ function manualEditError(
   const role = `{ name: ${user}, login: true, passwordSecret: { name: ${secret} } }`;
   const inCluster = isDeclared
     ? ''
-    : `, and to spec.managed.roles of Cluster ${formatObjectName(database)}: \`${role}\``;
+    : `. Then add this to spec.managed.roles in Cluster ${formatObjectName(database)}: \`${role}\``;
   return new ChatelaineError({
     code,
     doing,
     wrong,
     state,
-    next: `In your own pull request, add this to spec.target of ExternalSecret ${formatObjectName(target)}: \`${template}\`${inCluster}.`,
+    next: `In your own pull request, add this to spec.target in ExternalSecret ${formatObjectName(target)}: \`${template}\`${inCluster}.`,
   });
 }
 
@@ -225,8 +225,8 @@ export async function findCluster(
     wrong:
       names === ''
         ? `namespace ${namespace} has no CloudNativePG Cluster`
-        : `${named === undefined ? 'there are several databases' : `there is no database ${named}`}: ${names}`,
-    next: say`Specify the database with \`--database NAMESPACE/NAME\`. If CloudNativePG doesn’t manage it, change the password in the database first, then enter it with ${suggest('/secret set')}.`,
+        : `${named === undefined ? 'there are several databases' : `there is no database ${named}, only these`}: ${names}`,
+    next: say`Specify the database with \`--database NAMESPACE/NAME\`. If the database isn’t managed by CloudNativePG, change the password in the database yourself, then enter the new password with ${suggest('/secret set')}.`,
     argument: 'database',
   });
 }

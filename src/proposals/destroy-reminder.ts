@@ -97,7 +97,7 @@ function uncheckedCard({ target, actor, requestId, path, view }: DeletedPath): C
   return {
     state: 'info',
     askedBy: actor,
-    title: `The grace period of ${target} has ended`,
+    title: `The grace period for ${target} has ended`,
     lines: [
       `Its cluster or mount is no longer configured, so Chatelaine can’t check whether ${view?.mount}/${path} in Vault ${view?.vault} is still deleted. If it is still soft-deleted, you can now destroy it.`,
     ],

@@ -3,6 +3,7 @@
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
+import { listInProse } from '../core/text.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { ApprovedProperties } from '../secrets/plan-set.ts';
@@ -48,9 +49,9 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
   return new ChatelaineError({
     code: 'not-permitted',
     doing: 'checking the approval',
-    wrong: `the first value of ${properties.join(', ')} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
+    wrong: `the initial value for ${listInProse(properties)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
     state: 'Nothing was changed.',
-    next: `It will be written automatically after approval: ${proposal?.url ?? target}`,
+    next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
   });
 }
 

@@ -34,7 +34,7 @@ export function assertNothingLeaks(
     doing: 'checking the pull request for plaintext values',
     wrong: `the value appears in the ${places.join(', in the ')}`,
     state: 'Nothing was sent to the Git host.',
-    next: 'Try again without the value in the reason or in any name. If you didn’t put it there, please report this as a bug in Chatelaine.',
+    next: 'Make sure that the value isn’t part of the reason or of any name that you entered, then try again. If you didn’t put the value there, please report this as a bug in Chatelaine.',
   });
 }
 

@@ -55,7 +55,7 @@ export function heldMergeNotice(progress: ProposalProgress, { what, next }: Merg
   return {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
-    lines: [next, 'Chatelaine will then continue automatically.'],
+    lines: [next, 'After that, Chatelaine will continue automatically.'],
     links: pullRequestLinks(progress),
   };
 }
@@ -156,9 +156,9 @@ export function valuesNeededCard(progress: ProposalProgress, missing: readonly P
     title: `Now enter ${nameOrCount(missing, 'value')} for ${progress.target}`,
     lines: [
       [
-        `The pull request was merged. Never type ${plural(missing.length, 'the value', 'a value')} in Slack. Run `,
+        'The pull request was merged. Run ',
         { command: setValuesCommand(progress, missing) },
-        ' to find out where to enter it.',
+        ` to find out where to enter the ${plural(missing.length, 'value', 'values')}. Never type a secret value in Slack.`,
       ],
     ],
     actions: [setValuesAction(progress, missing)],

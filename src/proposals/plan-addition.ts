@@ -6,7 +6,7 @@ import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
-import { plural } from '../core/text.ts';
+import { listInProse, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
@@ -161,7 +161,7 @@ function assertNoneExists(
   throw new ChatelaineError({
     code: 'manifest-exists',
     doing: `adding to ${target}`,
-    wrong: `${where} already has ${taken.join(', ')}`,
+    wrong: `the ${plural(taken.length, 'key', 'keys')} ${listInProse(taken)} already ${plural(taken.length, 'exists', 'exist')} in ${where}`,
     state: 'Nothing was changed.',
     next: say`To change the value, run ${suggest(`/secret rotate ${target}`)} or ${suggest(`/secret set ${target}`)}. Otherwise, choose another name.`,
     argument: 'properties',
@@ -193,9 +193,9 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
   return new ChatelaineError({
     code: 'bad-argument',
     doing: `planning a new key for ${target}`,
-    wrong: `${names.join(', ')} ${plural(names.length, 'is already merged and only needs a value', 'are already merged and only need values')}`,
+    wrong: `the pull request for ${listInProse(names)} has already been merged, and only the ${plural(names.length, 'value is', 'values are')} missing`,
     state: 'Nothing was changed.',
-    next: say`Enter ${plural(names.length, 'it', 'them')}: ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
+    next: say`Enter ${plural(names.length, 'it', 'them')} with ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
   });
 }
 
@@ -204,7 +204,7 @@ function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
     wrong:
       `nothing would change in Git, so there would be no pull request to approve. ${notes.join(' ')}`.trim(),
-    next: `Someone with write access to that path can add it with the Vault CLI: ${command}`,
+    next: `Someone with write access to the Vault path can add the key with the Vault CLI: ${command}`,
   });
 }
 
@@ -217,7 +217,7 @@ function readsWholePath({ path, how, property }: SecretRead, vaultPath: VaultPat
 function wholePathNotes(readers: readonly ObjectName[], where: string): readonly string[] {
   if (readers.length === 0) return [];
   return [
-    `${readers.map(formatObjectName).join(', ')} reads every key in ${where} (extract or find), so it also receives the new keys.`,
+    `${listInProse(readers.map(formatObjectName))} ${plural(readers.length, 'syncs', 'sync')} every key in ${where}, so ${plural(readers.length, 'it', 'they')} will also receive the new keys.`,
   ];
 }
 

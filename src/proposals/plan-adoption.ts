@@ -46,7 +46,7 @@ export async function planAdoption(
   // that as the password.
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
-      wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
+      wrong: `${vault.mount}/${path} has no key named ${property}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
       next: say`Enter the current password with ${suggest(`/secret set ${secret.name} ${property}`)}.`,
       argument: 'property',
     });
@@ -112,7 +112,7 @@ async function findLogin(
   const database = await findCluster(context, secret.target, request.database);
   if (user !== undefined) return { reader: secret.target, database, user, isDeclared: false };
   throw loginRefused(secret.name, {
-    wrong: `${formatObjectName(database)} doesn’t declare a user with this password, and Chatelaine can’t tell which user the app logs in as`,
+    wrong: `Chatelaine can’t tell which user the app logs in as, because none of the users declared in ${formatObjectName(database)} has this password`,
     next: 'Specify the app’s database user with `--user NAME`.',
     argument: 'user',
   });

@@ -2,6 +2,7 @@
 
 import { isKnownError } from '../core/errors.ts';
 import { formatObjectName, RoleName, VaultPath } from '../core/names.ts';
+import { listInProse } from '../core/text.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -75,13 +76,13 @@ async function findUsers(
     return { key, role: name, name: found?.user ?? '' };
   };
   const users = [await find('a'), await find('b')] as const;
-  const marker = `\`${activeLogin}\` in the metadata of ${vault.mount}/${path}`;
+  const marker = `the \`${activeLogin}\` field in the metadata of ${vault.mount}/${path}`;
   const metadata = await findOrNote(marker, vault.metadata(path, call));
   if (metadata !== undefined && !users.some(({ key }) => key === metadata.custom[activeLogin]))
     missing.push(marker);
   if (missing.length === 0) return users;
   throw loginRefused(target, {
-    wrong: `Vault is missing ${missing.join(', ')}`,
+    wrong: `Vault is missing ${listInProse(missing)}`,
     next: 'Ask a Vault admin to create both users and record which one is active, then try again. The commands are in docs/databases.md.',
   });
 }

@@ -37,7 +37,9 @@ export async function planEdit(
   await assertEncrypted(gitops, snapshot, object);
   const { sharedWith } = object;
   const notes =
-    sharedWith === undefined ? [] : [`${object.path}: ${sharedWith}, so this change affects all of them.`];
+    sharedWith === undefined
+      ? []
+      : [`${object.path} is shared, because ${sharedWith}. This change applies everywhere the file is used.`];
   const plan = { files: [{ path: object.path, text: '' }], notes, object };
   const facts = {
     change: 'edit' as const,
@@ -69,7 +71,7 @@ async function assertEncrypted(
   throw new ChatelaineError({
     code: 'manifest-refused',
     doing: `checking ${object.path}`,
-    wrong: `${object.path} isn’t fully encrypted: ${problem}`,
+    wrong: `can’t change ${object.path}, because ${problem}`,
     state: 'Nothing was changed.',
     next: 'Edit the file in your own pull request.',
   });

@@ -187,7 +187,7 @@ function pathForNewSecret(
 }
 
 const otherClusterAdvice =
-  ' If another cluster uses this path, copy its ExternalSecret in your own pull request to share the values, or set a different `gitops.secretPath` for this cluster.';
+  ' If the path belongs to another cluster and you want to share its values, copy that cluster’s ExternalSecret in your own pull request. To keep the values separate, set a different `gitops.secretPath` for this cluster.';
 
 async function assertPathIsFree({ vault, call, view }: PlanningContext, path: VaultPath): Promise<void> {
   const where = `${vault.mount}/${path}`;
@@ -197,7 +197,7 @@ async function assertPathIsFree({ vault, call, view }: PlanningContext, path: Va
     throw new ChatelaineError({
       code: 'manifest-exists',
       doing: 'planning a new secret',
-      wrong: `${where} already exists in Vault: v${currentVersion}${isLive ? '' : ', which was deleted'}`,
+      wrong: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
       state: 'Nothing was changed.',
       next: isLive
         ? `Choose another name, or update the existing secret.${view?.focus === undefined ? '' : otherClusterAdvice}`

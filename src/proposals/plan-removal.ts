@@ -5,6 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
+import { listInProse, plural } from '../core/text.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
@@ -219,7 +220,9 @@ function vaultNotes(
   readingClusters: readonly string[],
 ): readonly string[] {
   if (readingClusters.length > 0)
-    return [`The values stay in Vault, because they are also read in ${readingClusters.join(', ')}.`];
+    return [
+      `The values stay in Vault, because they are also used in ${plural(readingClusters.length, 'cluster', 'clusters')} ${listInProse(readingClusters)}.`,
+    ];
   if (kindByCategory[category] !== 'ExternalSecret') return [];
   if (properties.length > 0)
     return [

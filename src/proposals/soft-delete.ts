@@ -45,7 +45,7 @@ export async function softDelete(
     });
     if (lateReason !== undefined) return keptProgress(where, lateReason);
     const until = await scheduleReminder(context, gitops, { path, version: currentVersion }, call);
-    const words = `Vault deleted ${where} (v${currentVersion}); it can be restored until ${until}`;
+    const words = `deleted ${where} (v${currentVersion}) from Vault. You can restore it until ${until}`;
     return { state: 'done', words };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
@@ -56,7 +56,7 @@ export async function softDelete(
 }
 
 function keptProgress(where: string, reason: string): StepProgress {
-  return { state: 'unsure', words: `kept ${where} in Vault: ${reason}`.slice(0, 500) };
+  return { state: 'unsure', words: `kept ${where} in Vault, because ${reason}`.slice(0, 500) };
 }
 
 async function findUseInCluster(
@@ -65,8 +65,8 @@ async function findUseInCluster(
   call: Call,
 ): Promise<string | undefined> {
   const [unseen] = cluster.health().unseen ?? [];
-  if (unseen !== undefined) return `cluster ${unseen} is unreachable, and something there may still use it`;
-  if (!cluster.health().ready) return 'the cluster is unreachable, and something there may still use it';
+  if (unseen !== undefined) return `cluster ${unseen} is unreachable and may still be using it`;
+  if (!cluster.health().ready) return 'the cluster is unreachable and may still be using it';
   const others = await findOtherHolders({ cluster, workloads, call }, { secrets: [], paths: [path] });
   const readers = secretSync.possibleReadersOf(path);
   if (readers.length > 0) return `it is still referenced by ${readers.map(formatObjectName).join(', ')}`;

@@ -112,7 +112,7 @@ async function pollUntilSeen(
   const seen = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs: pollMs }, async () => {
     const result = await check().catch((error: unknown): CheckResult => {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
-      const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
+      const words = `can’t verify the change: ${error.wrong}`.slice(0, 500);
       const isRetryable = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
       return isRetryable ? 'not-yet' : { state: 'failed', words };
     });
@@ -276,7 +276,7 @@ async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call
     const words = `can’t confirm that ${context.deployer.name} applied the change to Secret ${formatObjectName(context.state.object)}`;
     return { state: 'unsure', words };
   }
-  const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}; Chatelaine can’t read the Secret itself`;
+  const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}, but Chatelaine can’t read the Secret itself`;
   return { state: 'done', words };
 }
 

@@ -44,14 +44,14 @@ async function verifyIn(
 ): Promise<StepProgress> {
   const { object, progress, sources } = context.state;
   if (applies === 'unknown')
-    return unverified(name, `it can’t be reached, and may also apply ${object.path}`);
+    return unverified(name, `the cluster is unreachable, and it may also deploy ${object.path}`);
   const target = inCluster(name, withoutCluster(progress.target));
   const isSameMount = usesMount(context, name);
   if (!isSameMount && sources.length > 0) {
     const command = commandExample(`/secret new ${target} ${progress.properties.join(' ')}`);
     return unverified(
       name,
-      `it applies the same file, but uses another Vault. Create its own values with ${command}`,
+      `it deploys the same file, but uses a different Vault. To create the values in that Vault, run ${command}`,
     );
   }
   // Verifying forces a sync, so only do it in clusters that were found during planning. The requester's permissions
@@ -82,9 +82,9 @@ async function checkExternalSecret(
   const name = { namespace: inCluster(cluster, state.object.namespace), name: state.object.name };
   const label = formatObjectName(name);
   const there = { ...context, state: { ...state, object: { ...state.object, ...name } } };
-  const next = `After it applies the commit, check it with ${commandExample(`/secret status ${label}`)}`;
+  const next = `Once that cluster has applied the commit, check the result with ${commandExample(`/secret status ${label}`)}`;
   const arrival = await waitForArrival(there, context.within(state.syncMs));
-  if (arrival === 'late') return unverified(cluster, `the change hasn’t been seen there yet. ${next}`);
+  if (arrival === 'late') return unverified(cluster, `the change hasn’t appeared there yet. ${next}`);
   if (arrival === 'invisible')
     return unverified(cluster, `${label} doesn’t show whether it has the change. ${next}`);
   if (state.progress.change === 'remove') return { state: 'done', words: `the removal has reached ${label}` };

@@ -25,7 +25,7 @@ export interface OpenStatus {
 export function waitingCard(progress: ProposalProgress, status: OpenStatus): Card {
   const { expires, isExpiring = false, problem, conflicts = false } = status;
   const expiry =
-    expires === undefined ? [] : [' Unless it is merged, it will be closed ', { time: expires }, '.'];
+    expires === undefined ? [] : [' If it isn’t merged, it will be closed ', { time: expires }, '.'];
   const { step, lines } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {

@@ -134,7 +134,7 @@ export class ProposalWatch {
     if (this.#problem === undefined) {
       this.#options.log.warn({ code: error.code, reason: error.wrong }, 'could not check proposals');
     }
-    this.#problem = `proposals wait: ${error.doing}: ${error.wrong}`;
+    this.#problem = `pull request checks are failing while ${error.doing}: ${error.wrong}`;
     return undefined;
   }
 }

@@ -98,7 +98,7 @@ test('a new password comes with its user in the database', async () => {
   const proposed = await ask(world, line, { about: 'home/miniflux' });
   expect(proposed.text).toContain('New secret home/miniflux: waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ home/miniflux is applied');
+  await until('✅ home/miniflux has been applied');
   const password = world.kubernetes.secretValue('home', 'miniflux-secret', 'db-password');
   expect(password).toBe(world.vault.read('home/miniflux')?.data['db-password']);
   expect(world.kubernetes.canLogIn('home/paperless-db', 'miniflux', password)).toBe(true);
@@ -109,7 +109,7 @@ test('an app elsewhere shares its password with a Secret beside the database', a
   const proposed = await ask(world, line, { about: 'media/jellyseerr' });
   expect(proposed.text).toContain('waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ media/jellyseerr is applied');
+  await until('✅ media/jellyseerr has been applied');
   const password = world.kubernetes.secretValue('media', 'jellyseerr-secret', 'db-password');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'jellyseerr', password)).toBe(true);
 
@@ -132,5 +132,5 @@ test('where a file can’t be edited safely, the card has what to paste', async 
 test('a password that Vault lacks is not given to the database', async () => {
   const line = '/secret adopt home/mealie secret-key --user mealie';
   const card = await ask(world, line, { about: 'mealie' });
-  expect(card.text).toContain('has no secret-key');
+  expect(card.text).toContain('has no key named secret-key');
 });

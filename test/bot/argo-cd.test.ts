@@ -56,7 +56,9 @@ describe('with Argo CD', () => {
     expect(await message(/not applied yet/)).toContain('argocd app sync argocd/paperless');
     await world.restart();
     sync('paperless');
-    expect(await message(/^✅ webhook-token in home\/paperless is applied/)).toContain('Argo CD applied');
+    expect(await message(/^✅ webhook-token in home\/paperless has been applied/)).toContain(
+      'Argo CD applied',
+    );
     const notices = world.slack.history.filter(({ versions }) => {
       const [first] = versions;
       return first?.text.includes('not applied yet');
@@ -105,6 +107,6 @@ describe('with no deployer', () => {
     const { files } = await world.gitHost.tree('main');
     const manifest = parse(files.get('apps/media/jellyseerr/externalsecret.yaml') ?? '');
     world.kubernetes.put({ ...manifest, metadata: { ...manifest.metadata, namespace: 'media' } });
-    await message(/^✅ media\/jellyseerr is applied/);
+    await message(/^✅ media\/jellyseerr has been applied/);
   });
 });

@@ -49,7 +49,7 @@ test.each(['shared-vault', 'vault-per-cluster', 'mount-per-cluster'] as const)(
     const number = await propose('/secret new staging:media/ombi token');
     expect(world.gitHost.pulls()[0]).toMatchObject({ title: 'Add the secret staging:media/ombi' });
     await approveAndMerge(number);
-    expect(await shown(/staging:media\/ombi is applied/)).toContain('secret status staging:media/ombi');
+    expect(await shown(/staging:media\/ombi has been applied/)).toContain('secret status staging:media/ombi');
     const value = stored(staging, 'media/ombi')?.data['token'];
     expect(value).toBeDefined();
     expect(staging.kubernetes.secretValue('media', 'ombi-secret', 'token')).toBe(value);
@@ -89,7 +89,7 @@ test('writes nothing for a cluster that was removed from the configuration', asy
   await shown(/cluster staging or its mount is no longer configured/);
   expect(stored(world.production, 'media/ombi')).toBeUndefined();
   await world.restart({ clusters: world.clusterEntries });
-  await shown(/staging:media\/ombi is applied/);
+  await shown(/staging:media\/ombi has been applied/);
 });
 
 test('a typed value goes to the Vault of its cluster, and other commands name that cluster', async () => {
@@ -101,7 +101,7 @@ test('a typed value goes to the Vault of its cluster, and other commands name th
   expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
   expect((await world.say('/secret activity')).text).toContain('proposed token in staging:media/ombi');
   world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');
-  await shown(/staging:media\/ombi is applied\./);
+  await shown(/staging:media\/ombi has been applied\./);
 });
 
 test('never overwrites values that another cluster reads', async () => {
@@ -114,7 +114,7 @@ test('never overwrites values that another cluster reads', async () => {
     await propose('/secret new production:media/ombi token'),
   ];
   await approveAndMerge(first);
-  await shown(/staging:media\/ombi is applied/);
+  await shown(/staging:media\/ombi has been applied/);
   await approveAndMerge(second);
   await shown(/production:media\/ombi is merged, but not in effect/);
   expect(stored(world.production, 'media/ombi')?.version).toBe(1);
@@ -126,8 +126,8 @@ describe('a removal', () => {
     const { text } = await ask(world, '/secret remove production:media/radarr');
     expect(text).toContain('Before you merge');
     await approveAndMerge(await propose('/secret remove production:media/radarr --confirm'));
-    const card = await shown(/production:media\/radarr is removed/);
-    expect(card).toContain('also read in staging');
+    const card = await shown(/production:media\/radarr has been removed/);
+    expect(card).toContain('also used in cluster staging');
     expect(card).not.toContain('Before you merge');
     expect(stored(world.staging, 'radarr')?.data).toHaveProperty('RADARR_API_KEY');
   });
@@ -137,8 +137,8 @@ describe('a removal', () => {
     const number = await propose('/secret remove media/tautulli --confirm');
     world.staging.link.cut('refused');
     await approveAndMerge(number);
-    expect(await shown(/production:media\/tautulli is removed, but/)).toMatch(
-      /kept kv\/media\/tautulli in Vault: [^"]*staging/i,
+    expect(await shown(/production:media\/tautulli has been removed, but/)).toMatch(
+      /kept kv\/media\/tautulli in Vault, because [^"]*staging/i,
     );
     expect(stored(world.production, 'media/tautulli')?.data).toBeDefined();
   });
@@ -146,7 +146,9 @@ describe('a removal', () => {
   test('deletes the path in the Vault of its cluster', async () => {
     await open({ shape: 'vault-per-cluster' });
     await approveAndMerge(await propose('/secret remove media/preview --confirm'));
-    expect(await shown(/staging:media\/preview is removed/)).toContain('Vault deleted kv/media/preview');
+    expect(await shown(/staging:media\/preview has been removed/)).toMatch(
+      /Deleted kv\/media\/preview \(v\d+\) from Vault/,
+    );
     expect((await world.say('/secret activity')).text).toContain('removed staging:media/preview');
   });
 });
@@ -186,16 +188,16 @@ describe('a directory that both clusters apply', () => {
     await shown(/now applying/);
     await expect.poll(() => stored(world.production, 'media/plex')?.data).toHaveProperty('EXTRA_KEY');
     fetchInStaging();
-    await shown(/production:media\/plex is applied\./);
+    await shown(/production:media\/plex has been applied\./);
   });
 
   test.each([
-    ['shared-vault', 'hasn’t been seen there yet'],
+    ['shared-vault', 'hasn’t appeared there yet'],
     ['vault-per-cluster', 'secret new staging:media/plex EXTRA_KEY'],
   ] as const)('is reported as not verified in the other cluster (%s)', async (shape, advice) => {
     await open({ shape, remoteObjects, limits: { syncSeconds: 3 } });
     await approveAndMerge(await propose(command));
-    expect(await shown(/is applied, but not verified in every cluster/)).toContain(advice);
+    expect(await shown(/has been applied, but not verified in every cluster/)).toContain(advice);
   });
 
   test('needs the permission in both, and stops at a freeze in either', async () => {
@@ -214,9 +216,9 @@ test('follows Argo CD in one cluster, while Flux deploys the other', async () =>
   const configuration = { gitops: argoCdConfiguration.gitops };
   await open({ deployer: 'argocd', configuration });
   await approveAndMerge(await propose('/secret new production:media/ombi token'));
-  await shown(/^✅ production:media\/ombi is applied/);
+  await shown(/^✅ production:media\/ombi has been applied/);
   expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
   await approveAndMerge(await propose('/secret new staging:media/wizarr token'));
-  await shown(/^✅ staging:media\/wizarr is applied/);
+  await shown(/^✅ staging:media\/wizarr has been applied/);
   expect(world.staging.kubernetes.object('ExternalSecret', 'media', 'wizarr')).toBeDefined();
 });

@@ -100,7 +100,7 @@ test('a migrated addition gets its value only after someone else approves it', a
   const before = world.vault.read('prowlarr')?.data;
   const head = world.gitHost.pulls().find(({ number }) => number === 2)?.head;
   world.gitHost.as('ada').comment(2, `/approve ${head}`);
-  await untilShown(/EXTRA_KEY.* is applied/);
+  await untilShown(/EXTRA_KEY.* has been applied/);
   expect(world.vault.read('prowlarr')?.data).toEqual({
     ...before,
     EXTRA_KEY: expect.stringMatching(/^\w{32}$/),
@@ -110,7 +110,7 @@ test('a migrated addition gets its value only after someone else approves it', a
 test('a migrated new secret goes live with the value that the old release wrote', async () => {
   world.gitHost.as('ada').review(1, 'approve');
   await world.gitHost.as('ada').merge(1);
-  await untilShown(/media\/jellyseerr is applied/);
+  await untilShown(/media\/jellyseerr has been applied/);
   expect(world.vault.versions('media/jellyseerr')).toHaveLength(1);
   expect(world.vault.read('media/jellyseerr')?.data).toEqual(earlyValue);
 });
@@ -118,6 +118,6 @@ test('a migrated new secret goes live with the value that the old release wrote'
 test('a migrated removal is completed after approval', async () => {
   world.gitHost.as('ada').review(3, 'approve');
   await world.gitHost.as('ada').merge(3);
-  await untilShown(/media\/tautulli is removed/);
+  await untilShown(/media\/tautulli has been removed/);
   expect(world.kubernetes.object('ExternalSecret', 'media', 'tautulli')).toBeUndefined();
 });

@@ -79,7 +79,7 @@ describe('a new secret goes from the command to live', () => {
     world.gitHost.as('robin').review(number, 'approve');
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
     await approveAndMerge(number);
-    await until(/^✅ media\/jellyseerr is applied/);
+    await until(/^✅ media\/jellyseerr has been applied/);
     const value = world.vault.read('media/jellyseerr')?.data['api-key'];
     expect(value).toMatch(/^.{20,}$/);
     expect(world.kubernetes.secretValue('media', 'jellyseerr-secret', 'api-key')).toBe(value);
@@ -95,13 +95,13 @@ describe('a new secret goes from the command to live', () => {
     await world.gitHost.as('ada').merge(number, 'squash');
     await expect.poll(() => world.vault.read('media/wizarr'), { timeout: 50_000 }).toBeDefined();
     world.slack.faults.loseAnswer = 0;
-    await until(/^✅ media\/wizarr is applied/);
+    await until(/^✅ media\/wizarr has been applied/);
     expect(titles().filter((title) => title.includes('media/wizarr'))).toHaveLength(1);
   });
 
   test('a property beside it, and then all of it taken out', async () => {
     await approveAndMerge(await propose('/secret new media/jellyseerr another-key --category application'));
-    await until(/^✅ another-key in media\/jellyseerr is applied/);
+    await until(/^✅ another-key in media\/jellyseerr has been applied/);
     expect(Object.keys(world.vault.read('media/jellyseerr')?.data ?? {}).toSorted()).toEqual([
       'another-key',
       'api-key',
@@ -111,20 +111,20 @@ describe('a new secret goes from the command to live', () => {
       (await world.say('/secret remove media/jellyseerr', people.requester)).text;
     await expect.poll(preview).toContain('Remove the secret media/jellyseerr? Nothing has changed yet');
     await approveAndMerge(await propose('/secret remove media/jellyseerr --confirm'));
-    await until(/^✅ media\/jellyseerr is removed/);
+    await until(/^✅ media\/jellyseerr has been removed/);
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
     expect(world.vault.read('media/jellyseerr')).toMatchObject({ deleted: true });
   });
 
   test('a line out of the template of what reads every key in a path', async () => {
     await approveAndMerge(await propose('/secret new media/maintainerr token old --category application'));
-    await until(/^✅ media\/maintainerr is applied/);
+    await until(/^✅ media\/maintainerr has been applied/);
     const path = 'kubernetes/apps/media/maintainerr/app/externalsecret.yaml';
     // Flux applies it with the merge.
     await world.gitHost.as('ada').push('main', { [path]: takesAll });
     const line = '/secret remove media/maintainerr old --confirm';
     await approveAndMerge(await propose(line));
-    await until(/^✅ old in media\/maintainerr is removed/);
+    await until(/^✅ old in media\/maintainerr has been removed/);
     const secret = world.kubernetes.object('Secret', 'media', 'maintainerr-secret');
     expect(Object.keys(secret?.data ?? {})).toEqual(['TOKEN']);
     const blocks = world.slack.history.flatMap(({ versions }) => versions.at(-1)?.blocks ?? []);
@@ -134,20 +134,20 @@ describe('a new secret goes from the command to live', () => {
 
   test('infrastructure', async () => {
     await approveAndMerge(await propose('/secret new media/valkey password --category infrastructure'));
-    await until(/^✅ media\/valkey is applied/);
+    await until(/^✅ media\/valkey has been applied/);
   });
 
   test('certificate', async () => {
     const line = '/secret new media/jellyfin --category certificate --dns jellyfin.example.org';
     await approveAndMerge(await propose(line));
-    await until(/^✅ media\/jellyfin is applied/);
+    await until(/^✅ media\/jellyfin has been applied/);
     const { status } = world.kubernetes.object('Certificate', 'media', 'jellyfin') ?? {};
     expect(JSON.stringify(status)).toContain('Certificate is up to date');
   });
 
   test('bootstrap', async () => {
     await approveAndMerge(await propose('/secret new media/restic password --category bootstrap'));
-    await until(/^✅ media\/restic is applied/);
+    await until(/^✅ media\/restic has been applied/);
     const { files } = await world.gitHost.tree('main');
     const file = files.get('kubernetes/apps/media/restic/app/secret.sops.yaml') ?? '';
     expect(file).toMatch(/password: ENC\[AES256_GCM,/);

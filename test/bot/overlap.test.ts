@@ -187,7 +187,7 @@ test('an app with one user gets the second by a pull request', async () => {
   expect(refused.text).toContain('It has no second database user');
   const unready = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(unready.text).toContain(
-    'Vault is missing the role mealie-a, the role mealie-b, active in the metadata of kv/home/mealie',
+    'Vault is missing the role mealie-a, the role mealie-b and the active field in the metadata of kv/home/mealie',
   );
   for (const each of ['a', 'b']) database.create(`mealie-${each}`, `mealie_${each}`);
   await setActiveLogin(world, 'a', 'home/mealie');

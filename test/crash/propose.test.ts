@@ -88,7 +88,7 @@ async function expectSame(tale: Tale, undisturbed: Told, each: Case): Promise<vo
   expect(withoutDoubt(await endOf(told, tale.path), each)).toEqual(await endOf(undisturbed, tale.path));
   const { house } = told;
   // Nobody is told that a value is missing which Vault has.
-  expect(JSON.stringify(lastCards(house))).not.toContain('may still be missing');
+  expect(JSON.stringify(lastCards(house))).not.toContain('may not have been written');
   const versionsOf = (one: Told): number => one.house.vault.secrets.get(tale.path)?.versions.length ?? 0;
   expect(versionsOf(told) - versionsOf(undisturbed)).toBeLessThanOrEqual(isWrittenAgain(each) ? 1 : 0);
   expect(house.messages.length).toBeLessThanOrEqual(leavesMessage(each) ? 2 : 1);

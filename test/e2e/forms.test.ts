@@ -179,7 +179,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   await own.keyboard.press('Enter');
   await own.getByRole('heading', { name: 'api-key in media/jellyseerr was written as v1' }).waitFor();
   await page
-    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr is applied/ })
+    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr has been applied/ })
     .waitFor();
   expect(world.vault.read('media/jellyseerr')?.data['api-key']).toBe(typed);
   expect(await page.content()).not.toContain(typed);

@@ -120,7 +120,7 @@ it('brings a new secret from the command to live, by the approval of a second pe
   await pressKey(page, 'Approve');
   await seeCard(page, /: approved by ada, ready to merge/);
   await pressKey(page, 'Merge');
-  await seeCard(page, /^✅ media\/jellyseerr is applied/);
+  await seeCard(page, /^✅ media\/jellyseerr has been applied/);
   await takePicture(page, 'new-secret');
 
   await page.keyboard.press('Escape');

@@ -60,7 +60,7 @@ describe('the second person', () => {
       'another commit was approved',
       [approved('ben', earlier)],
       {},
-      'needs a new approval: ben approved an earlier commit, not aaaaaaaa',
+      'needs a new approval, because ben approved an earlier commit. The latest commit is aaaaaaaa',
     ],
     [
       'the requester shares the account',

@@ -38,7 +38,7 @@ describe('a new secret in a namespace that doesn’t exist', () => {
     const house = openProposingHouse();
     house.cluster.existing = ['media', 'games', 'home'];
     const answer = await refusal(house, ask);
-    expect(answer).toContain('amespace gaming doesn’t exist, so Flux couldn’t apply the secret');
+    expect(answer).toContain('amespace gaming doesn’t exist, so Flux wouldn’t be able to apply the secret');
     expect(answer).toContain('To use a new namespace, add it to Git first.');
     expect(await refusal(house, ask.replace('gaming', 'game'))).toContain('Did you mean games?');
   });
@@ -96,7 +96,7 @@ describe('a new secret that something else makes already', () => {
           ...objectName('media/git'),
           secret: objectName('media/deploy-key').name,
         }),
-      'The Secret media/deploy-key already exists: it is created by ExternalSecret media/git',
+      'The Secret media/deploy-key already exists and is managed by ExternalSecret media/git',
     ],
     [
       'an encrypted Secret that Flux itself works with, though somebody made it by hand',
@@ -107,7 +107,7 @@ describe('a new secret that something else makes already', () => {
           [gitSource('flux-system/home-ops')],
         );
       },
-      'The Secret media/deploy-key already exists: it is required by Kustomization media/apps',
+      'The Secret media/deploy-key already exists and is required by Kustomization media/apps',
     ],
     [
       'an ExternalSecret that reads another store',
@@ -124,21 +124,21 @@ describe('a new secret that something else makes already', () => {
             targetSecret: objectName('media/jellyseerr').name,
           }),
         ),
-      'The Secret media/jellyseerr already exists: it is created by ExternalSecret media/seerr',
+      'The Secret media/jellyseerr already exists and is managed by ExternalSecret media/seerr',
     ],
     [
       'an ExternalSecret whose Secret a database makes',
       'secret new media/pg-app token --category application',
       (house: ProposingHouse) =>
         apply(house, 'kubernetes/db', applied('Cluster', 'media/pg', 'postgresql.cnpg.io')),
-      'The Secret media/pg-app already exists: it is created by the Cluster pg of Kustomization flux-system/others',
+      'The Secret media/pg-app already exists and is managed by Cluster pg, which is deployed by Kustomization flux-system/others',
     ],
     [
       'a certificate whose Secret another one makes',
       'secret new media/jellyseerr --category certificate --dns a.example.org',
       (house: ProposingHouse) =>
         house.certificates.add(certificate('media/old', { secret: objectName('media/jellyseerr-tls').name })),
-      'The Secret media/jellyseerr-tls already exists: it is created by Certificate media/old',
+      'The Secret media/jellyseerr-tls already exists and is managed by Certificate media/old',
     ],
   ])('refuses %s', async (_, line, exists, wrong) => {
     const house = openProposingHouse();
@@ -168,7 +168,7 @@ test('a Secret that pods run with already, whoever made it, is noted: it would b
   };
   expect(await noted(0)).not.toContain('already');
   expect(await noted(1)).toContain(
-    'Deployment media/jellyseerr already uses a Secret named jellyseerr. Merging will overwrite its contents',
+    'A Secret named jellyseerr is already used by Deployment media/jellyseerr. Merging will overwrite its contents',
   );
 });
 

@@ -109,7 +109,7 @@ describe('a change of an existing encrypted file', () => {
     await house.follow(() => titleOf(house).includes('approved by kim'));
     house.gitHost.merge(1);
     applied(house);
-    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr is applied'));
+    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr has been applied'));
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual([]);
     expect(house.vault.writes).toEqual([]);
   });
@@ -192,7 +192,7 @@ describe('a change of an existing encrypted file', () => {
       'apiVersion: v1\nkind: Secret\nmetadata:\n  name: jellyseerr\nstringData:\n  token: x\n',
     );
     const text = shownText(await house.ask(ask));
-    expect(text).toContain('isn’t fully encrypted: the file is not encrypted with SOPS');
+    expect(text).toContain('because the file is not encrypted with SOPS');
     expect(text).not.toContain('token: x');
   });
 });

@@ -43,7 +43,7 @@ describe('while writes are frozen', () => {
       expect((await kept(house)).length).toBe(1);
       await house.ask(`secret thaw ${scope}`);
       await house.follow(() => lastOf(house).state === 'success');
-      expect(titleOf(house)).toBe('media/jellyseerr is applied');
+      expect(titleOf(house)).toBe('media/jellyseerr has been applied');
       await expect.poll(() => kept(house)).toEqual([]);
       expect(house.messages.length).toBe(1);
     },
@@ -84,7 +84,9 @@ describe('while writes are frozen', () => {
     const house = await proposed('home/**');
     house.gitHost.merge(1);
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
-    await house.follow(() => lastOf(house).state !== 'working' && titleOf(house).includes('is applied'));
+    await house.follow(
+      () => lastOf(house).state !== 'working' && titleOf(house).includes('has been applied'),
+    );
   });
 });
 

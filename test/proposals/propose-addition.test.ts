@@ -161,8 +161,8 @@ describe('a new property for an existing secret', () => {
     expect(house.gitHost.fileAt(branchOf(house), fileOf('plex'))).toBe(
       readWhole.replace('"{{ .claim }}"\n', '"{{ .claim }}"\n        token: "{{ .token }}"\n'),
     );
-    expect(JSON.stringify(card.lines)).toContain('home/board, media/plex reads every key in kv/media/plex');
-    expect(house.gitHost.texts.join('\n')).toContain('home/board, media/plex reads every key in');
+    expect(JSON.stringify(card.lines)).toContain('home/board and media/plex sync every key in kv/media/plex');
+    expect(house.gitHost.texts.join('\n')).toContain('home/board and media/plex sync every key in');
     expect(house.vault.writes).toEqual([]);
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'success');
@@ -197,7 +197,7 @@ describe('a property that can’t be added is refused before anything is propose
     [
       'it exists already',
       'secret new media/jellyfin api-key --category application',
-      'kv/media/jellyfin already has api-key',
+      'api-key already exists in kv/media/jellyfin',
     ],
     [
       'nothing in Git would change',
@@ -264,7 +264,7 @@ describe('a value that was approved but can’t be written', () => {
       (house: ProposingHouse) =>
         house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it')),
       'the policy does not allow it',
-      'may still be missing another-key',
+      'another-key may not have been written',
     ],
   ])('is reported if %s', async (_what, change, why, now) => {
     const house = openProposingHouse();

@@ -107,6 +107,6 @@ test('without a page a value for a file in Git can’t be entered', async () => 
   const house = openProposingHouse();
   const card = await house.ask(ask);
   expect(card.state).toBe('failure');
-  expect(JSON.stringify(card)).toContain('must be entered on the one-time page');
+  expect(JSON.stringify(card)).toContain('must be entered on a one-time web page');
   expectNothing(house);
 });

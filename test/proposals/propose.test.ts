@@ -94,7 +94,7 @@ describe('a new secret', () => {
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
     expect(wordsOf(lastOf(house))).toBe(
-      'media/jellyseerr is applied\nNo app uses it yet. To use it, add this to the app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
+      'media/jellyseerr has been applied\nNo app uses it yet. To use it, add this to your app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
     );
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
@@ -114,7 +114,7 @@ describe('a new secret', () => {
       expect.stringMatching(
         /^New secret .* approved by kim, ready to merge\n@robin Merge the pull request to apply the change\./,
       ),
-      expect.stringMatching(/^media\/jellyseerr is applied\n@robin No app uses it yet/),
+      expect.stringMatching(/^media\/jellyseerr has been applied\n@robin No app uses it yet/),
     ]);
     const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
     await expect.poll(() => house.proposals.list(call)).toEqual([]);
@@ -321,7 +321,7 @@ describe('nothing is left half done if', () => {
     const card = await house.ask(ask);
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      `New secret media/jellyseerr: couldn’t open a pull request\nThe Git host said ${code}. Nothing was left in Git or Vault.`,
+      `New secret media/jellyseerr: couldn’t open a pull request\nThe Git host said ${code}. Nothing was left behind in Git or Vault.`,
     );
     expect(house.vault.writes).toEqual([]);
     expect(house.gitHost.branches()).toEqual(['main']);
@@ -368,12 +368,12 @@ describe('refused before anything is written:', () => {
     [
       'a name that exists in the cluster',
       'secret new media/jellyfin api-key --category application',
-      'kv/media/jellyfin already has api-key',
+      'api-key already exists in kv/media/jellyfin',
     ],
     [
       'a path that exists in Vault',
       'secret new home/smtp password --category application',
-      'kv/home/smtp already exists in Vault: v7',
+      'kv/home/smtp already exists in Vault (version 7)',
     ],
     ['no property', 'secret new media/jellyseerr --category application', 'Keys must be specified'],
     [

@@ -72,9 +72,9 @@ describe('removing a secret', () => {
     expect(house.vault.writes).toEqual([]);
     merge(house);
     await house.follow(() => lastOf(house).state === 'success');
-    expect(plainText(lastOf(house).title)).toBe('media/plex is removed');
+    expect(plainText(lastOf(house).title)).toBe('media/plex has been removed');
     expect(stepsOf(lastOf(house)).at(-1)).toMatch(
-      /^done Vault deleted kv\/media\/plex \(v7\); it can be restored until \d{4}-/,
+      /^done deleted kv\/media\/plex \(v7\) from Vault\. You can restore it until \d{4}-/,
     );
     expect(isDeleted(house)).toBe(true);
     expect(house.vault.writes).toEqual(['delete media/plex 1,2,3,4,5,6,7']);
@@ -136,9 +136,9 @@ describe('removing a secret', () => {
     await house.ask(ask);
     merge(house);
     change(house);
-    await house.follow(() => plainText(lastOf(house).title).includes('is removed'));
+    await house.follow(() => plainText(lastOf(house).title).includes('has been removed'));
     expect(lastOf(house).state).toBe('warning');
-    expect(stepsOf(lastOf(house)).at(-1)).toBe(`unsure kept kv/media/plex in Vault: ${why}`);
+    expect(stepsOf(lastOf(house)).at(-1)).toBe(`unsure kept kv/media/plex in Vault, because ${why}`);
     expect(house.vault.writes).toEqual([]);
   });
 

@@ -126,7 +126,7 @@ describe('a value that only a person has, for an existing secret', () => {
     const values = new Map([[PropertyName.parse('smtp'), new SecretValue(brought)]]);
     await house.vault.patch(path, values, 7);
     await house.follow(() => cardOf(house).state === 'success');
-    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin is applied');
+    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin has been applied');
     expect(everywhere(house)).not.toContain(brought);
   });
 
@@ -262,7 +262,7 @@ describe('while a value is awaited', () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     const text = shownText(await house.ask('secret new media/jellyfin smtp --category application'));
-    expect(text).toContain('only needs a value');
+    expect(text).toContain('only the value is missing');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -366,7 +366,7 @@ describe('a value that was merged but could not be written', () => {
     house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it'));
     house.gitHost.merge(1);
     await house.follow(() => cardOf(house).state === 'warning');
-    expect(JSON.stringify(cardOf(house).lines)).toContain('run `/secret new` for another again');
+    expect(JSON.stringify(cardOf(house).lines)).toContain('run `/secret new` again for that key');
     house.vault.fails.clear();
     applied(house, 'another');
     const card = await house.ask(generated);

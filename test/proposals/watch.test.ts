@@ -22,7 +22,7 @@ test('only the leader reports that it can’t check proposals', async () => {
       : target;
   const house = openProposingHouse({ through, role: () => (leading.leads ? 'leader' : 'follower') });
   await house.follow(() => house.problems().length > 0);
-  expect(house.problems()).toEqual([expect.stringContaining('proposals wait')]);
+  expect(house.problems()).toEqual([expect.stringContaining('pull request checks are failing')]);
   leading.leads = false;
   await house.follow(() => house.problems().length === 0);
 });
@@ -50,7 +50,7 @@ function openWith(
 
 test.each([
   ['closeProposal', 'was not added'],
-  ['merge', 'is applied'],
+  ['merge', 'has been applied'],
 ] as const)('a card that Slack is slow to take doesn’t replace the end after %s', async (end, title) => {
   const slack = Promise.withResolvers<void>();
   const seen = { isSent: false, looks: 0 };
@@ -100,7 +100,7 @@ test('a fault that won’t pass is named after a merge, instead of an object tha
     throw fault('kubernetes-denied', 'the bot may not look');
   };
   await house.follow(() => house.replies.size > 0);
-  expect(JSON.stringify(house.messages[0]?.at(-1))).toContain('can’t be checked: the bot may not look');
+  expect(JSON.stringify(house.messages[0]?.at(-1))).toContain('verify the change: the bot may not look');
 });
 
 /** As if Slack had been away until the proposal was handed over. */

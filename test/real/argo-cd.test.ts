@@ -231,7 +231,7 @@ describe('a merged pull request', () => {
     ['a new directory under an ApplicationSet', 'bazarr'],
   ])('takes a new secret live in %s', async (_where, name) => {
     const live = await card(name, ended);
-    expect(live).toContain(`✅ media/${name} is applied`);
+    expect(live).toContain(`✅ media/${name} has been applied`);
     expect(live).toMatch(new RegExp(`✓ Argo CD applied [0-9a-f]{7} \\(argocd/${name}\\)`));
     expect(live).not.toContain('Flux');
     const values = noteValues(cluster);
@@ -242,7 +242,7 @@ describe('a merged pull request', () => {
     expect(await card('manual', /not applied yet/)).toContain('argocd/manual doesn’t sync automatically');
     expect((await cluster.adminApi.call('GET', `${externalSecrets}/manual`)).status).toBe(404);
     await application('manual').sync();
-    expect(await card('manual', ended)).toContain('✅ media/manual is applied');
+    expect(await card('manual', ended)).toContain('✅ media/manual has been applied');
   });
 
   test('explains a failed sync, and finishes once it is fixed', async () => {
@@ -251,11 +251,11 @@ describe('a merged pull request', () => {
     );
     await application('failing').patch({ spec: { project: 'default' } });
     await application('failing').sync();
-    expect(await card('failing', ended)).toContain('✅ media/failing is applied');
+    expect(await card('failing', ended)).toContain('✅ media/failing has been applied');
   });
 
   test('deletes a removed value once Argo CD has pruned the ExternalSecret', async () => {
-    expect(await card('pruned', ended)).toContain('✅ media/pruned is removed');
+    expect(await card('pruned', ended)).toContain('✅ media/pruned has been removed');
     expect(await isInVault('pruned')).toBe(false);
   });
 
@@ -263,7 +263,7 @@ describe('a merged pull request', () => {
     expect(await card('unpruned', /not applied yet/)).toContain('argocd app sync argocd/unpruned --prune');
     expect(await isInVault('unpruned')).toBe(true);
     await application('unpruned').sync({ prune: true });
-    expect(await card('unpruned', ended)).toContain('✅ media/unpruned is removed');
+    expect(await card('unpruned', ended)).toContain('✅ media/unpruned has been removed');
     expect(await isInVault('unpruned')).toBe(false);
   });
 });

@@ -174,7 +174,7 @@ describe('an encrypted file that is there', () => {
     expect(turns.number).toBe(number);
     expectStory(turns, {
       change: 'Change token and webhook-token in media/unpackerr',
-      outcome: 'token and webhook-token in media/unpackerr are applied',
+      outcome: 'token and webhook-token in media/unpackerr have been applied',
       seen: 'Secret media/unpackerr is in the inventory of flux-system/apps',
     });
     expect(await noted.keysOf('unpackerr')).toEqual(['kept', 'token', 'webhook-token']);
@@ -219,7 +219,7 @@ describe('an encrypted file that is there', () => {
     await person.type(pushing);
     await card(/^⏳.*waiting for approval/);
     const { live } = await throughReview(homelab, card);
-    expect(live).toMatch(/^✅ token in media\/tautulli is applied/);
+    expect(live).toMatch(/^✅ token in media\/tautulli has been applied/);
     expect(live).toContain('treat it as leaked');
     expect(await noted.inSecret('tautulli', 'token')).toBe(after);
   });
@@ -264,11 +264,11 @@ describe('a property whose value only a person has', () => {
       '✅ Set smtp-password in media/maintainerr\n  Synced v2 to media/board and media/maintainerr.',
     );
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-password in media\/maintainerr is applied/);
+    expect(live).toMatch(/^✅ smtp-password in media\/maintainerr has been applied/);
     expect(live).toContain(`as ${commit}`);
     expect(live).toContain('✓ smtp-password was entered: kv/media/maintainerr is v2');
     expect(live).toContain('✓ media/maintainerr Ready with v2');
-    expect(live).toContain('media/board reads every key in kv/media/maintainerr');
+    expect(live).toContain('media/board syncs every key in kv/media/maintainerr');
     expect(await noted.inVault('maintainerr', 'smtp-password', 2)).toBe(typed);
     const apiKey = await noted.inVault('maintainerr', 'api-key', 2);
     for (const secret of ['maintainerr-secret', 'board-secret']) {
@@ -298,7 +298,7 @@ describe('a property whose value only a person has', () => {
     );
     expect(ended).toContain('✓ someone wrote v2, replacing v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita are applied/);
+    expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita have been applied/);
     expect(live).toContain(`as ${commit}`);
     expect(live).toContain('✓ smtp-user, smtp-password were entered: kv/media/kavita is v2');
     for (const [property, value] of Object.entries(typed)) {
@@ -318,7 +318,7 @@ test('a property goes from the template of one that reads every key in a path', 
   const turns = await throughReview(homelab, card);
   expectStory(turns, {
     change: 'Remove old-token from media/plex',
-    outcome: 'old-token in media/plex is removed',
+    outcome: 'old-token in media/plex has been removed',
     seen: 'ExternalSecret media/plex rendered its Secret from a template without old-token',
   });
   expect(await noted.keysOf('plex-secret')).toEqual(['PLEX_CLAIM']);

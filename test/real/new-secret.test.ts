@@ -131,7 +131,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/jellyseerr',
-      outcome: 'media/jellyseerr is applied',
+      outcome: 'media/jellyseerr has been applied',
       written: ['Reason: “the new app”', '✓ Vault wrote v1 of kv/media/jellyseerr'],
       seen: 'media/jellyseerr Ready with v1',
     });
@@ -150,7 +150,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/postgres',
-      outcome: 'media/postgres is applied',
+      outcome: 'media/postgres has been applied',
       written: ['✓ Vault wrote v1 of kv/media/postgres'],
       seen: 'media/postgres Ready with v1',
     });
@@ -169,7 +169,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/recyclarr',
-      outcome: 'media/recyclarr is applied',
+      outcome: 'media/recyclarr has been applied',
       seen: 'Secret media/recyclarr is in the inventory of flux-system/apps',
     });
     noted.note('media/recyclarr', await noted.inSecret('recyclarr', 'webhook-token'));
@@ -184,7 +184,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New certificate media/overseerr',
-      outcome: 'media/overseerr is applied',
+      outcome: 'media/overseerr has been applied',
       seen: 'media/overseerr was issued, valid until 20',
     });
     const path = '/apis/cert-manager.io/v1/namespaces/media/certificates/overseerr';
@@ -229,7 +229,7 @@ test('one that conflicts with what was merged meanwhile is proposed again by ano
   const { number, waits, live } = await throughReview(homelab, card);
   expect(number).not.toBe(before);
   expect(waits).toContain(`Approvals of #${before} don’t carry over.`);
-  expect(live).toMatch(/^✅ media\/tautulli is applied/);
+  expect(live).toMatch(/^✅ media\/tautulli has been applied/);
   await noted.inVault('tautulli', 'api-key');
   expect(await homelab.bare.read('main', `${appsFolder}/tautulli/app/kustomization.yaml`)).toContain(
     '  - ./configmap.yaml\n  - ./deployment.yaml\n  - ./externalsecret.yaml\n',
@@ -242,7 +242,7 @@ test('a property is added to one that is there, and written after the merge', as
   const before = await noted.inSecret('jellyseerr-secret', 'api-key');
   expect((await asRoot('GET', 'kv/data/media/jellyseerr')).body.data.metadata.version).toBe(1);
   const { live } = await throughReview(homelab, card);
-  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr is applied/);
+  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr has been applied/);
   const added = await noted.inVault('jellyseerr', 'webhook-token', 2);
   expect(await noted.inSecret('jellyseerr-secret', 'webhook-token')).toBe(added);
   expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(before);
@@ -251,7 +251,7 @@ test('a property is added to one that is there, and written after the merge', as
 test('one that is removed goes from Git, from the cluster, and out of Vault', async () => {
   const card = await asker.ask('/secret remove media/postgres --confirm');
   const { live } = await throughReview(homelab, card);
-  expect(live).toMatch(/^✅ media\/postgres is removed\n +Vault deleted kv\/media\/postgres/);
+  expect(live).toMatch(/^✅ media\/postgres has been removed\n +Deleted kv\/media\/postgres/);
   expect((await cluster.adminApi.call('GET', `${objects}/postgres`)).status).toBe(404);
   expect(await homelab.bare.read('main', `${appsFolder}/postgres/app/kustomization.yaml`)).not.toContain(
     'externalsecret',
@@ -270,7 +270,7 @@ test('a value that only a person has is asked for after the merge, and makes the
   const shown = await asker.ask('/secret set media/sonarr token');
   const url = pageLinkIn(await shown(/token in media\/sonarr/));
   expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
-  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is applied/);
+  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr has been applied/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);
   expect(await bring(url, 'CANARY-again')).toContain('This link has already been used');
@@ -344,7 +344,7 @@ describe('where only a webhook has the bot look', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/bazarr',
-      outcome: 'media/bazarr is applied',
+      outcome: 'media/bazarr has been applied',
       written: ['✓ Vault wrote v1 of kv/media/bazarr'],
       seen: 'media/bazarr Ready with v1',
     });

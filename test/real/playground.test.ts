@@ -68,7 +68,7 @@ describe('the playground on real servers', () => {
       'Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.',
     );
     expect(said.out).toContain('✓ home/homarr Ready with v8');
-    expect(said.out).toContain('✅ media/jellyseerr is applied');
+    expect(said.out).toContain('✅ media/jellyseerr has been applied');
     expect(said.out).toMatch(/✓ Flux applied [0-9a-f]{7} \(media\/jellyseerr\)/);
     expect(said.out).toContain('✓ media/jellyseerr Ready with v1');
     // Conversation and progress go two ways: what is said can be piped.

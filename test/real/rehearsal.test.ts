@@ -122,11 +122,13 @@ describe.each([
     );
     const proposed = await card(/^⏳ New secret media\/radarr: ready to merge/);
     const { sharedBy }: ClusterRepository = clusterRepositories[kind];
-    if (sharedBy === undefined) expect(proposed).not.toContain('that cluster too');
+    if (sharedBy === undefined) expect(proposed).not.toContain('also affects another cluster');
     else
-      expect(proposed).toMatch(new RegExp(`${sharedBy} also builds .* this change affects that cluster too`));
+      expect(proposed).toMatch(
+        new RegExp(`This change also affects another cluster, because .* is also deployed by ${sharedBy}`),
+      );
     await mergeProposal(homelab, proposed);
-    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr is applied/);
+    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr has been applied/);
 
     const { vault: sealed } = homelab.cluster;
     await vaultCall(sealed.address, sealed.rootToken)('POST', 'sys/seal');

@@ -143,7 +143,11 @@ test.each<[string, Partial<Evidence>, string]>([
     proposed('It was closed without being merged', 'merged'),
     'that #7 was closed',
   ],
-  ['a green proposal without a value', proposed('✅ media/new is applied', 'merged'), 'is green for #7'],
+  [
+    'a green proposal without a value',
+    proposed('✅ media/new has been applied', 'merged'),
+    'is green for #7',
+  ],
   ['a lock', { leases: [{ name: 'lock-1', text: '{}' }] }, 'the Lease lock-1 was left behind'],
   ['open work', { leases: [{ name: 'op-1', text: '{"phase":"working"}' }] }, 'the Lease op-1 was left'],
   ['a branch', { branches: ['main', 'chatelaine/new'] }, 'the branch chatelaine/new was left behind'],

@@ -12,7 +12,7 @@ export function checkDnsNames(names: readonly string[]): void {
     code: 'bad-argument',
     doing: 'checking the DNS names',
     wrong,
-    next: 'Use names such as `jellyfin.example.org` or `*.example.org`, without duplicates.',
+    next: 'Use DNS names such as `jellyfin.example.org` or `*.example.org`, and list each name only once.',
     argument: 'dns',
   });
 }
@@ -40,12 +40,15 @@ const dnsLabel = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 const dnsNameChecks: readonly (readonly [Check, string])[] = [
   [(name) => name.length > 253, 'is longer than 253 characters'],
   [(name) => name !== name.toLowerCase(), 'has uppercase letters, which certificate authorities may reject'],
-  [(_, labels) => labels.length < 2, 'has no dot'],
-  [(name) => name.replace(/^\*\./, '').includes('*'), 'has a * that isn’t the whole first label'],
+  [(_, labels) => labels.length < 2, 'is not a fully qualified domain name'],
+  [
+    (name) => name.replace(/^\*\./, '').includes('*'),
+    'has a misplaced wildcard. The * must be the entire first label',
+  ],
   [([first], labels) => first === '*' && labels.length < 3, 'is a wildcard for a whole top-level domain'],
   [
     ([first], labels) => !labels.slice(first === '*' ? 1 : 0).every((each) => dnsLabel.test(each)),
-    'has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -',
+    'is not a valid DNS name. Each label must have 1 to 63 characters, and can only contain letters, digits and hyphens',
   ],
   [(_, labels) => /^[0-9]+$/.test(labels.at(-1) ?? ''), 'is an IP address'],
 ];

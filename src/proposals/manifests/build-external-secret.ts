@@ -136,7 +136,7 @@ export function checkProperties(properties: NewExternalSecret['properties']): vo
     code: 'bad-argument',
     doing: 'checking the keys',
     wrong: problem,
-    next: 'List each key once. Secret keys can contain letters, digits and . _ -.',
+    next: 'Specify each key once, using only letters, digits, dots, underscores and hyphens.',
     argument: 'properties',
   });
 }
@@ -151,7 +151,7 @@ function propertiesProblem(properties: NewExternalSecret['properties']): string 
     keys.find((each, at) => keys.indexOf(each) !== at);
   if (twice !== undefined) return `${twice} is listed twice`;
   const wrong = keys.find((each) => !isSecretKey(each));
-  return wrong === undefined ? undefined : 'a key isn’t valid in a Secret';
+  return wrong === undefined ? undefined : 'one of the names isn’t a valid Secret key';
 }
 
 /**

@@ -51,7 +51,7 @@ async function withNextPatchVersion(
   const [chart] = plainDocuments(before) ?? [];
   const why = `HelmRelease ${covering.release} is only upgraded when the chart’s version changes`;
   if (!isRecord(chart) || !parsesTo(text, [{ ...chart, version }]))
-    throw notEditable(path, `${why}, and that version isn’t of the form 1.2.3`);
+    throw notEditable(path, `${why}, but the version can’t be bumped because it isn’t in the form 1.2.3`);
   return {
     ...plan,
     files: [...plan.files, { path, text }],

@@ -36,7 +36,7 @@ export async function checkApplied(
     code: 'manifest-refused',
     doing: `checking ${folder}`,
     wrong: `can’t add ${path}: ${wrong}`,
-    next: 'Start the secret’s name with the name of a deployed app, or set gitops.paths in the configuration to a directory that is deployed. If the app is new, deploy it first.',
+    next: 'The directory is chosen from the secret’s name, so use a name that starts with the name of a deployed app. If the app is new, deploy it first. To choose the directory yourself, set gitops.paths in the configuration.',
   });
 }
 
@@ -52,7 +52,7 @@ async function uncoveredProblem(
   const units = await snapshot.units();
   if (units.length === 0) return undefined;
   const builders = await sharedWith(snapshot, survey, { path });
-  if (builders !== undefined) return `the directory is shared: ${builders}`;
+  if (builders !== undefined) return `the directory is shared, because ${builders}`;
   // With Flux, accept a directory that looks like it is meant to be deployed. Flux may get it from an artifact that
   // `git.artifacts` doesn't list, or it may be a new app whose Kustomization will be added later.
   const isPlausible =
@@ -72,7 +72,7 @@ function toolProblem(survey: Survey, unit: DeployUnit, path: string): string | u
   const root = cleanPath(unit.path) || 'the repository root';
   switch (survey.tool) {
     case 'plugin':
-      return `${name} builds ${root} with a plugin, so the bot can’t tell whether it would read the file`;
+      return `${name} builds ${root} with a plugin, so Chatelaine can’t tell whether the file would be deployed`;
     case 'helm':
       return isInside(`${cleanPath(unit.path)}/templates`.replace(/^\//, ''), path) && survey.isInChart
         ? undefined
@@ -82,7 +82,7 @@ function toolProblem(survey: Survey, unit: DeployUnit, path: string): string | u
     case 'kustomize':
       return isListed(survey, unit)
         ? undefined
-        : `${name} builds ${root} with Kustomize, which doesn’t include that directory`;
+        : `${name} builds ${root} with Kustomize, and the build doesn’t include the file’s directory`;
     default:
       return undefined;
   }
@@ -92,7 +92,7 @@ function directoryProblem(unit: DeployUnit, file: string): string | undefined {
   if (isSelectedFile(file, unit.directory)) return undefined;
   return file.includes('/') && unit.directory?.recurse !== true
     ? `${describeUnit(unit)} doesn’t read subdirectories, because directory.recurse isn’t set`
-    : `${describeUnit(unit)} would skip the file, because of its directory.include or directory.exclude`;
+    : `${describeUnit(unit)} would skip the file because of its directory.include or directory.exclude setting`;
 }
 
 /**
@@ -123,7 +123,7 @@ function ownerProblem(
   const isGeneral = ['default', id.namespace, 'external-secrets'].includes(defaultNamespace);
   return isUsed || isNamed || isGeneral || !isComplete || id.kind === 'ApplicationSet'
     ? undefined
-    : `${describeUnit(unit)} deploys to namespace ${defaultNamespace}, and has nothing in ${target.namespace}`;
+    : `${describeUnit(unit)} deploys to namespace ${defaultNamespace} and has no resources in namespace ${target.namespace}`;
 }
 
 /**
@@ -134,12 +134,12 @@ async function renamingProblem(
   { repository, builtFolders, kustomization }: Survey,
   unit: DeployUnit,
 ): Promise<string | undefined> {
-  if (unit.renames === true) return `${describeUnit(unit)} adds a prefix or suffix to every name`;
+  if (unit.renames === true) return `${describeUnit(unit)} adds a prefix or suffix to every resource name`;
   const listing = kustomization && cleanPath(dirname(kustomization.path));
   const above = builtFolders.find(({ path }) => path === listing)?.via ?? [];
   const files = await Promise.all(above.map((folder) => kustomizationIn(repository, folder)));
   const renaming = files.find((file) => /^name(?:Prefix|Suffix):/m.test(file?.text ?? ''));
-  return renaming && `${renaming.path} adds a prefix or suffix to every name`;
+  return renaming && `${renaming.path} adds a prefix or suffix to every resource name`;
 }
 
 /**
@@ -179,5 +179,5 @@ async function sharingProblem(
       5,
     )}`;
   const shared = await sharedWith(snapshot, survey, { path });
-  return shared && `the directory is shared: ${shared}`;
+  return shared && `the directory is shared, because ${shared}`;
 }

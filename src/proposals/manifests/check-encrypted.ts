@@ -23,7 +23,7 @@ export function checkEncrypted(
       code: 'manifest-refused',
       doing: `checking the encrypted file ${path}`,
       wrong,
-      next: 'Check `encrypted_regex` in .sops.yaml. If it is correct, report this as a bug in Chatelaine.',
+      next: 'Check `encrypted_regex` in .sops.yaml. If that setting is correct, report this as a bug in Chatelaine.',
     });
   }
   return substituted && isRecord(secret) && 'stringData' in secret
@@ -36,13 +36,13 @@ export function checkEncrypted(
 function encryptedSecretProblem(secret: unknown, { name }: ObjectName): string | undefined {
   if (!isRecord(secret) || secret['kind'] !== 'Secret') return 'the file contains no Secret';
   if (!isRecord(secret['metadata']) || secret['metadata']['name'] !== name)
-    return 'the Secret has a different name';
+    return 'the Secret in the file doesn’t have the expected name';
   if (!isRecord(secret['sops']) || typeof secret['sops']['mac'] !== 'string')
     return 'the file is not encrypted with SOPS';
   const values = ['data', 'stringData'].flatMap((each) =>
     Object.values(isRecord(secret[each]) ? secret[each] : {}),
   );
-  if (values.length === 0) return 'the Secret has no values';
+  if (values.length === 0) return 'the Secret in the file has no values';
   return values.every(isEncryptedText) ? undefined : 'a value in the file is not encrypted';
 }
 

@@ -26,7 +26,7 @@ function schemaMismatch(kind: string, violations: readonly string[]): Error {
   return planRefused({
     code: 'manifest-refused',
     doing: `validating the new ${kind} against the cluster’s CRD`,
-    wrong: violations.join('; '),
+    wrong: `the generated ${kind} failed validation: ${violations.join('; ')}`,
     next: 'Check that the operator is installed, and that Chatelaine supports the installed version.',
   });
 }

@@ -103,11 +103,11 @@ function noStoreError(target: ObjectName, choices: readonly StoreName[]): Error 
   const [wrong, next] =
     names.length === 0
       ? [
-          `namespace ${target.namespace} has no SecretStore for this Vault mount, and there is no ClusterSecretStore for it`,
+          `no ClusterSecretStore, and no SecretStore in namespace ${target.namespace}, points to this Vault mount`,
           `Add a SecretStore to ${target.namespace}, then try again.`,
         ]
       : [
-          `can’t tell which store to use in namespace ${target.namespace}: ${listSome(names, 5)}`,
+          `more than one secret store could be used in namespace ${target.namespace}: ${listSome(names, 5)}`,
           'Set gitops.store in the configuration to one of them, or write the manifest yourself.',
         ];
   return planRefused({

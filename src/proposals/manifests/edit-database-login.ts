@@ -115,7 +115,7 @@ function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string
 function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
   const extracts = mapsIn(spec['dataFrom']);
   if (extracts.some((each) => !isRecord(each['extract']) || 'rewrite' in each))
-    throw notEditable(target.file, 'the keys of its Secret can’t be determined');
+    throw notEditable(target.file, 'Chatelaine can’t tell which keys the resulting Secret contains');
   return [
     ...mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey)),
     ...extracts.flatMap((each) => target.propertiesAt(textOf(recordAt(each, 'extract')['key']))),

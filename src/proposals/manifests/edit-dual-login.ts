@@ -104,7 +104,7 @@ function selectLoginInTemplates(
   )
     throw notEditable(
       target.file,
-      'its Secret also gets keys that the template doesn’t list, so it would contain both passwords',
+      'the resulting Secret also includes keys that aren’t listed in the template, so it would end up with both passwords',
     );
   const keys = mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey));
   const templates = isRecord(data)
@@ -148,7 +148,7 @@ function withLoginSelection(
   if (left === undefined) return chosen;
   throw notEditable(
     file,
-    `its template uses ${textOf(left['secretKey'])} in an expression that is too complex to rewrite`,
+    `its template uses the key ${textOf(left['secretKey'])} in an expression that is too complex to rewrite`,
   );
 }
 

@@ -108,7 +108,7 @@ export function extractedNames(spec: PlainMap, target: EditTarget, property: str
   if (hidden === undefined) return names;
   throw notEditable(
     target.file,
-    `it already reads another value named ${hidden}, and one would overwrite the other`,
+    `it already reads another value named ${hidden}, which would conflict with the new one`,
   );
 }
 
@@ -119,14 +119,14 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
     if (!isRecord(regexp))
       throw notEditable(
         target.file,
-        `the result of its rewrite (${Object.keys(step).join(', ')}) can’t be predicted for a new key`,
+        `Chatelaine can’t predict how its rewrite rule (${Object.keys(step).join(', ')}) would affect a new key`,
       );
     const [source, replacement] = [regexp['source'], regexp['target']].map((each) =>
       afterSubstitution(target, textOf(each)),
     );
     const renamed = replaceAllAsGo(name, source ?? '', replacement ?? '');
     if (renamed !== undefined && isSecretKey(renamed)) return renamed;
-    throw notEditable(target.file, `its rewrite doesn’t turn ${property} into a valid Secret key`);
+    throw notEditable(target.file, `its rewrite rules don’t turn ${property} into a valid Secret key`);
   }, property);
 }
 
@@ -138,7 +138,7 @@ function afterSubstitution(target: EditTarget, text: string): string {
   if (!target.substituted) return text;
   return text.replace(/\$\$|\$\{/g, (found) => {
     if (found === '$$') return '$';
-    throw notEditable(target.file, 'its rewrite contains a variable that Flux substitutes');
+    throw notEditable(target.file, 'one of its rewrite rules contains a variable that Flux substitutes');
   });
 }
 
@@ -298,7 +298,10 @@ export function removeTemplateLines(text: string, target: EditTarget, name: stri
   const users = lines.filter(([, value]) => usesName(textOf(value), name));
   const combined = users.find(([, value]) => !usesOnlyName(textOf(value), name));
   if (combined !== undefined) {
-    throw notEditable(target.file, `its template combines ${name} with other values in ${combined[0]}`);
+    throw notEditable(
+      target.file,
+      `its template combines ${name} with other values to build the key ${combined[0]}`,
+    );
   }
   if (users.length > 0 && users.length === lines.length) throw lastPropertyRefused(target, name);
   return users.reduce((current, [key]) => removeTemplateLine(openObject(current, target), key), text);

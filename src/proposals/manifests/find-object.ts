@@ -3,6 +3,7 @@
 import { dirname } from 'node:path/posix';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
+import { listInProse } from '../../core/text.ts';
 import { deployerName } from './build-tool.ts';
 import { cleanPath, isInside } from './built-paths.ts';
 import { HelmRefusal, planRefused } from './errors.ts';
@@ -33,11 +34,11 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     wrong:
       first === undefined
-        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in the files that ${deployerName(survey.covering)} builds with it`}`
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in the files that ${deployerName(survey.covering)} builds with that directory`}`
         : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined
-        ? 'If it exists in the cluster, check what created it. The annotation meta.helm.sh/release-name means that it comes from a Helm chart.'
+        ? 'If it exists in the cluster, check what created it. For example, if it has the annotation meta.helm.sh/release-name, it comes from a Helm chart.'
         : 'Check which file is deployed, and edit it in your own pull request.',
   });
 }
@@ -52,7 +53,7 @@ export function assertNotInHelmTemplate(files: readonly ManifestFile[], { kind, 
   throw new HelmRefusal({
     code: 'manifest-missing',
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
-    wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${[...new Set(templates.map(({ path }) => path))].join(', ')}`,
+    wrong: `the ${kind} may come from a Helm template that Chatelaine can’t evaluate: ${[...new Set(templates.map(({ path }) => path))].join(', ')}`,
     next: 'Edit the template in your own pull request.',
   });
 }
@@ -87,11 +88,13 @@ export async function sharedWith(
       snapshot.buildersOf(component),
     ]);
     const count = users.flat().length;
-    return count > 1 ? `it belongs to the component ${component}, which is used ${count} times` : undefined;
+    return count > 1
+      ? `it belongs to the component ${component}, which is used in ${count} places`
+      : undefined;
   }
   if (built.filter((each) => each.path === path).length > 1) return 'it is built for several namespaces';
   const builders = [...new Set(await buildersOfFile(snapshot, covering, path))];
-  return builders.length > 1 ? `${builders.join(' and ')} build it` : undefined;
+  return builders.length > 1 ? `it is built by ${listInProse(builders)}` : undefined;
 }
 
 async function buildersOfFile(
@@ -151,7 +154,7 @@ export function checkNameIsFree(
     code: 'manifest-exists',
     doing: `proposing the ${kind} ${formatObjectName(target)}`,
     wrong: isSame
-      ? `${file.path} already defines one with this name`
+      ? `the ${kind} ${formatObjectName(target)} is already defined in ${file.path}`
       : `the ${object.kind} in ${file.path} already creates the Secret ${secret}`,
     next: 'Use a different name, or add a key to the existing secret.',
   });

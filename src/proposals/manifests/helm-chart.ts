@@ -148,7 +148,7 @@ function dependsOnValues(path: string, expression: string): Error {
   const shown = quote(expression.slice(0, 80));
   return helmNotEditable(
     path,
-    `it is a Helm template, and Chatelaine can’t tell what Helm renders for ${shown}`,
+    `it is a Helm template, and Chatelaine can’t tell how Helm would render ${shown}`,
   );
 }
 

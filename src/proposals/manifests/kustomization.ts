@@ -77,8 +77,8 @@ type Problem = (file: TextFile, documents: readonly YamlDocument[]) => string | 
 const problems: readonly Problem[] = [
   ({ text }) => (/\{\{|\{%/.test(text) ? 'it is a template' : undefined),
   (_, documents) =>
-    !documents.slice(1).every(isEmptyDocument) ? 'it contains several documents' : undefined,
-  (_, [document]) => (isMapOrEmpty(document) ? undefined : 'it is not a map'),
+    !documents.slice(1).every(isEmptyDocument) ? 'it contains several YAML documents' : undefined,
+  (_, [document]) => (isMapOrEmpty(document) ? undefined : 'its top level is not a YAML map'),
   (_, [document]) =>
     findPair(document?.contents, '<<') === undefined
       ? undefined
@@ -129,10 +129,11 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
   const pair = findPair(document?.contents, 'resources');
   const list: unknown = pair?.value ?? undefined;
   if (pair === undefined || list === undefined || isEmptyValue(list)) return undefined;
-  if (!isSeq(list)) throw notEditable(path, 'resources is not a list');
-  if (hasAnchorsOrTags(list)) throw notEditable(path, 'resources contains an anchor, an alias or a tag');
+  if (!isSeq(list)) throw notEditable(path, 'its resources field is not a list');
+  if (hasAnchorsOrTags(list))
+    throw notEditable(path, 'its resources list contains an anchor, an alias or a tag');
   if (stringItems(list) === undefined) {
-    throw notEditable(path, 'resources contains an item that isn’t a path');
+    throw notEditable(path, 'its resources list contains an item that isn’t a path');
   }
   return { text, list, keyAt: nodeStart(pair.key) };
 }
@@ -186,7 +187,7 @@ function applyChecked({ path, text }: TextFile, edit: Edit, expected: PlainMap):
   const trailing = (plainDocuments(text) ?? []).slice(1);
   const forms = isEmpty ? [[expected], [], [null]] : [[expected]];
   if (forms.some((first) => parsesTo(result, [...first, ...trailing]))) return result;
-  throw notEditable(path, 'editing resources would also change something else');
+  throw notEditable(path, 'editing its resources list would also change something else');
 }
 
 function insertEntry(opened: OpenKustomization, location: ListInText, entry: string): string {
@@ -241,7 +242,7 @@ function removeKey(opened: OpenKustomization, { list, keyAt }: ListInText): stri
   if (lines.length !== 2 || lineStart(text, keyAt) !== keyAt) {
     throw notEditable(
       path,
-      'resources would be empty, and removing it would also remove comments or other content',
+      'its resources list would be empty, and removing the list would also remove comments or other content',
     );
   }
   const { resources: _, ...rest } = plain;

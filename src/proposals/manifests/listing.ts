@@ -29,7 +29,7 @@ export function listFile(survey: Survey, path: string): Listing {
   return {
     files: [],
     notes: [
-      `Nothing appears to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `${folder} has no kustomization.yaml and doesn’t appear to be deployed. Make sure that the new file gets applied.`,
     ],
   };
 }
@@ -40,11 +40,11 @@ function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: s
   // Tell the reviewer if Argo CD will create the namespace, because it would create a misspelled one too.
   const namespace =
     unit.createsNamespace === true && unit.defaultNamespace !== undefined
-      ? ` It creates the namespace ${unit.defaultNamespace} if that doesn’t exist.`
+      ? ` The Application will create the namespace ${unit.defaultNamespace} if it doesn’t exist.`
       : '';
   return {
     files: tool === 'kustomize' ? [{ path: join(folder, 'kustomization.yaml'), text }] : [],
-    notes: [`${describeUnit(unit)} generates a new Application for ${unit.path}.${namespace}`],
+    notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.${namespace}`],
   };
 }
 
@@ -54,8 +54,9 @@ function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: s
  */
 function listedAboveNote({ folder, covering }: Survey, { path }: TextFile): string {
   const unit = covering && (isFluxUnit(covering) ? 'Flux Kustomization' : 'Application');
-  const change = unit === undefined ? 'is deployed separately' : `gets its own ${unit}`;
-  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory ${change} later, remove that entry first.`;
+  const change =
+    unit === undefined ? 'deploy the directory separately' : `give the directory its own ${unit}`;
+  return `${folder} has no kustomization.yaml, so the new manifest is listed in ${path} instead. If you later ${change}, remove that entry first.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */
@@ -105,7 +106,7 @@ export function unlistFile(survey: Survey, path: string, hasDependencies: boolea
 function lastFileRefused({ covering }: Survey, path: string, where: string): Error {
   const consequence =
     covering !== undefined && isFluxUnit(covering)
-      ? 'Flux fails on an empty build, so it would never delete the object'
-      : 'An empty directory isn’t deployed, so the object would never be deleted';
+      ? 'Flux fails when a build is empty, so the object would never be deleted from the cluster'
+      : 'An empty directory isn’t deployed, so the object would never be deleted from the cluster';
   return notEditable(path, `it is the last resource in ${where}. ${consequence}`);
 }

@@ -101,8 +101,8 @@ export async function locateUnshared(
   throw planRefused({
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
-    wrong: `the file is shared: ${shared}`,
-    next: `To change it everywhere it is used, open a pull request yourself. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
+    wrong: `the manifest is shared, because ${shared}`,
+    next: `To change it everywhere it is used, open a pull request yourself. Otherwise, create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
   });
 }
 
@@ -122,7 +122,7 @@ export async function findEncryptedFile(
 
 function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): Error {
   const { source, isFromArtifact, covering } = applied;
-  const applier = `the ${applied.kind} ${formatObjectName(applied)} applies it`;
+  const applier = `the ${kind} is deployed by ${applied.kind} ${formatObjectName(applied)}`;
   const [wrong, next] =
     covering === undefined
       ? [
@@ -132,7 +132,7 @@ function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): 
             : 'Make the change in that source.',
         ]
       : [
-          `${applier}, but none of its files defines this name. It must come from a generator, a patch, a variable or a chart’s values`,
+          `${applier}, but its name doesn’t appear in any manifest there. It probably comes from a generator, a patch, a variable or Helm values`,
           `Look for it in ${cleanPath(covering.path) || 'the repository root'}, and make the change in your own pull request.`,
         ];
   return planRefused({

@@ -1,7 +1,7 @@
 /** Detects when a changed file is also deployed to another cluster. */
 
 import { basename, dirname, join } from 'node:path/posix';
-import { plural, trimEndSlashes } from '../../core/text.ts';
+import { listInProse, plural, trimEndSlashes } from '../../core/text.ts';
 import { kustomizationNames } from './kustomization.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 import { readText, yamlFiles } from './references.ts';
@@ -41,9 +41,9 @@ export async function otherClusterNotes(
   const remote = covering?.id.kind === undefined ? [] : await snapshot.deployedElsewhere(covering.path);
   const others = [...found.flat(), ...remote];
   if (others.length === 0) return [];
-  const names = others.slice(0, 5).join(', ');
+  const names = listInProse(others.slice(0, 5));
   return [
-    `${names} also ${plural(others.length, 'builds', 'build')} ${path}, so this change affects ${plural(others.length, 'that cluster', 'those clusters')} too.`,
+    `This change also affects ${plural(others.length, 'another cluster', 'other clusters')}, because ${path} is also deployed by ${names}.`,
   ];
 }
 

@@ -126,7 +126,7 @@ async function* candidateFolders(
 ): AsyncGenerator<Candidate> {
   for (const app of namePrefixes(target)) {
     const withNote = (found: AppFolder): Candidate => {
-      const note = `${target.name} has no directory of its own, so the file goes in the directory of ${app.name}: ${found.folder}.`;
+      const note = `${target.name} has no directory of its own, so its manifest goes in the ${app.name} directory, ${found.folder}.`;
       return { ...found, notes: app.name === target.name ? [] : [note] };
     };
     const folder = dirname(configuredPath(settings, category, app));

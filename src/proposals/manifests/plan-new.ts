@@ -173,7 +173,7 @@ export async function planWrittenFile(
 
 function incompleteNote({ folder, covering }: Survey): string {
   return covering === undefined
-    ? `Only ${folder} was checked for name conflicts.`
+    ? `Chatelaine checked for name conflicts only in ${folder}.`
     : `${covering.path} builds too many files to check all of them for name conflicts.`;
 }
 
@@ -221,8 +221,8 @@ function checkDecryption({ covering, isInChart }: Survey, path: string): void {
   throw planRefused({
     code: 'manifest-refused',
     doing: `planning the encrypted file ${path}`,
-    wrong: `the Flux Kustomization for ${covering.path === '' ? 'the repository root' : covering.path} has no decryption configured, so an encrypted file would make it fail`,
-    next: 'Add spec.decryption with provider: sops and the Secret that holds your age key, then try again.',
+    wrong: `the Flux Kustomization for ${covering.path === '' ? 'the repository root' : covering.path} has no decryption configured, so it would fail to apply an encrypted file`,
+    next: 'In that Kustomization, set spec.decryption.provider to sops and point spec.decryption.secretRef at the Secret that holds your age key. Then try again.',
   });
 }
 

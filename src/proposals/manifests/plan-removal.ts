@@ -1,6 +1,7 @@
 /** Plans the removal of a whole object from the repository. */
 
 import { join } from 'node:path/posix';
+import { listInProse } from '../../core/text.ts';
 import { withChartVersion } from './chart-version.ts';
 import { notEditable, planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
@@ -79,7 +80,7 @@ async function assertNotNeededByFlux(
   throw planRefused({
     code: 'manifest-refused',
     doing: `removing the Secret ${target.namespace}/${secret}`,
-    wrong: `${users.join(', ')} can’t work without it`,
+    wrong: `this Secret is required by ${listInProse(users)}`,
     next: 'Switch Flux to a different Secret first.',
   });
 }
@@ -91,7 +92,10 @@ async function assertNoOtherReferences(survey: Survey, path: string, { files }: 
     return after === undefined || referencesFile(after, path);
   });
   if (others.length > 0)
-    throw notEditable(path, `${others.join(', ')} would still refer to it, and would fail to build`);
+    throw notEditable(
+      path,
+      `${listInProse(others)} would still refer to the removed file and would fail to build`,
+    );
 }
 
 /** Warns about files that still mention a Secret that is being removed. */

@@ -278,7 +278,7 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
     throw planRefused({
       code: 'manifest-refused',
       doing,
-      wrong: `everything in this directory is deployed to the namespace ${namespace}, not ${target.namespace}`,
+      wrong: `everything in ${folder} is deployed to the namespace ${namespace}, not ${target.namespace}`,
       next: 'Use that namespace, or set gitops.paths in the configuration to a different location.',
     });
   }
@@ -289,7 +289,7 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
     throw planRefused({
       code: 'manifest-refused',
       doing,
-      wrong: `${kustomization.path} renames its resources (${renaming})`,
+      wrong: `the ${renaming} setting in ${kustomization.path} would rename the new resource`,
       next: 'Set gitops.paths in the configuration to a different location, or write the manifest yourself.',
     });
   }

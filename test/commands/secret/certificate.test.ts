@@ -20,13 +20,13 @@ function house() {
 describe('the status of a certificate', () => {
   test.each(['media/web', 'media/web-tls', 'web-tls', 'web'])('is found by %s', async (target) => {
     const card = await house().ask(`secret status ${target}`);
-    expect(card.title).toMatch(/^Certificate media\/web is Ready as revision 3, valid for/);
+    expect(card.title).toMatch(/^Certificate media\/web is Ready and expires in .* \(revision 3\)$/);
   });
 
   test('shows issuer, names, Secret and times', async () => {
     const text = shownText(await house().ask('secret status media/web-tls'));
     expect(text).toMatch(/Issuer +ClusterIssuer letsencrypt \(acme\), Ready/);
-    expect(text).toMatch(/Names +web.example.org/);
+    expect(text).toMatch(/DNS names +web.example.org/);
     expect(text).toMatch(/Secret +media\/web-tls/);
     expect(text).toMatch(/Expires +\d{4}-/);
     expect(text).toContain('Renew: /secret rotate media/web');
@@ -88,7 +88,9 @@ describe('rotating a certificate', () => {
     certificates.known.push({ ...issuer, ready: { status: 'False', reason: 'Down', message: '' } });
     expect(wordsOf(await ask('secret rotate media/web'))).toContain('is not Ready (Down)');
     certificates.add(certificate('media/web', { issuing: { now: true, reason: '', message: 'soon' } }));
-    expect(wordsOf(await ask('secret rotate media/web'))).toContain('cert-manager is already issuing it');
+    expect(wordsOf(await ask('secret rotate media/web'))).toContain(
+      'The certificate is already being issued',
+    );
     expect(certificates.renewed).toEqual([]);
   });
 
@@ -98,7 +100,9 @@ describe('rotating a certificate', () => {
     const notBefore = new Date(Date.now() - 3_600_000).toISOString();
     opened.certificates.add(certificate('media/web', { notBefore }));
     opened.certificates.requestedAt = new Date().toISOString();
-    expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain('the minimum interval is 10 min');
+    expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain(
+      'the minimum interval between renewals is 10 min',
+    );
     // By a clock that is ahead of ours.
     opened.certificates.requestedAt = new Date(Date.now() + 3_600_000).toISOString();
     expect((await opened.ask('secret rotate media/web')).state).toBe('success');
@@ -106,7 +110,7 @@ describe('rotating a certificate', () => {
 
   test('accepts no recipe', async () => {
     expect(wordsOf(await house().ask('secret rotate media/web --length 20'))).toContain(
-      'Length can’t be used with a certificate',
+      'Certificates are issued by cert-manager, so you can’t specify length',
     );
   });
 

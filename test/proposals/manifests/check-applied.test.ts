@@ -153,7 +153,7 @@ describe('a new file under Argo CD', () => {
   ])('goes %s', async (_what, files, apps, expected, template) => {
     const plan = await create(files, apps, undefined, template);
     expect(pathsOf(plan)).toEqual(expected);
-    expect(plan.notes.join()).not.toMatch(/Flux|Chart.yaml|that cluster/);
+    expect(plan.notes.join()).not.toMatch(/Flux|Chart.yaml|another cluster|other clusters/);
   });
 
   test('in a chart has its namespace and escaped braces', async () => {
@@ -207,7 +207,7 @@ describe('a new file under Argo CD', () => {
       'several apps use the chart',
       shared,
       [app({ path: 'charts/web' }), app({ path: 'charts/web' }, { name: 'sonarr', applied: [] })],
-      'argocd/jellyfin and argocd/sonarr build it',
+      'it is built by argocd/jellyfin and argocd/sonarr',
     ],
     [
       'the chart is a general one',
@@ -222,7 +222,7 @@ describe('a new file under Argo CD', () => {
         'apps/jellyfin/kustomization.yaml': kustomization(['b.yaml']),
       },
       [app({ path: 'apps' }, { name: 'root', applied: [] })],
-      'doesn’t include that directory',
+      'doesn’t include the file’s directory',
       'apps/{app}/es.yaml',
     ],
     [
@@ -309,7 +309,7 @@ describe('a new file under Argo CD', () => {
   test('warns if an Application deploys the directory to another cluster too', async () => {
     const remote = app({ path: 'apps/jellyfin' }, { name: 'edge', server: 'https://edge.example.com' });
     expect((await create(plain, [app({ path: 'apps/jellyfin' }), remote])).notes).toEqual([
-      'Application argocd/edge also builds apps/jellyfin/externalsecret.yaml, so this change affects that cluster too.',
+      'This change also affects another cluster, because apps/jellyfin/externalsecret.yaml is also deployed by Application argocd/edge.',
     ]);
   });
 
@@ -373,7 +373,7 @@ describe('an existing file under Argo CD', () => {
       app({ path: 'apps/jellyfin/overlays/staging' }, { name: 'staging', applied: [] }),
     ];
     await expect(add(files, apps)).rejects.toMatchObject({
-      wrong: expect.stringContaining('the file is shared'),
+      wrong: expect.stringContaining('the manifest is shared'),
     });
   });
 
@@ -425,7 +425,7 @@ describe('a new file under Flux', () => {
     const plan = await createWithFlux('media/jellyfin', 'apps/base/{app}/es.yaml');
     expect(plan.object).toMatchObject({ path: 'apps/base/jellyfin/es.yaml', builtBy: { name: 'apps' } });
     expect(plan.notes).toEqual([
-      expect.stringMatching(/^apps\/staging\/jellyfin\/kustomization.yaml also builds/),
+      expect.stringMatching(/is also deployed by apps\/staging\/jellyfin\/kustomization.yaml/),
     ]);
   });
 
@@ -466,6 +466,6 @@ describe('a namespace that doesn’t exist yet', () => {
 
   test('is named in the pull request', async () => {
     const { notes } = await create(plain, [{ ...set, syncOptions }], 'wiki/wiki', template);
-    expect(notes.join()).toContain('It creates the namespace wiki');
+    expect(notes.join()).toContain('will create the namespace wiki');
   });
 });

@@ -66,7 +66,7 @@ describe('checking against the cluster’s schema', () => {
   ])('refuses %s, and says where', async (_, spec, words) => {
     await expect(checkAgainstCluster({ ...small, spec }, schemaOf)).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: words,
+      wrong: `the generated ExternalSecret failed validation: ${words}`,
     });
   });
 
@@ -85,13 +85,16 @@ describe('checking against the cluster’s schema', () => {
     });
     await expect(
       checkAgainstCluster({ ...certificate, spec: { ...spec, dnsName: 'a.example.org' } }, certificates),
-    ).rejects.toMatchObject({ wrong: 'spec has no field dnsName' });
+    ).rejects.toMatchObject({
+      wrong: 'the generated Certificate failed validation: spec has no field dnsName',
+    });
   });
 
   test('refuses a kind that the cluster does not have', async () => {
     await expect(checkAgainstCluster(small, () => Promise.resolve(undefined))).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: 'the cluster has no ExternalSecret CRD with this API version',
+      wrong:
+        'the generated ExternalSecret failed validation: the cluster has no ExternalSecret CRD with this API version',
     });
   });
 });

@@ -54,8 +54,8 @@ test('follows the ExternalSecrets in the same directory if the namespace has sev
 });
 
 test.each([
-  [['home/vault'], 'namespace media has no SecretStore'],
-  [['media/a', 'media/b'], 'can’t tell which store to use in namespace media: SecretStore a'],
+  [['home/vault'], 'no SecretStore in namespace media'],
+  [['media/a', 'media/b'], 'more than one secret store could be used in namespace media: SecretStore a'],
 ])('refuses with the stores %s', async (existing, reason) => {
   await expect(chosen('home/vault', existing)).rejects.toMatchObject({
     wrong: expect.stringContaining(reason),

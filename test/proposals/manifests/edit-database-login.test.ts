@@ -177,7 +177,7 @@ test.each([
       '',
       `${whole}      rewrite:\n        - regexp:\n            source: db\n            target: my\n`,
     ),
-    'can’t be determined',
+    'can’t tell which keys',
   ],
 ])('refuses to guess if %s', async (_what, text, why) => {
   await expect(adopt(text)).rejects.toMatchObject({ wrong: expect.stringContaining(why) });

@@ -203,8 +203,8 @@ describe('an ExternalSecret that renames what it reads', () => {
   });
 
   test.each([
-    ['transform', '[{transform: {template: "{{ .value }}"}}]', 'its rewrite (transform)'],
-    ['merge', '[{merge: {}}]', 'its rewrite (merge)'],
+    ['transform', '[{transform: {template: "{{ .value }}"}}]', 'its rewrite rule (transform)'],
+    ['merge', '[{merge: {}}]', 'its rewrite rule (merge)'],
     [
       'a pattern that gives all the same name',
       '[{regexp: {source: ".+", target: x}}]',
@@ -244,7 +244,7 @@ test('a property is not added or removed under a name that another path of the E
     ...change('PASSWORD'),
     existing: new Map([['shared/smtp', ['PASSWORD' as PropertyName]]]),
   };
-  const wrong = 'it already reads another value named PASSWORD, and one would overwrite the other';
+  const wrong = 'it already reads another value named PASSWORD, which would conflict with the new one';
   await expect(manifests().addProperties(snapshotOf({ [file]: two }), request)).rejects.toMatchObject({
     wrong: expect.stringContaining(wrong),
   });
@@ -349,7 +349,7 @@ describe('removing a whole object', () => {
   ])('is refused if %s names its file', async (_, path, text) => {
     await expect(manifests().remove(snapshotOf({ ...whole, [path]: text }), name)).rejects.toMatchObject({
       code: 'manifest-not-editable',
-      wrong: expect.stringContaining(`${path} would still refer to it, and would fail to build`),
+      wrong: expect.stringContaining(`${path} would still refer to the removed file and would fail to build`),
     });
   });
 
@@ -357,7 +357,7 @@ describe('removing a whole object', () => {
     const snapshot = { ...snapshotOf(whole), neededBy: async () => ['GitRepository flux-system/home-ops'] };
     await expect(manifests().remove(snapshot, name)).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: 'GitRepository flux-system/home-ops can’t work without it',
+      wrong: 'this Secret is required by GitRepository flux-system/home-ops',
     });
   });
 

@@ -70,12 +70,12 @@ test.each([
   [
     'two releases use the chart',
     { 'cluster/radio.yaml': release('radio') },
-    'media/radio and media/tv build it',
+    'it is built by media/radio and media/tv',
   ],
   [
     'the version can’t be raised',
     { [chartYaml]: chart('tv', { version: '1.0.0-rc.1' }) },
-    'of the form 1.2.3',
+    'in the form 1.2.3',
   ],
   [
     'Chart.yaml is not valid YAML',

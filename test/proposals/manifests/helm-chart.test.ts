@@ -80,7 +80,7 @@ test.each([
     'an unescaped expression',
     manifestWith('TOKEN: "{{ .token }}"'),
     add,
-    'can’t tell what Helm renders for “{{ .token }}”',
+    'can’t tell how Helm would render “{{ .token }}”',
   ],
   [
     'a path from the values',

@@ -87,7 +87,7 @@ describe('where each app has a folder', () => {
     const folder = 'kubernetes/apps/media/jellyfin/app';
     expect(files).toEqual([`${folder}/externalsecret-jellyfin-db.yaml`, `${folder}/kustomization.yaml`]);
     expect(notes).toEqual([
-      `jellyfin-db has no directory of its own, so the file goes in the directory of jellyfin: ${folder}.`,
+      `jellyfin-db has no directory of its own, so its manifest goes in the jellyfin directory, ${folder}.`,
     ]);
   });
 
@@ -96,7 +96,7 @@ describe('where each app has a folder', () => {
       code: 'manifest-not-editable',
       doing: 'changing kubernetes/components/common/alerts.yaml',
       wrong:
-        'the file is shared: it belongs to the component kubernetes/components/common, which is used 2 times',
+        'the manifest is shared, because it belongs to the component kubernetes/components/common, which is used in 2 places',
     });
   });
 
@@ -106,7 +106,7 @@ describe('where each app has a folder', () => {
     expect(await find('home/cluster-secrets')).toMatchObject({
       kind: 'Secret',
       path: 'kubernetes/components/common/cluster-secrets.sops.yaml',
-      sharedWith: expect.stringContaining('used 2 times'),
+      sharedWith: expect.stringContaining('used in 2 places'),
     });
     expect(await find('flux-system/sops-age')).toMatchObject({
       kind: 'Secret',
@@ -151,13 +151,13 @@ test('where several clusters share a base, the pull request says which others ch
   const { changes, notes } = await changesOf(sharedBase, adding('media/jellyfin', 'media/jellyfin'));
   expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
   expect(notes).toEqual([
-    'clusters/garage/apps.yaml also builds apps/base/jellyfin/externalsecret.yaml, so this change affects that cluster too.',
+    'This change also affects another cluster, because apps/base/jellyfin/externalsecret.yaml is also deployed by clusters/garage/apps.yaml.',
   ]);
 });
 
 describe('where the apps of each cluster refer to a shared base', () => {
   const note = (file: string): string =>
-    `apps/garage/kustomization.yaml also builds apps/base/media/${file}, so this change affects that cluster too.`;
+    `This change also affects another cluster, because apps/base/media/${file} is also deployed by apps/garage/kustomization.yaml.`;
 
   test('what is there is changed where it is, and the pull request says which others change', async () => {
     const { changes, notes } = await changesOf(overlays, adding('media/jellyfin', 'media/jellyfin'));
@@ -186,7 +186,7 @@ spec: { path: ./cluster }
   expect((await changesOf({ ...folderPerNamespace, files }, making('media/sonarr'))).notes).toEqual([]);
   const other = { ...files, 'bootstrap/flux.yaml': begin.replace('flux-system,', 'garage,') };
   expect((await changesOf({ ...folderPerNamespace, files: other }, making('media/sonarr'))).notes).toEqual([
-    'bootstrap/flux.yaml also builds cluster/media/externalsecret.yaml, so this change affects that cluster too.',
+    'This change also affects another cluster, because cluster/media/externalsecret.yaml is also deployed by bootstrap/flux.yaml.',
   ]);
 });
 
@@ -199,7 +199,8 @@ describe('where apps add components', () => {
   test('one of several apps is left alone', async () => {
     for (const plan of [adding('media/sonarr-backup', 'shared/backup'), removing('media/sonarr-backup')])
       await expect(changesOf(componentPerApp, plan)).rejects.toMatchObject({
-        wrong: 'the file is shared: it belongs to the component components/backup, which is used 2 times',
+        wrong:
+          'the manifest is shared, because it belongs to the component components/backup, which is used in 2 places',
       });
   });
 });

@@ -127,7 +127,7 @@ describe('a new ExternalSecret', () => {
     );
     expect(textIn(plan, above)).toContain('  - ./jellyfin/app/externalsecret.yaml\n');
     expect(plan.notes).toEqual([
-      `${folder} has no kustomization.yaml, so the file is listed in ${above}. If the directory gets its own Flux Kustomization later, remove that entry first.`,
+      `${folder} has no kustomization.yaml, so the new manifest is listed in ${above} instead. If you later give the directory its own Flux Kustomization, remove that entry first.`,
     ]);
     expect(parse(textIn(plan, file)).metadata).toEqual({ name: 'jellyfin' });
   });
@@ -135,8 +135,8 @@ describe('a new ExternalSecret', () => {
   test('notes if nothing is known to build the folder', async () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
-      `Only ${folder} was checked for name conflicts.`,
-      `Nothing appears to deploy ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
+      `Chatelaine checked for name conflicts only in ${folder}.`,
+      `${folder} has no kustomization.yaml and doesn’t appear to be deployed. Make sure that the new file gets applied.`,
     ]);
   });
 
@@ -165,7 +165,10 @@ describe('a new ExternalSecret is refused', () => {
       'if the folder has one of the same name',
       { [`${folder}/other.yaml`]: own },
       {},
-      { code: 'manifest-exists', wrong: `${folder}/other.yaml already defines one with this name` },
+      {
+        code: 'manifest-exists',
+        wrong: `the ExternalSecret media/jellyfin is already defined in ${folder}/other.yaml`,
+      },
     ],
     [
       'if a variable makes up the same name',
@@ -183,7 +186,7 @@ describe('a new ExternalSecret is refused', () => {
       { path: './kubernetes/apps' },
       {
         code: 'manifest-exists',
-        wrong: 'kubernetes/apps/elsewhere/all.yaml already defines one with this name',
+        wrong: 'the ExternalSecret media/jellyfin is already defined in kubernetes/apps/elsewhere/all.yaml',
       },
     ],
     [
@@ -201,14 +204,17 @@ describe('a new ExternalSecret is refused', () => {
       { targetNamespace: 'home' as Namespace },
       {
         code: 'manifest-refused',
-        wrong: 'everything in this directory is deployed to the namespace home, not media',
+        wrong: `everything in ${folder} is deployed to the namespace home, not media`,
       },
     ],
     [
       'if the kustomization renames objects',
       { [listing]: 'namePrefix: a-\nresources: []\n' },
       {},
-      { code: 'manifest-refused', wrong: `${listing} renames its resources (namePrefix)` },
+      {
+        code: 'manifest-refused',
+        wrong: `the namePrefix setting in ${listing} would rename the new resource`,
+      },
     ],
     [
       'if the list can’t be edited',
@@ -237,12 +243,12 @@ describe('a new ExternalSecret is refused', () => {
     [
       'with a key that climbs out of its directory',
       [{ property: 'a', secretKey: '..' }],
-      'a key isn’t valid in a Secret',
+      'one of the names isn’t a valid Secret key',
     ],
     [
       'with a key that is no valid name',
       [{ property: 'a', secretKey: 'a: b' }],
-      'a key isn’t valid in a Secret',
+      'one of the names isn’t a valid Secret key',
     ],
   ])('%s', async (_, properties, wrong) => {
     const ask = { ...requestFor(), properties: properties as ReturnType<typeof requestFor>['properties'] };
@@ -258,7 +264,7 @@ describe('a new ExternalSecret is refused', () => {
       manifests({ store }).newExternalSecret(snapshotOf({}), requestFor('a')),
     ).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: 'spec.secretStoreRef.name must be string',
+      wrong: 'the generated ExternalSecret failed validation: spec.secretStoreRef.name must be string',
     });
   });
 });

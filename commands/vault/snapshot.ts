@@ -31,7 +31,7 @@ export const snapshot = defineCommand({
     const { snapshots } = context;
     if (snapshots === undefined) throw notConfigured();
     const state = { cronJob: formatObjectName(snapshots.cronJob), waitMs };
-    const lock = { key: 'snapshot', what: 'a Vault snapshot' };
+    const lock = { key: 'snapshot', what: 'taking a Vault snapshot' };
     return { operationCard: await start(context, takeSnapshot, state, [lock]) };
   },
 });

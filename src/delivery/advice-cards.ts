@@ -15,6 +15,9 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
   const isLeftOutdated = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
   const skippedUser = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
   return [
+    ...(notReady
+      ? ['Some pods may still be using the old value. Check the workload’s pods and events.']
+      : []),
     ...(skippedUser === undefined
       ? []
       : [
@@ -28,20 +31,17 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
           [
             whenToSync(state, isFrozen),
             { command: `/secret sync ${withoutCluster(target)}` },
-            ' to finish, including any restarts.',
+            ' to finish the sync and any restarts.',
           ],
         ]
       : []),
     ...(state.readers.some(({ isHeldBack }) => isHeldBack)
       ? [
-          'The other clusters were not synced or restarted. They share the path, so they can still pick up the new value at their next refresh.',
+          'Chatelaine didn’t sync or restart anything in the other clusters. They read the same Vault path, so External Secrets may still deliver the new value there at its next refresh.',
         ]
       : []),
     ...(isFrozen && state.readers.some(isUnfinished)
       ? ['A freeze doesn’t stop External Secrets, which will sync the new value at its next refresh.']
-      : []),
-    ...(notReady
-      ? ['Check the workload’s pods and their events. They may still be running with the old value.']
       : []),
     ...(restarted.some(isLeftOutdated) ? ['Restart the workload to give it the new value.'] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
@@ -54,7 +54,9 @@ function whenToSync(state: DeliveryState, isFrozen: boolean): string {
     !hasFailure(state) &&
     state.readers.some(isUpToDate) &&
     state.readers.some(({ isHeldBack }) => isHeldBack);
-  return isOnlyWaiting ? 'When you are ready for the other clusters, run ' : 'Once the cause is fixed, run ';
+  return isOnlyWaiting
+    ? 'When you are ready to update the other clusters, run '
+    : 'After you fix the problem, run ';
 }
 
 /** Explains how to update an object that the bot has read-only access to. Returns no lines for other kinds. */

@@ -43,13 +43,13 @@ export function assertNoBlockedStage(
   const first = clusterOfReader(context, blocked);
   const later = clusterOfReader(context, waiting);
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: blocked.namespace });
-  const reason = isVisible ? ` (${formatObjectName(blocked)}: ${blocked.why})` : '';
+  const reason = isVisible ? `. ${formatObjectName(blocked)}: ${blocked.why}` : '';
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
     wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
     state: 'Nothing was changed.',
-    next: `Fix that, then try again. To skip ${first}, put \`${later}:\` in front of the secret’s name.`,
+    next: `Fix that, then try again. To skip ${first}, prefix the secret’s name with \`${later}:\`.`,
   });
 }
 
@@ -71,7 +71,7 @@ function assertEarlierClustersLoaded(
     doing,
     wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem})`,
     state: 'Nothing was changed.',
-    next: `Try again when cluster ${first} is available. To skip it, put \`${later}:\` in front of the secret’s name.`,
+    next: `Try again when cluster ${first} is available. To skip it, prefix the secret’s name with \`${later}:\`.`,
   });
 }
 

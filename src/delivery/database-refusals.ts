@@ -1,5 +1,6 @@
 /** Refuses a new password that would lock apps out of their database. */
 
+import { capitalise } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
@@ -52,7 +53,7 @@ export function assertNotLockedOut(
   const [superuser] = atStart.ofSuperuser;
   if (superuser !== undefined) {
     throw refuse(
-      `\`${superuser}\` is the PostgreSQL superuser password, and nothing would update it in the database, so apps couldn’t start`,
+      `\`${superuser}\` is the PostgreSQL superuser password. A new value would not be applied to the database, so apps would fail to start`,
       say`Change it in PostgreSQL first, then enter the new password: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
@@ -62,8 +63,8 @@ export function assertNotLockedOut(
   const initialOnly = atStart.takenOnce.find((name) => existing.includes(name));
   if (initialOnly !== undefined) {
     throw refuse(
-      `the database server only reads \`${initialOnly}\` from its Secret when it is first initialized`,
-      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. With mariadb-operator 26.6 or later, you only need to enter a new root password, because the operator updates the database.`,
+      `the database server reads \`${initialOnly}\` from its Secret only when the database is first initialized`,
+      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. For a root password managed by mariadb-operator 26.6 or later, skip the first step, because the operator updates the database.`,
     );
   }
 }
@@ -78,7 +79,7 @@ export function assertNoQuotes(target: string, { atStart }: DatabaseUsage, value
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: `setting ${target}`,
-    wrong: `${quoted} contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
+    wrong: `\`${quoted}\` contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
     state: 'Nothing was written.',
     next: say`Enter a different password, or generate one: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
   });
@@ -111,7 +112,7 @@ export function assertNothingFailing(
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
-      wrong: `${failingUser.server} would keep the old password: ${failingUser.problem}`,
+      wrong: `${failingUser.server} would keep the old password because ${failingUser.problem}`,
       state: 'Nothing was changed.',
       next: `Fix that first. For details, check the status of ${failingUser.kind} ${formatObjectName(failingUser)}.`,
     });
@@ -124,7 +125,7 @@ export function assertNothingFailing(
     doing: `rotating ${target}`,
     wrong: `External Secrets can’t sync ${name}, so its workloads would not get the new database password`,
     state: 'Nothing was changed.',
-    next: say`Fix the sync first. For details, run ${suggest(`/secret status ${name}`)}`,
+    next: say`Fix the sync first. For details, run ${suggest(`/secret status ${name}`)}.`,
   });
 }
 
@@ -150,7 +151,7 @@ export function assertAllGetNewPassword(
     code: 'not-rotatable',
     doing: `${doing} ${target}`,
     // The workload may be the database itself, so its message doesn't say which side rejects the login.
-    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
+    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}. ${capitalise(outdatedItem.why ?? 'it can’t be updated')}`,
     state: 'Nothing was changed.',
     next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
   });
@@ -173,5 +174,5 @@ function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
     ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`
-    : say`Ask someone who has permission to restart it. Or run the command again with \`--no-restart\`, restart it yourself, and immediately restart the other workloads: ${suggest(`/secret sync ${target} --restart`)}.`;
+    : say`Ask someone who can restart it to run this command. Alternatively, add \`--no-restart\` and restart it yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the other workloads.`;
 }

@@ -104,7 +104,7 @@ export function planDatabaseUsers(
     const why =
       updateBlocker === undefined
         ? problem
-        : `${updateBlocker.why}; to change that, ${updateBlocker.fix} in Git`;
+        : `${updateBlocker.why}. To change that, ${updateBlocker.fix} in Git`;
     if (why !== undefined && isRestartForced) return [];
     const progress = why === undefined ? { state: 'waiting' as const } : { state: 'skipped' as const, why };
     return { kind, namespace, name, user, operator, server, reader: formatObjectName(reader), ...progress };

@@ -153,7 +153,10 @@ function concludeIncomplete(
   ].filter((each): each is string => Boolean(each));
   return {
     state: 'warning',
-    title: problem.isAboutOthers === true ? `${target}: ${problem.title}` : problem.title,
+    title:
+      problem.isAboutOthers === true
+        ? `${target}: ${problem.title.replace(/^Couldn’t/, 'couldn’t')}`
+        : problem.title,
     lines: [
       ...explanation,
       ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),

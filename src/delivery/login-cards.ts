@@ -24,9 +24,9 @@ export function describeLockOut(state: DeliveryState, isSetByVault = false): str
   );
   const database = first?.server ?? 'the database';
   const isSet = databaseUsers.some(({ state: progress }) => progress === 'set');
-  const lockedOut = `${names} may be locked out of the database now: pods that haven’t restarted can’t log in again.`;
+  const lockedOut = `${names} may now be locked out of the database, because pods that haven’t restarted can’t open new connections.`;
   if (isSetByVault) return lockedOut;
   return isSet
     ? `${database} accepts only the new password. ${lockedOut}`
-    : `${names} can log in until ${database} gets the new password from the Secret. After that, ${plural(atRisk.length, 'it is', 'they are')} locked out until restarted.`;
+    : `${names} can log in until ${database} gets the new password from the Secret. After that, ${plural(atRisk.length, 'it', 'they')} will be locked out until restarted.`;
 }

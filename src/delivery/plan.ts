@@ -70,7 +70,7 @@ export async function previewDelivery(
     if (!maySync(reader.namespace))
       return describeSkippedSync(reader, `you don’t have permission in ${reader.namespace}`);
     const blocker = updateBlockerOf?.(reader);
-    if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
+    if (blocker !== undefined) return `${blocker.why}. To change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret', reader.namespace));
   };
   const allOthers = uniqueHolders([...others, ...unloaded.map(unloadedHolder), ...unverifiable]);
@@ -144,7 +144,7 @@ function planReader(
 function holdBackUnnamed({ view }: PlanContext, reader: ReaderProgress): ReaderProgress {
   const only = view?.only;
   if (only === undefined || reader.state === 'skipped' || clusterOf(reader.namespace) === only) return reader;
-  const why = `sync not requested: the command was limited to cluster ${only}`;
+  const why = `no sync was requested because the command was limited to cluster ${only}`;
   return { ...reader, state: 'skipped', why, isHeldBack: true };
 }
 
@@ -156,7 +156,7 @@ function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string |
 function describeSkippedSync(reader: SyncedSecret, why: string): string {
   const refresh =
     reader.unsyncable === undefined && Number.isFinite(maxRefreshDelayMs(reader))
-      ? `; External Secrets will sync it within ${shortDuration(reader.refreshInterval)}`
+      ? `. External Secrets will sync it within ${shortDuration(reader.refreshInterval)}`
       : '';
-  return `sync not requested: ${why}${refresh}`;
+  return `no sync was requested because ${why}${refresh}`;
 }

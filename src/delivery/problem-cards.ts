@@ -130,6 +130,13 @@ function describeReasons<T extends { readonly why?: string | undefined }>(
   );
   return [...namesByReason]
     .slice(0, 2)
-    .map(([why, group]) => `${nameOrCount(group.map(nameOf), noun)}: ${why}.`)
+    .map(([why, group]) => {
+      const names = nameOrCount(group.map(nameOf), noun);
+      if (/^not (?:restarted|reconciled)\b/.test(why))
+        return `${names} ${plural(group.length, 'was', 'were')} ${why}.`;
+      // If there is only one object, the title already names it.
+      if (all.length === 1 && why.startsWith('its ')) return `${why.replace('its', `The ${noun}’s`)}.`;
+      return `${names}: ${why}.`;
+    })
     .join(' ');
 }

@@ -127,7 +127,7 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
     case 'waiting':
       return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}${warning}`;
     case 'working':
-      return `${name} restarting${byReloader ? ' by Reloader' : warning}`;
+      return `${name} ${byReloader ? 'being restarted by Reloader' : `restarting${warning}`}`;
     case 'ready':
       return `${name} restarted${byReloader ? ' by Reloader' : ''} and ready (${why})`;
     case 'skipped':

@@ -137,7 +137,7 @@ function overriddenHolder(
 function foreignHolder({ namespace, name, storeKind, isStoreMissing }: ForeignReader): OtherHolder {
   const why = isStoreMissing
     ? `It refers to this path, but its ${storeKind} doesn’t exist, so its Secret may still have an old value.`
-    : `It reads the same path through a ${storeKind} that may point at this Vault. If it does, add the store’s URL to \`vault.knownAs\`.`;
+    : `It reads the same path through a ${storeKind} that may point to this Vault. If it does, add the store’s URL to \`vault.knownAs\`.`;
   return { kind: 'ExternalSecret', namespace, name, state: 'unverifiable', why };
 }
 

@@ -65,7 +65,7 @@ function conflictOf(
 
 const maxNamed = 3;
 
-const separateAdvice = 'move the generated values into an ExternalSecret of their own';
+const separateAdvice = 'move the generated values into a separate ExternalSecret';
 
 function wouldRegenerate(
   { permissions, actor }: RegenerationContext,
@@ -86,7 +86,7 @@ function wouldRegenerate(
     state: `${lossWarning(conflicts)} Nothing was changed.`,
     next: isAllowed
       ? `To keep them, ${separateAdvice}. To replace them as well, run the command again for this secret with \`--regenerate\`.`
-      : `You don't have permission to rotate those values. Ask an admin to ${separateAdvice}.`,
+      : `You don’t have permission to rotate those values. Ask an admin to ${separateAdvice}.`,
     ...(isAllowed ? { argument: 'regenerate' } : {}),
   });
 }

@@ -107,10 +107,10 @@ function reasonNotToRestart(
   if (mode === 'none') return `${skippedLabel(workload)}, as requested`;
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload)) return describeUse(workload);
   if (!allowed(workload.namespace))
-    return `${skippedLabel(workload)}: you don’t have permission in ${workload.namespace}`;
+    return `${skippedLabel(workload)} because you don’t have permission in ${workload.namespace}`;
   if (!isGuarded(workload.kind)) return 'reads the new value on its next run';
   const problem = policyProblem(policyStatusOf(workload.kind, workload.namespace));
-  return problem === undefined ? undefined : `${skippedLabel(workload)}: ${problem}`;
+  return problem === undefined ? undefined : `${skippedLabel(workload)} because ${problem}`;
 }
 
 /**
@@ -124,7 +124,7 @@ function needsRestart({ kind, uses, references }: Workload): boolean {
 
 function describeUse({ uses }: Workload): string {
   return uses.includes('volume')
-    ? 'needs no restart: its mounted file is updated automatically within minutes'
+    ? 'doesn’t need a restart, because its mounted file updates within a few minutes'
     : 'reads the value when a pod starts';
 }
 
@@ -155,7 +155,7 @@ export function skipIfForbidden(
   return {
     ...consumer,
     state: 'skipped',
-    why: `${skippedLabel(consumer)}: you don’t have permission in ${namespace}`,
+    why: `${skippedLabel(consumer)} because you don’t have permission in ${namespace}`,
   };
 }
 
@@ -182,10 +182,10 @@ export function skipIfSecretIsStale(
   if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
   // This workload needs no restart to pick up a new value, but its Secret was not updated.
   if (consumer.by === 'nobody' && consumer.outdated !== true) {
-    return { ...consumer, why: 'keeps the previous value: its Secret has not synced the new version' };
+    return { ...consumer, why: 'keeps the previous value because its Secret has not synced the new version' };
   }
   if (!isUnfinished(consumer)) return consumer;
-  const why = `${skippedLabel(consumer)}: its Secret has not synced the new version`;
+  const why = `${skippedLabel(consumer)} because its Secret has not synced the new version`;
   return { ...consumer, state: 'skipped', why };
 }
 
@@ -195,6 +195,6 @@ export function skipIfLockedOut(
   consumer: ConsumerProgress,
 ): ConsumerProgress {
   if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
-  const why = `${skippedLabel(consumer)}: its database may still have the old password`;
+  const why = `${skippedLabel(consumer)} because its database may still have the old password`;
   return { ...consumer, state: 'skipped', why };
 }

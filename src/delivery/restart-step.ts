@@ -99,19 +99,24 @@ async function restartOne(
   }
 }
 
+/** The reason is either a phrase or a code such as `ProgressDeadlineExceeded`. A code goes after the message. */
+function describeFailure({ reason, message }: Extract<RolloutOutcome, { state: 'failed' }>): string {
+  return reason.includes(' ') ? `${reason}: ${message}` : `${message} (${reason})`;
+}
+
 function describeRollout(outcome: RolloutOutcome): Pick<ConsumerProgress, 'state' | 'why'> {
   switch (outcome.state) {
     case 'ready':
       return { state: 'ready', why: outcome.replicas === 0 ? undefined : count(outcome.replicas, 'replica') };
     case 'failed':
-      return { state: 'failed', why: `${outcome.reason}: ${outcome.message}` };
+      return { state: 'failed', why: describeFailure(outcome) };
     case 'late':
       return {
         state: 'late',
         why:
           outcome.wanted === 0
             ? outcome.message
-            : `${outcome.ready} of ${outcome.wanted} replicas ready; ${outcome.message}`,
+            : `its rollout timed out with ${outcome.ready} of ${outcome.wanted} replicas ready (${outcome.message})`,
       };
     case 'gone':
       return { state: 'gone', why: 'it was deleted during the operation' };

@@ -125,11 +125,13 @@ function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | und
   context.show({
     readers: readers.map((each) =>
       isUnfinished(each)
-        ? { ...each, state: 'skipped', why: `sync not requested: ${reason}`, isHeldBack: true }
+        ? { ...each, state: 'skipped', why: `no sync was requested because ${reason}`, isHeldBack: true }
         : each,
     ),
     consumers: consumers.map((each) =>
-      isUnfinished(each) ? { ...each, state: 'skipped', why: `${skippedLabel(each)}: ${reason}` } : each,
+      isUnfinished(each)
+        ? { ...each, state: 'skipped', why: `${skippedLabel(each)} because ${reason}` }
+        : each,
     ),
   });
 }
@@ -146,10 +148,10 @@ export function reportAddedClusters(context: StepContext<DeliveryState>): void {
   const focus = context.view?.focus;
   const { clusters: planned = focus && [focus], others = [] } = context.state;
   if (clusters === undefined || planned === undefined) return;
-  const why =
-    'This cluster was added to the configuration after the operation started, so Chatelaine hasn’t checked it.';
+  const why = (name: string): string =>
+    `Chatelaine hasn’t checked cluster ${name}, because it was added to the configuration after the operation started.`;
   const added = clusters
     .filter((name) => !planned.includes(name))
-    .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why }) as const);
+    .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why: why(name) }) as const);
   if (added.length > 0) context.show({ others: [...uniqueHolders([...added, ...others])] });
 }

@@ -344,7 +344,7 @@ export class Journal {
       code: 'lease-lost',
       doing: `holding ${this.#lease.name}`,
       wrong: why,
-      state: 'This bot pod has stopped working on the operation. Another pod resumes it from its journal.',
+      state: 'This pod has stopped working on it, and another pod will continue.',
       next: 'No action is needed.',
     });
     this.#lost.abort(error);

@@ -122,9 +122,9 @@ function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineEr
   return new ChatelaineError({
     code: 'record-rejected',
     doing: lock.what,
-    wrong: `another operation holds the lock, and ${describeRejected(rejected)}`,
-    state: 'This request changed nothing.',
-    next: `${wait} ${remedyFor(rejected)}`,
+    wrong: `another operation is blocking this request, and ${describeRejected(rejected)}`,
+    state: 'Nothing was changed by this request.',
+    next: `${wait} ${remedyFor(rejected).replace(/^Upgrade/, 'Otherwise, upgrade')}`,
   });
 }
 
@@ -137,7 +137,7 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
       entry === undefined
         ? 'another operation is changing it right now'
         : `@${entry.actor.name} is already ${what} (started ${entry.startedAt})`,
-    state: 'This request changed nothing.',
+    state: 'Nothing was changed by this request.',
     next: silent ?? 'Wait for that operation to finish, then try again if you still need to.',
   });
 }
@@ -149,7 +149,7 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
 function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);
   if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
-  return `The bot pod that is running that operation has been unresponsive for ${describeDuration(silent)}. Another pod will resume it automatically. If no pod is running, start one. As a last resort, delete the Lease ${journal.name}.`;
+  return `The bot pod running that operation has been unresponsive for ${describeDuration(silent)}. Another pod will resume the operation automatically. If no pod is running, start one. As a last resort, delete the Lease ${journal.name}.`;
 }
 
 /** Releases the locks that this operation holds, and no others. Safe to repeat. */

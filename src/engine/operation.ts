@@ -168,8 +168,8 @@ export function takenOverTooOften(times: number) {
   return {
     code: 'internal',
     doing: 'resuming the operation',
-    wrong: `it was interrupted more than ${times} times, because bot pods stopped or lost the operation’s Lease`,
-    state: 'The operation was abandoned. Completed steps were not undone.',
+    wrong: `the operation was interrupted more than ${times} times, because bot pods stopped or lost its Lease`,
+    state: 'It will not be resumed. Completed steps were not undone.',
     next: 'Try again. If it fails again, search the bot’s logs for the request ID.',
   } as const;
 }

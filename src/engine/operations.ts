@@ -59,7 +59,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     if (entry.kind === requestKind && options.answer === undefined)
       throw unreadableJournal('this process doesn’t handle requests');
     const reason = whyNotResumable(options.kinds, entry);
-    if (reason !== undefined) throw unreadableJournal(`its journal ${reason}`);
+    if (reason !== undefined) throw unreadableJournal(`the operation’s journal ${reason}`);
   }
 
   /** Lets a shutdown wait until the operation is released. */
@@ -325,7 +325,7 @@ function unreadableJournal(wrong: string): ChatelaineError {
     doing: 'resuming an operation',
     wrong,
     state: 'The operation was left unchanged.',
-    next: 'To resume the operation, use the version of Chatelaine that started it.',
+    next: 'To resume it, use the version of Chatelaine that started it.',
   });
 }
 
@@ -360,7 +360,7 @@ function journalNotRemoved(error: ChatelaineError): ChatelaineError {
     doing,
     wrong,
     state:
-      'Nothing has changed so far, but the request couldn’t be cancelled. If it starts later, it will post its progress.',
+      'Nothing has been changed so far, but the request couldn’t be cancelled. If it starts later, it will post its progress.',
     next: adviceOf(error),
     outcomeUnknown: true,
   });
@@ -389,8 +389,8 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting the result',
-    wrong: 'Slack rejected the message that reports the result',
-    state: `The result was: ${textWithCommands(title)}.`,
+    wrong: 'the operation has ended, but Slack rejected the message with its result',
+    state: `The message’s title was “${textWithCommands(title)}”.`,
     next: say`Run ${suggest('/secret status')} to check the current state. For details, search the log for request ID ${requestId ?? ''}.`,
     outcomeUnknown: true,
   });
@@ -402,7 +402,7 @@ function stoppingError(isBotPod: boolean): ChatelaineError {
     code: 'stopping',
     doing: 'working',
     wrong: isBotPod ? 'this bot pod is shutting down' : 'the command was interrupted',
-    state: 'Its progress is saved.',
+    state: 'The operation’s progress has been saved.',
     next: isBotPod
       ? 'The work will resume on another pod, or when this pod restarts.'
       : 'A bot pod will resume the work.',

@@ -28,8 +28,8 @@ export function describeRejected({ lease, reason }: RejectedRecord): string {
 /** Tells an admin how to resolve the rejected record. */
 export function remedyFor({ lease, problem }: RejectedRecord): string {
   return problem === 'unsigned'
-    ? `If a signing key was removed, add it again. Otherwise ask an admin to run \`chatelaine migrate\` and review the Lease ${lease.name}.`
-    : `Upgrade Chatelaine to the release that wrote the record. As a last resort, ask an admin to review the Lease ${lease.name} in the bot’s namespace and delete it.`;
+    ? `If a signing key was removed, add it again. Otherwise, ask an admin to run \`chatelaine migrate\` and review the Lease ${lease.name}.`
+    : `Upgrade Chatelaine to the release that wrote this Lease. As a last resort, ask an admin to review the Lease ${lease.name} in the bot’s namespace and delete it.`;
 }
 
 export function rejectedError(

@@ -381,9 +381,9 @@ export function assertNotExpired(
   throw new ChatelaineError({
     code: 'asked-too-long-ago',
     doing: 'starting this request',
-    wrong: `it waited ${describeDuration(age)} because no bot pod was available to start it`,
+    wrong: `the request expired after ${describeDuration(age)} because no bot pod was available to start it`,
     state: 'Nothing was changed.',
-    next: `If @${actor.name} still needs it, run the command again.`,
+    next: `@${actor.name} can run the command again if it is still needed.`,
   });
 }
 

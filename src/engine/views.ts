@@ -46,12 +46,12 @@ function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineEr
   if (clusters.length === 0) return error;
   const involved = `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}`;
   return amendError(error, {
-    wrong: `it involves ${involved}, but the configuration no longer lists several clusters`,
+    wrong: `this operation involves ${involved}, but the configuration no longer has a list of clusters`,
   });
 }
 
 export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterName): ChatelaineError {
-  const where = `mount ${mount} of Vault ${vault}`;
+  const where = `mount \`${mount}\` in Vault \`${vault}\``;
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `working on ${where}`,

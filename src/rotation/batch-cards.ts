@@ -8,6 +8,7 @@ import { count, plural } from '../core/text.ts';
 import { textForVault } from '../core/vault-cli.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import { labelReason } from '../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
 import { batchInventory } from './batch-inventory.ts';
 import { finalItems, findStoppedItem, visibleBatch } from './batch-progress.ts';
@@ -15,7 +16,7 @@ import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { BatchState, isRoleItem, isScheduled, ManualStep } from './batch-state.ts';
 
 export function describePassword(target: string): string {
-  return `the database password of ${target}`;
+  return `the database password for ${target}`;
 }
 
 /** Builds the command that runs this batch again, with any extra flags. */
@@ -55,14 +56,14 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   }
   return {
     state: 'info',
-    title: `Rotate ${count(values, 'value')} in ${scope}? Nothing has changed yet`,
+    title: `Rotate ${count(values, 'value')} in ${scope}?`,
     lines: [
-      `These will be rotated one at a time: ${listSome(names)}.`,
+      `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', 'these secrets one at a time: ')}${listSome(names)}.`,
       isLeak
-        ? 'Their workloads will restart. Old versions will be deleted once nothing needs them.'
+        ? 'The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.'
         : 'Workloads will be restarted if necessary.',
       ...(state.spansClusters
-        ? ['Each value is delivered to every cluster that reads it, in rollout order.']
+        ? ['Each value will be delivered to every cluster that reads it, in rollout order.']
         : []),
       ...open,
     ],
@@ -92,11 +93,11 @@ function countValues(rotations: readonly ItemRotation[]): number {
 
 export function describeItem(rotation: ItemRotation): string {
   const { target } = rotation;
-  return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
+  return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} in ${target}`;
 }
 
 export function leakCoverage({ spansClusters }: BatchState): string {
-  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.`;
+  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.`;
 }
 
 const maxListedLines = 8;
@@ -109,7 +110,7 @@ export function openGroups(
   const unfixable = others.map((each) => ({ what: otherHolder(each).name, next: each.why }));
   return [
     { heading: 'Needs manual action', items: manual },
-    { heading: 'Can’t be fixed from here', items: unfixable },
+    { heading: 'Chatelaine can’t fix the following', items: unfixable },
   ].filter(({ items }) => items.length > 0);
 }
 
@@ -123,14 +124,20 @@ function bulletLines(items: readonly ManualStep[]): readonly Text[] {
     ...items
       .slice(0, maxListedLines)
       .map(({ what, next, vault }) =>
-        textForVault(vault, formatWords(`• ${what}: ${next}`, storedMentions(next))),
+        textForVault(vault, formatWords(formatBullet(what, next), storedMentions(next))),
       ),
     ...(more > 0 ? [`… and ${more} more.`] : []),
   ];
 }
 
+/** Formats a list item. The label is left out if the text already names the same object. */
+export function formatBullet(what: string, text: string): string {
+  if (text.startsWith(`${what} `)) return `• ${text}`;
+  return `• ${labelReason(what, text).replace(/^the /, 'The ')}`;
+}
+
 function leakTitle(scope: string, rotated: number, open: number): string {
-  if (rotated === 0) return `No leaked value in ${scope} is fully replaced yet`;
+  if (rotated === 0) return `No leaked values in ${scope} have been fully replaced yet`;
   const replaced = `Replaced ${count(rotated, 'leaked value')} in ${scope}`;
   return open === 0
     ? replaced
@@ -154,7 +161,7 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
 export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
   if (!isLeak || !rotations.some((each) => each.state === 'rotated' && !isRoleItem(each))) return [];
   return [
-    'Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.',
+    'Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.',
   ];
 }
 
@@ -214,7 +221,10 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
 function stopLines(state: BatchState, fault: OperationStatus['fault']): readonly Text[] {
   const stopped = findStoppedItem(state);
   const waiting = finalItems(state).filter((each) => each.state === 'waiting').length;
-  const rest = waiting === 0 ? '.' : `: ${count(waiting, 'secret')} not started.${consequenceOfStop(state)}`;
+  const rest =
+    waiting === 0
+      ? '.'
+      : `. Rotation was not started for ${count(waiting, 'secret')}.${consequenceOfStop(state)}`;
   if (fault !== undefined)
     return [formatWords(`${capitalise(fault.wrong)}${rest} ${fault.next}`, storedMentions(fault.next))];
   if (stopped === undefined || waiting === 0) return [];

@@ -24,7 +24,7 @@ export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly M
   );
   return [...new Map(roles.map((each) => [`${each.name} ${each.role}`, each])).values()].map(
     ({ name, role }) => ({
-      what: `the dynamic credentials ${role} of ${name}`,
+      what: `the dynamic credentials for ${name} (role ${role})`,
       next: `Get new ones with ${commandExample(`/secret rotate ${name} ${role}`)}. The old ones stay valid until they expire or a Vault admin revokes their lease.`,
     }),
   );
@@ -62,7 +62,7 @@ export function stepsForDroppedKeys(
     return [...new Set(propertiesNamedByReaders([reader], path, existing))]
       .filter((key) => !hasKey(tree, key))
       .map((key) => ({
-        what: `${key} of ${name}`,
+        what: `${key} in ${name}`,
         next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
       }));
   });
@@ -117,7 +117,7 @@ export function adviceForLocation(
     case 'vault-only':
       return 'It is part of a key pair. Create a new pair under another name, then update everything that uses either key.';
     default:
-      return `If it is stored only in Vault, confirm that with ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
+      return `If this value is stored only in Vault, allow its rotation with ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
   }
 }
 

@@ -279,7 +279,7 @@ async function planPath(
       existing
         .filter((name) => !properties.includes(name))
         .map(async (name): Promise<PlannedManualStep> => {
-          const what = `${name} of ${target}`;
+          const what = `${name} in ${target}`;
           const protection = found.protections.get(name);
           if (protection !== undefined)
             return { what, next: `${capitalise(protection.wrong)}. ${toMessage(protection.next).text}` };
@@ -296,7 +296,7 @@ async function planPath(
     );
     if (unnamed > 0) {
       const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
-      left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
+      left.push({ what: `${count(unnamed, 'unnamed key')} in ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
     if (

@@ -59,7 +59,7 @@ export function findStoppedItem(state: BatchState): ItemRotation | undefined {
     describeWrite(current),
     problem && `${problem.title}. ${problem.why}`.trim(),
     describeLockOut(delivery, StaticRoleState.safeParse(current).success),
-    problem && `Once the cause is fixed, run ${commandExample(`/secret sync ${item.target}`)}.`,
+    problem && `After you fix the problem, run ${commandExample(`/secret sync ${item.target}`)}.`,
     isLeak && !isRoleItem(item) && 'The old versions may still be readable.',
   ];
   const why = sentences.filter(Boolean).join(' ');

@@ -41,7 +41,7 @@ export function emptyScopeError(scope: FreezeScope): ChatelaineError {
   return new ChatelaineError({
     code: 'no-such-secret',
     doing: `selecting the secrets in ${scope}`,
-    wrong: `no secret that you can see matches ${scope}`,
+    wrong: `none of the secrets that you can access match ${scope}`,
     state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
   });

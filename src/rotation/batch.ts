@@ -118,7 +118,7 @@ function assertWindowOpen(schedule: Schedule | undefined, now: number): void {
     doing: 'running scheduled rotations',
     wrong: 'the rotation window has closed',
     state: 'The remaining secrets are unchanged.',
-    next: 'If this happens often, extend `alerts.autoRotation`.',
+    next: 'If this happens often, lengthen the window in `alerts.autoRotation`.',
   });
 }
 

@@ -1,13 +1,14 @@
 /** Deletes the leaked versions of a rotated secret that are no longer needed. */
 
 import pLimit from 'p-limit';
+import { capitalise } from '../core/card.ts';
 import { isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
 import { oneLine } from '../core/sanitize.ts';
-import { plural } from '../core/text.ts';
+import { count, plural } from '../core/text.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { isFullyVisible } from '../ports/cluster.ts';
 import type { KeyPath } from '../ports/vault.ts';
@@ -93,8 +94,8 @@ function describeKept(where: string, kept: Retention['kept'], canSee: Visibility
   const named = groups.slice(0, maxReasons).map(([reason, group]) => {
     const names = group.slice(-maxVersionsNamed).map(({ version }) => `v${version}`);
     const more = group.length - names.length;
-    const versions = `${names.join(', ')}${more > 0 ? ` and ${more} older` : ''}`;
-    return `Kept ${versions} of ${where}, which ${plural(group.length, 'is', 'are')} still readable: ${reason}`;
+    const versions = `${names.join(', ')}${more > 0 ? ` and ${count(more, 'older version')}` : ''}`;
+    return `Kept ${versions} of ${where}, which ${plural(group.length, 'is', 'are')} still readable. ${capitalise(reason)}`;
   });
   const others = groups.slice(maxReasons).flatMap(([, group]) => group).length;
   return [

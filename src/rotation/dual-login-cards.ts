@@ -68,7 +68,7 @@ function notSwitched({ target, old, rotation, isUndo }: DualLoginState, error: S
   return {
     state: 'failure',
     title,
-    lines: [`${sentence(error.wrong)} Apps keep logging in as ${old.user}, whose password still works.`],
+    lines: [`${sentence(error.wrong)} Apps still log in as ${old.user}, whose password still works.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
   };
 }
@@ -79,6 +79,7 @@ function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
 
 function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<Conclusion, 'state'> {
   const { target, user, old, isUndo } = state;
+  const now = isUndo ? '' : 'now ';
   const revoke: Action = {
     label: 'Revoke old password',
     command: `secret rotate ${target} ${old.role.name}`,
@@ -88,8 +89,8 @@ function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<C
       ? `Switched ${target} back to its previous database login`
       : `Rotated the database password for ${target}`,
     lines: [
-      `${verifiedWorkloads > 0 ? 'Apps log in as' : 'The Secret has the credentials for'} ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
-      `The password for ${old.user} still works. Revoke it if it may have leaked.`,
+      `${verifiedWorkloads > 0 ? `Apps ${now}log in as` : `The Secret ${now}has the credentials for`} ${user}${isUndo ? ' again' : ''}.${describeRestarts(state)}`,
+      `The password for ${old.user} still works. If it may have leaked, revoke it.`,
     ],
     actions: [revoke, ...undoActions(state)],
   };

@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { capitalise } from '../core/card.ts';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName, namespaceOf, VaultPath } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
@@ -98,7 +99,7 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
   const skipped = readers.find(({ state }) => state === 'skipped');
   if (skipped === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(skipped)} would keep using ${oldUser}: ${skipped.why ?? 'it can’t be synced'}`,
+    wrong: `${formatObjectName(skipped)} would keep using ${oldUser}. ${capitalise(skipped.why ?? 'it can’t be synced')}`,
     next: 'Fix that first, then try again.',
   });
 }
@@ -126,8 +127,8 @@ function assertUsernameSwitches(
 ): void {
   if (text === undefined || (text.includes(user) && text !== other.text)) return;
   throw dualLoginError(target, {
-    wrong: `its Secret would get the password for ${user}, but not the username`,
-    next: 'Update the template to select the username too. See docs/databases.md for an example.',
+    wrong: `the Kubernetes Secret would get the password for ${user}, but not the username`,
+    next: 'Update the ExternalSecret’s template to select the username too. See docs/databases.md for an example.',
   });
 }
 

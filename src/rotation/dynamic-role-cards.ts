@@ -20,8 +20,8 @@ import { DynamicRoleState } from './dynamic-role.ts';
  */
 export function describeExpiry(longestMs: number | undefined): string {
   const latest =
-    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after it was created`;
-  return `expires with the Vault token that External Secrets used to request it${latest}`;
+    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after the user was created`;
+  return `will expire along with the Vault token that External Secrets used to request it${latest}`;
 }
 
 export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {
@@ -39,7 +39,7 @@ export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationSt
       stoppedTitle: `Some apps that use ${target} may not have the new user`,
     },
     complete: (verdict) => ({
-      title: `Rotated the user for ${target}`,
+      title: `Rotated the database user for ${target}`,
       lines: [`${describeDelivered(state, verdict)} The old user ${expiry}.`],
     }),
   }));
@@ -52,7 +52,7 @@ function workingWording({ target, consumers }: DynamicRoleState): DeliveryWordin
       ? ''
       : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
   return {
-    title: `Rotating the user for ${target}`,
+    title: `Rotating the database user for ${target}`,
     lines: [`Vault creates a new user${then}. The old user keeps working in the meantime.`],
   };
 }
@@ -80,7 +80,7 @@ function noNewUser(
   const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
   return {
     state: 'failure',
-    title: `Couldn’t get a new user for ${target}`,
+    title: `Couldn’t get a new database user for ${target}`,
     lines: [...(fault === undefined ? why : errorLines(fault)), `The old user ${expiry}.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };

@@ -42,8 +42,8 @@ async function planDynamicRoleRotation(
   if (target.updateBlocker !== undefined) {
     throw new ChatelaineError({
       code: 'not-rotatable',
-      doing: `rotating the user for ${name}`,
-      wrong: `External Secrets would never request a new user: ${target.updateBlocker.why}`,
+      doing: `rotating the database user for ${name}`,
+      wrong: `External Secrets would never request a new user because ${target.updateBlocker.why}`,
       state: 'Nothing was changed.',
       next: `Fix that in Git first: ${target.updateBlocker.fix}.`,
     });
@@ -51,7 +51,7 @@ async function planDynamicRoleRotation(
   const lifetimes = await Promise.all(dynamicRoles.map((role) => readMaxLifetimeMs(context, role)));
   const delivery = await planDelivery(context, recipientsOfCredentials(context, [target]), {
     mode,
-    doing: `rotating the user for ${name}`,
+    doing: `rotating the database user for ${name}`,
     regenerate,
     newCredentialsFor: name,
   });

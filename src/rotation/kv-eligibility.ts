@@ -64,7 +64,7 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   throw new ChatelaineError({
     code: 'location-unknown',
     doing: `rotating ${target}`,
-    wrong: `${unclassified.join(', ')} may also be stored outside Vault`,
+    wrong: `\`${unclassified.join(', ')}\` may also be stored outside Vault`,
     state: 'Nothing was changed.',
     next: 'Confirm where the value is stored. The answer is saved with the secret, so you only need to do this once.',
     candidates: unclassified,
@@ -163,7 +163,7 @@ export function assertNotInKeyPair(
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
-      wrong: `\`${property}\` is half of a key pair (${pair.kind}: ${pair.properties.join(' and ')})`,
+      wrong: `\`${property}\` is half of a key pair${pair.properties.length > 1 ? ` (${pair.properties.join(' and ')})` : ''}`,
       state: 'The keys would no longer match if only one were replaced. Nothing was changed.',
       next: 'Create a new pair under a different name, update everything that uses either key, then remove the old pair.',
     });

@@ -8,6 +8,7 @@ import type { OperationEnd } from '../engine/operation.ts';
 import {
   deletionLines,
   describeItem,
+  formatBullet,
   leakCoverage,
   openGroups,
   remainingManualSteps,
@@ -33,7 +34,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
   ];
   const open = openGroups(manual, state);
   const lines = [
-    `Started ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${quoted(reason)}`}`,
+    `Started at ${formatUtc(since)} (request ID ${requestId}).${reason === undefined ? '' : ` Reason: ${quoted(reason)}`}`,
     ...rotations
       .filter((each) => each.state === 'rotated')
       .map((each) => {
@@ -41,7 +42,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
         const result = isRoleItem(each)
           ? `Replaced at ${at}. The old password no longer works.`
           : `Replaced by v${each.version}. Old versions deleted as of ${at}.`;
-        return `• ${describeItem(each)}: ${[result, each.why].filter(Boolean).join(' ')}`;
+        return formatBullet(describeItem(each), [result, each.why].filter(Boolean).join(' '));
       }),
     ...deletionLines(state),
     ...(open.length === 0 ? ['Chatelaine found nothing else to replace.'] : []),
@@ -70,7 +71,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
 
 /** Removes the markup, except that Vault commands stay code, so that they are shown with the right CLI name. */
 function manualLine({ what, next, vault }: ManualStep): Text {
-  const parts = splitVaultCommands(`• ${what}: ${next}`).map((part) =>
+  const parts = splitVaultCommands(formatBullet(what, next)).map((part) =>
     typeof part === 'string' ? part.replaceAll('`', '') : part,
   );
   return parts.length === 1 ? plainText(parts) : textForVault(vault, parts);

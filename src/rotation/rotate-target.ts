@@ -199,9 +199,9 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     wrong:
       unusable.length === 0
         ? 'that is not a valid pattern or list of secrets'
-        : `${unusable.join(', ')} can’t be used in a bulk rotation`,
+        : `a bulk rotation doesn’t accept ${unusable.join(', ')}`,
     state: 'Nothing was changed.',
-    next: 'Specify only which secrets to rotate, such as `media/*` or `media/sonarr,media/radarr`. Each value keeps its current format.',
+    next: 'Specify just the secrets to rotate, such as `media/*` or `media/sonarr,media/radarr`. The new values will have the same format as the current ones.',
   });
 }
 

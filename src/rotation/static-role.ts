@@ -178,13 +178,13 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
 function rotationTimedOut({ target, user, role, path }: StaticRoleState): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-no-answer',
-    doing: `rotating the database password of ${target}`,
+    doing: `rotating the database password for ${target}`,
     wrong: `Vault did not set a new password within ${describeDuration(rotationTimeoutMs)}`,
-    state: 'Vault keeps retrying, and the old password works until it succeeds.',
+    state: 'Vault will keep retrying, and the old password will work until it succeeds.',
     next:
       path === undefined
-        ? say`Apps that log in as ${user} will be locked out unless you rotate again. Check that the database is up, then run: ${suggest(`/secret rotate ${target}`)}`
-        : say`Check that the database is up, then revoke the password again: ${suggest(`/secret rotate ${target} ${role.name}`)}`,
+        ? say`After that, apps that log in as ${user} will be locked out unless you rotate the password again. Check that the database is up, then run ${suggest(`/secret rotate ${target}`)}.`
+        : say`Check that the database is up, then revoke the password again: ${suggest(`/secret rotate ${target} ${role.name}`)}.`,
   });
 }
 
@@ -228,7 +228,7 @@ function chooseRole(request: RotationRequest): StaticRole {
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `rotating ${name}`,
-    wrong: `it has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
+    wrong: `this secret has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
     state: 'Nothing was changed.',
     next: say`Specify which one to rotate: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
     candidates: commands.map((each) => `${name} ${each}`),

@@ -18,8 +18,11 @@ export function hiddenHolderLines(inventory: Inventory, canSee: Visibility): rea
   const hidden = inventory.filter((each) => each.state !== 'unaffected' && !isVisible(each, canSee));
   if (hidden.length === 0) return [];
   const open = verdictOf(hidden).open.length;
-  const users = `${count(hidden.length, 'more object')} ${plural(hidden.length, 'uses', 'use')} it in namespaces that you can’t see.`;
-  return [open === 0 ? users : `${users} Ask an admin to check them: ${open} couldn’t be verified.`];
+  const users = `${count(hidden.length, 'more object')} ${plural(hidden.length, 'uses this value in a namespace', 'use this value in namespaces')} that you can’t see.`;
+  const unverified = plural(hidden.length, 'it', `${open} of them`);
+  return [
+    open === 0 ? users : `${users} Chatelaine couldn’t verify ${unverified}, so ask an admin to check.`,
+  ];
 }
 
 /** The most reasons that a card lists outside its details. */
@@ -32,7 +35,9 @@ export function reasonsOf(holders: Inventory): readonly string[] {
   return [
     ...groups.slice(0, maxReasons).map(([why, group]) => {
       const names = nameHolders(group);
-      return why === '' ? `Couldn’t verify ${names}.` : labelReason(names, sentence(why));
+      if (why === '') return `Couldn’t verify ${names}.`;
+      if (group.length === 1 && why.startsWith('It ')) return `${names}${sentence(why).slice('It'.length)}`;
+      return labelReason(names, sentence(why));
     }),
     ...(rest.length === 0 ? [] : [`And ${rest.length} more.`]),
   ];
@@ -43,7 +48,8 @@ export function reasonsOf(holders: Inventory): readonly string[] {
  * contains it.
  */
 export function labelReason(name: string, why: string): string {
-  return name.startsWith('cluster ') && why.includes(name) ? why : `${name}: ${why}`;
+  const label = name.trim();
+  return /^(?:the )?cluster\b/.test(label) && why.includes(label) ? why : `${label}: ${why}`;
 }
 
 export function nameHolders(holders: Inventory): string {
@@ -79,7 +85,7 @@ export function noWorkloadLines(inventory: Inventory): readonly string[] {
   if (!inventory.some(({ type }) => type === 'external-secret')) return [];
   return inventory.some(({ state }) => state === 'no-restart-needed')
     ? [
-        'No running workload was verified. Mounted files update within minutes, and new pods read the new value.',
+        'No running workload was verified. Mounted files will update within a few minutes, and new pods will use the new value.',
       ]
     : ['Chatelaine found no running workload that uses this secret.'];
 }

@@ -164,7 +164,7 @@ describe('a hostile target', () => {
     const card = await ask(world, '/secret rotate media/*');
     expect(card.state).toBe('info');
     expect(card.entry.ephemeral).toBe(true);
-    expect(card.text).toContain('Rotate 4 values in media/∗? Nothing has changed yet');
+    expect(card.text).toContain('Rotate 4 values in media/∗?\n  Nothing has changed yet');
     expect(card.text).toContain('Needs manual action:');
     expect(card.text).toContain('[Rotate 4 values]');
   });

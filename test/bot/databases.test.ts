@@ -118,7 +118,7 @@ test('is changed on both sides before the app restarts', async () => {
 
 test('needs no person: neither after a leak, nor when it is due', async () => {
   const leak = await ask(world, '/secret leaked home/paperless');
-  expect(leak.text).toContain('Rotate 2 values in home/paperless? Nothing has changed yet');
+  expect(leak.text).toContain('Rotate 2 values in home/paperless?\n  Nothing has changed yet');
   const policy = await ask(world, '/secret policy home/paperless db-password every 90d --auto');
   expect(policy.text).toContain(
     '✅ db-password in home/paperless will be rotated automatically every 90 days',
@@ -279,7 +279,7 @@ test('stays where its operator can’t set one already, so that no app is locked
   const version = world.vault.read('home/photoprism')?.version;
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.text).toContain(
-    'MariaDB would keep the old password: the mariadb-operator User photoprism isn’t Ready. Nothing was changed.',
+    'MariaDB would keep the old password because the mariadb-operator User photoprism isn’t Ready. Nothing was changed.',
   );
   expect(world.vault.read('home/photoprism')?.version).toBe(version);
 });
@@ -381,7 +381,7 @@ describe('that Vault itself sets', () => {
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('warning');
     expect(card.text).toContain(
-      'Apps that log in as linkding_app will be locked out unless you rotate again. Check that the database is up, then run: /secret rotate home/linkding',
+      'After that, apps that log in as linkding_app will be locked out unless you rotate the password again. Check that the database is up, then run /secret rotate home/linkding',
     );
     expect(linkdingLogsIn(old)).toBe(true);
     expect(world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.metadata.annotations).toEqual(
@@ -465,11 +465,11 @@ describe('that Vault itself sets', () => {
   test('is replaced after a leak, like any other value', async () => {
     const old = linkdingPassword();
     expect((await ask(world, '/secret leaked home/linkding')).text).toContain(
-      'Rotate 1 value in home/linkding? Nothing has changed yet',
+      'Rotate 1 value in home/linkding?\n  Nothing has changed yet',
     );
     const card = await ask(world, '/secret leaked home/linkding --confirm');
     expect(card.text).toContain('✅ Replaced 1 leaked value in home/linkding');
-    expect(card.text).toContain('the database password of home/linkding');
+    expect(card.text).toContain('the database password for home/linkding');
     expect([linkdingLogsIn(), linkdingLogsIn(old)]).toEqual([true, false]);
   });
 });
@@ -532,7 +532,7 @@ describe('of a user that Vault makes at each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ Rotated the user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user expires with the Vault token',
+      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire along with the Vault token',
     );
     expect(card.text).toContain(
       'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',
@@ -553,7 +553,7 @@ describe('of a user that Vault makes at each read', () => {
     world.vault.faults.databaseDown = true;
     const card = await ask(world, '/secret rotate home/reports');
     world.vault.faults.databaseDown = false;
-    expect(card.text).toContain('🔴 Couldn’t get a new user for home/reports');
+    expect(card.text).toContain('🔴 Couldn’t get a new database user for home/reports');
     expect([login(), generation()]).toEqual([old, before]);
   });
 

@@ -138,7 +138,7 @@ describe('Kubernetes', () => {
       'media/frozen still has the old api-key',
       'v2 is in Vault. media/frozen: External Secrets hasn’t synced it yet.',
       '✗ media/frozen timed out: External Secrets hasn’t synced it yet',
-      '– Deployment media/frozen not restarted: its Secret has not synced the new version',
+      '– Deployment media/frozen not restarted because its Secret has not synced the new version',
       '/secret sync media/frozen',
       'The previous version is v1.',
     );
@@ -176,7 +176,7 @@ describe('Kubernetes', () => {
       world,
       '/secret sync media/quoted',
       'warning',
-      'media/quoted: its template failed. Check that spec.target.template works with the value.',
+      'The ExternalSecret’s template failed. Check that spec.target.template works with the value.',
     );
     stop();
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain(value.slice(0, 12));
@@ -208,7 +208,7 @@ describe('Kubernetes', () => {
       'Deployment media/stuck is not ready after the restart',
       '✓ media/stuck Ready with v2',
       '✗ Deployment media/stuck: ',
-      'Check the workload’s pods and their events. They may still be running with the old value.',
+      'Some pods may still be using the old value. Check the workload’s pods and events.',
     );
     expect(world.kubernetes.secretValue('media', 'stuck-secret', 'api-key')).toBe(
       world.vault.read('media/stuck')?.data['api-key'],
@@ -295,10 +295,10 @@ describe('without the admission policy', () => {
       expect(card.state).toBe('warning');
       for (const words of [
         'home/loose and media/loose still have the old api-key',
-        'v2 is in Vault. home/loose and media/loose: sync not requested',
-        'sync not requested: the admission policy annotations-only is not enforced for ExternalSecret',
+        'v2 is in Vault. home/loose and media/loose: no sync was requested',
+        'no sync was requested because the admission policy annotations-only is not enforced for ExternalSecret',
         'External Secrets will sync it within 1h.',
-        'Deployment media/loose not restarted: the admission policy annotations-only is not enforced',
+        'Deployment media/loose not restarted because the admission policy annotations-only is not enforced',
       ]) {
         expect(card.text).toContain(words);
       }

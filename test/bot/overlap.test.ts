@@ -89,7 +89,7 @@ test('a new password works while the old one still does, until that is ended', a
   expect(old.username).toBe('wallabag_a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(card.text).toContain(
-    '✅ Rotated the database password for home/wallabag\n  Apps log in as wallabag_b now. Restarted the workload.\n  The password for wallabag_a still works. Revoke it if it may have leaked.',
+    '✅ Rotated the database password for home/wallabag\n  Apps now log in as wallabag_b. Restarted the workload.\n  The password for wallabag_a still works. If it may have leaked, revoke it.',
   );
   expect(login().username).toBe('wallabag_b');
 

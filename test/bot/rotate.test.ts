@@ -58,7 +58,7 @@ describe('a rotation', () => {
       '✓ Vault wrote v8, was v7',
       '✓ home/homarr Ready with v8',
       '✓ media/jellyfin Ready with v8',
-      '– Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes',
+      '– Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes',
       '✓ Deployment media/jellyfin restarted and ready (1 replica)',
     ]);
     expect(card.text).toContain('Asked by @robin');
@@ -82,7 +82,7 @@ describe('a rotation', () => {
     expect(message?.versions[0]?.text).toBe('🔄 Rotating api-key in media/jellyfin');
     expect(first).toContain('· sync home/homarr');
     expect(first).toContain('· sync media/jellyfin');
-    expect(first).toContain('– Deployment home/homarr needs no restart: its mounted file');
+    expect(first).toContain('– Deployment home/homarr doesn’t need a restart, because its mounted file');
     expect(first).toContain('· restart Deployment media/jellyfin');
     expect(first).toContain('· write kv/media/jellyfin, currently v7');
     expect(first).not.toContain('Vault wrote');
@@ -133,7 +133,7 @@ describe('a rotation', () => {
     const before = generationOf('media', 'quiet') ?? 0;
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still runs with the old api-key');
-    expect(quiet.text).toContain('v2 is in Vault. Deployment media/quiet: not restarted, as requested.');
+    expect(quiet.text).toContain('v2 is in Vault. Deployment media/quiet was not restarted, as requested.');
     expect(quiet.text).toContain('✓ home/quiet Ready with v2');
     expect(quiet.text).toContain('✓ media/quiet Ready with v2');
     expect(generationOf('media', 'quiet')).toBe(before);

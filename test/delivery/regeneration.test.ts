@@ -80,7 +80,7 @@ describe('a command whose sync would replace a generated value', () => {
   test('only someone who can rotate in that namespace can confirm', async () => {
     const house = addGenerator(openHouse(), 'media/jellyfin');
     const card = await house.ask('secret sync media/jellyfin --regenerate', syncPerson);
-    expect(wordsOf(card)).toContain("You don't have permission to rotate those values");
+    expect(wordsOf(card)).toContain('You don’t have permission to rotate those values');
     expect(card.actions).toBeUndefined();
     expectNoChange(house);
   });

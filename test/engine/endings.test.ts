@@ -55,7 +55,7 @@ describe('the last card', () => {
     });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'slack-refused',
-      state: 'The result was: Rotated api-key in media/jellyfin.',
+      state: 'The message’s title was “Rotated api-key in media/jellyfin”.',
     });
     expect(phaseOf(world)).toBe('closed');
   });
@@ -116,7 +116,7 @@ describe('an operation that does not succeed', () => {
     const world = new World();
     const [consumer] = rotateState().consumers;
     if (consumer === undefined) throw new Error('no consumer');
-    const why = 'not restarted: you don’t have permission in media';
+    const why = 'not restarted because you don’t have permission in media';
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30 }), 'request1', {
       consumers: [{ ...consumer, by: 'nobody', state: 'skipped', why, outdated: true }],
     });

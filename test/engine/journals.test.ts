@@ -170,7 +170,7 @@ describe('a journal that a replica can’t continue', () => {
     ).rejects.toMatchObject({
       code: 'already-at-work',
       next: expect.stringMatching(
-        /^The bot pod that is running that operation has been unresponsive for .* delete the Lease op-left\.$/,
+        /^The bot pod running that operation has been unresponsive for .* delete the Lease op-left\.$/,
       ),
     });
   });

@@ -208,6 +208,6 @@ describe('a write whose result is unknown', () => {
     const [card] = world.lastCards();
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toBe('api-key in media/jellyfin may have been rotated');
-    expect(plainText(card?.lines?.[0] ?? '')).toMatch(/^It was interrupted more than/);
+    expect(plainText(card?.lines?.[0] ?? '')).toMatch(/^The operation was interrupted more than/);
   });
 });

@@ -358,7 +358,9 @@ describe('an operation that nobody started', () => {
     expect(world.versions).toHaveLength(7);
     const [card] = world.lastCards();
     expect(wordsOf(card)).toContain('was not rotated');
-    expect(wordsOf(card)).toMatch(/It waited 1 h 1 min because no bot pod was available to start it/);
+    expect(wordsOf(card)).toMatch(
+      /The request expired after 1 h 1 min because no bot pod was available to start it/,
+    );
   });
 
   it.each([

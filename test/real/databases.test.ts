@@ -284,7 +284,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         postgres().canLogIn(username, password);
       const old = await login();
       const said = await say(`/secret rotate home/${role}`);
-      expect(said).toContain(`Rotated the user for home/${role}`);
+      expect(said).toContain(`Rotated the database user for home/${role}`);
       const made = await login();
       expect(made['username']).not.toBe(old['username']);
       expect([await logsIn(old), await logsIn(made)]).toEqual([true, true]);

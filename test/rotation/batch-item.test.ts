@@ -21,7 +21,7 @@ test.each([
   );
   house.cluster.unverifiable = holders;
   const card = await house.ask(`secret leaked media/linkding --before ${ago(3)}`);
-  expect(shownText(card).includes('the database password of media/linkding')).toBe(isListed);
+  expect(shownText(card).includes('the database password for media/linkding')).toBe(isListed);
 });
 
 test.each([

@@ -66,7 +66,7 @@ describe('a broken app', () => {
     house.cluster.rollout = late;
     const text = shownText(await house.ask('secret leaked db --confirm'));
     expect(text).toContain('Vault set a new password');
-    expect(text).toContain('Deployment db/linkding may be locked out of the database now');
+    expect(text).toContain('Deployment db/linkding may now be locked out of the database');
   });
 });
 

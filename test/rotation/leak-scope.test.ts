@@ -42,7 +42,7 @@ test.each([
   [
     'a certificate',
     (house: House) => house.certificates.add(certificate('shop/tls')),
-    'Needs manual action:\n• the private key of Certificate shop/tls',
+    'Needs manual action:\n• The private key of Certificate shop/tls',
   ],
   [
     'a path that is gone from Vault',
@@ -58,17 +58,17 @@ test.each([
       const dynamicRoles = ['read', 'write'].map((name) => ({ mount: 'database', name })) as never;
       house.cluster.add(externalSecret('shop/reports', [], { dynamicRoles }));
     },
-    '• the dynamic credentials write of shop/reports',
+    '• The dynamic credentials for shop/reports (role write)',
   ],
   [
     'an ExternalSecret of another store',
     (house: House) => house.cluster.otherOwners.push(objectName('shop/stripe') as never),
-    'Can’t be fixed from here:\n• ExternalSecret shop/stripe',
+    'Chatelaine can’t fix the following:\n• ExternalSecret shop/stripe',
   ],
   [
     'a SOPS file',
     addSopsSecret,
-    'Can’t be fixed from here:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
+    'Chatelaine can’t fix the following:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
   ],
   [
     'certificates that can’t be listed',
@@ -135,8 +135,8 @@ describe('keeps the old version, and is not green,', () => {
   });
 
   test.each([
-    ['shop', 'still readable: Secret shop/copy may still use values from that version. It is a copy.'],
-    ['gateway', 'still readable: something in a namespace that you can’t access may still need it.'],
+    ['shop', 'still readable. Secret shop/copy may still use values from that version. It is a copy.'],
+    ['gateway', 'still readable. Something in a namespace that you can’t access may still need it.'],
   ])('if a copy of the Secret appears in %s during the rotation', async (namespace, expected) => {
     const house = withShop();
     house.vault.store.onChange(({ what }) => {
@@ -156,7 +156,7 @@ describe('keeps the old version, and is not green,', () => {
     const card = await house.ask('secret leaked shop --confirm');
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      'Kept v1 of kv/shop/web, which is still readable: Vault accepted the request',
+      'Kept v1 of kv/shop/web, which is still readable. Vault accepted the request',
     );
     expect(wordsOf(card) + reportOf(house)).not.toContain('Vault confirmed');
   });

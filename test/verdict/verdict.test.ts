@@ -38,7 +38,7 @@ test('counts hidden holders without naming them', () => {
     holder('stale', { namespace: 'home' }),
   ];
   expect(hiddenHolderLines(inventory, (namespace) => namespace === 'home')).toEqual([
-    '2 more objects use it in namespaces that you can’t see. Ask an admin to check them: 1 couldn’t be verified.',
+    '2 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check.',
   ]);
 });
 

@@ -33,17 +33,17 @@ describe('secret leaked', () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
-      "· Rotate 1 value in home, media/jellyfin? Nothing has changed yet
-        These will be rotated one at a time: api-key of media/jellyfin.
-        Their workloads will restart. Old versions will be deleted once nothing needs them.
+      "· Rotate 1 value in home, media/jellyfin?
+        Nothing has changed yet. If you confirm, Chatelaine will rotate api-key in media/jellyfin.
+        The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.
         Needs manual action:
-        • db-password of home/paperless: Change it in the database or API first, then run /secret set home/paperless db-password.
-        • secret-key of home/paperless: If it is stored only in Vault, confirm that with /secret policy home/paperless secret-key --location vault-only.
-        • smtp-password of home/paperless: Get a new value from its issuer, then run /secret set home/paperless smtp-password.
-        • token of home/sonarr: If it is stored only in Vault, confirm that with /secret policy home/sonarr token --location vault-only.
+        • db-password in home/paperless: Change it in the database or API first, then run /secret set home/paperless db-password.
+        • secret-key in home/paperless: If this value is stored only in Vault, allow its rotation with /secret policy home/paperless secret-key --location vault-only.
+        • smtp-password in home/paperless: Get a new value from its issuer, then run /secret set home/paperless smtp-password.
+        • token in home/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy home/sonarr token --location vault-only.
         • home/search: It uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
-        api-key of media/jellyfin
-        Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+        api-key in media/jellyfin
+        Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
         Mark the rest as stored only in Vault: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
@@ -57,7 +57,7 @@ describe('secret leaked', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     for (const more of ['', ' --location vault-only']) {
       expect(shownText(await house.ask(`secret leaked media/sonarr${more}`))).toContain(
-        'token of media/sonarr: The database server only reads token from its Secret when it is first initialized. Change it in the database first',
+        'token in media/sonarr: The database server reads token from its Secret only when the database is first initialized. Change it in the database first',
       );
     }
   });
@@ -67,7 +67,7 @@ describe('secret leaked', () => {
     const dynamicRoles = [{ mount: 'database' as VaultMount, name: 'reports' as RoleName }];
     house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles }));
     expect(shownText(await house.ask('secret leaked apps'))).toContain(
-      'the dynamic credentials reports of apps/reports: Get new ones with /secret rotate apps/reports reports. The old ones stay valid until they expire or a Vault admin revokes their lease.',
+      'The dynamic credentials for apps/reports (role reports): Get new ones with /secret rotate apps/reports reports. The old ones stay valid until they expire or a Vault admin revokes their lease.',
     );
   });
 
@@ -77,9 +77,9 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
-        Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
-        Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
-        ✓ api-key of media/jellyfin
+        Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
+        Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+        ✓ api-key in media/jellyfin
         Request ID
       "
     `);
@@ -96,15 +96,15 @@ describe('secret leaked', () => {
     expect(lasting).toMatchInlineSnapshot(`
       "Leak report for media, requested by @kim
       Started TIME UTC, request ID. Reason: “laptop”
-      • token of media/radarr: Replaced by v2. Old versions deleted as of TIME UTC.
-      Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
+      • token in media/radarr: Replaced by v2. Old versions deleted as of TIME UTC.
+      Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
       Needs manual action:
-      • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use it in namespaces that you can’t see. Ask an admin to check them: 1 couldn’t be verified. The old versions are still readable.
-      • token of media/sonarr: If it is stored only in Vault, confirm that with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help (see grants[0] in the configuration).
-      • the private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
-      Can’t be fixed from here:
+      • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
+      • token in media/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help (see grants[0] in the configuration).
+      • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
+      Chatelaine can’t fix the following:
       • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.
-      Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads."
+      Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads."
     `);
   });
 
@@ -119,7 +119,7 @@ describe('secret leaked', () => {
     const reports = [...house.replies.values()];
     expect(reports.length).toBeGreaterThan(1);
     const shown = reports.map((card) => JSON.stringify(renderCard(card).blocks)).join('\n');
-    expect(names.filter((name) => !shown.includes(`password of ${name}:`))).toEqual([]);
+    expect(names.filter((name) => !shown.includes(`password in ${name}:`))).toEqual([]);
   });
 
   test('keeps an old value that something still needs', async () => {
@@ -132,7 +132,7 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card).toMatchObject({
       state: 'failure',
-      title: 'No leaked value in media/jellyfin is fully replaced yet',
+      title: 'No leaked values in media/jellyfin have been fully replaced yet',
     });
     expect(shownText(card)).toContain('home/homarr still has the old value');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
@@ -190,7 +190,7 @@ describe('secret leaked', () => {
     house.cluster.add({ ...found, reads: [{ how: 'find', path: 'media/found' as VaultPath }] });
     const text = shownText(await house.ask('secret leaked media/pinned media/found --confirm'));
     expect(text).toContain(
-      'Kept v6 of kv/media/pinned, which is still readable: media/pinned pins that version',
+      'Kept v6 of kv/media/pinned, which is still readable. media/pinned pins that version',
     );
     expect(text).toContain('media/found: It uses dataFrom.find');
     expect(versionsOf(house, 'media/pinned')[5]).toBe('live');
@@ -215,7 +215,7 @@ describe('secret leaked', () => {
       const card = await house.ask('secret leaked apps --confirm');
       expect(card.state).not.toBe('success');
       expect(shownText(card)).toContain(
-        'Kept v1 of kv/apps/web, which is still readable: apps/archive reads enc-key, which is missing from the newest version',
+        'Kept v1 of kv/apps/web, which is still readable. apps/archive reads enc-key, which is missing from the newest version',
       );
       expect(versionsOf(house, 'apps/web')).toEqual(['live', 'deleted', 'live']);
     });
@@ -259,7 +259,7 @@ describe('secret leaked', () => {
     house.vault.overwrite('media/jellyfin', { 'api-key': canary, 'admin password': canary });
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card.state).not.toBe('success');
-    expect(shownText(card)).toContain('1 unnamed key of media/jellyfin');
+    expect(shownText(card)).toContain('1 unnamed key in media/jellyfin');
   });
 
   test('deletes nothing if a known reader also reads the path through another store', async () => {
@@ -319,23 +319,23 @@ describe('secret leaked', () => {
       const card = await house.ask('secret leaked media/jellyfin media/linkding --confirm');
       expect(shownText(card)).toMatchInlineSnapshot(`
         "✓ Replaced 2 leaked values in media/jellyfin, media/linkding   asked by @robin
-          Vault confirmed that the old versions of the replaced values are deleted. A deleted version can be undeleted until a Vault admin destroys it.
-          Only this cluster was checked. Chatelaine can’t see Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
-          ✓ api-key of media/jellyfin
-          ✓ the database password of media/linkding
+          Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
+          Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+          ✓ api-key in media/jellyfin
+          ✓ the database password for media/linkding
           Request ID
         "
       `);
       expect(house.vault.rotations.has('linkding')).toBe(true);
       expect(house.cluster.restarted).toContain('media/linkding');
       const report = [...house.replies.values()].map(wordsOf).join('\n');
-      expect(report).toContain('the database password of media/linkding: Replaced at');
+      expect(report).toContain('The database password for media/linkding: Replaced at');
     });
 
     test('selects it by its Vault path, and requires permission for it', async () => {
       const house = withRole();
       const found = await house.ask('secret leaked database/static-creds/linkding');
-      expect(shownText(found)).toContain('the database password of media/linkding');
+      expect(shownText(found)).toContain('the database password for media/linkding');
       const refused = await house.ask('secret leaked media/linkding --confirm', mediaPerson);
       expect(refused.state).toBe('warning');
       expect(house.vault.rotations.size).toBe(0);
@@ -348,7 +348,7 @@ describe('secret leaked', () => {
       const half = await house.ask('secret leaked media/linkding --confirm');
       expect(half).toMatchObject({
         state: 'failure',
-        title: 'No leaked value in media/linkding is fully replaced yet',
+        title: 'No leaked values in media/linkding have been fully replaced yet',
       });
       house.cluster.syncs.clear();
       const again = `secret leaked media/linkding --before ${since} --confirm`;
@@ -382,7 +382,7 @@ describe('secret leaked', () => {
   test('selects only secrets that the user may see', async () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home', mediaPerson);
-    expect(wordsOf(card)).toContain('No secret that you can see matches home');
+    expect(wordsOf(card)).toContain('None of the secrets that you can access match home');
     expect(shownText(await house.ask('secret leaked @U0MEDIA'))).not.toContain('home/paperless');
   });
 });
@@ -392,10 +392,10 @@ test('secret rotate accepts patterns and lists', async () => {
   const preview = await house.ask('secret rotate media/*');
   expect(house.vault.writes).toEqual([]);
   const card = await house.ask(preview.actions?.[0]?.command ?? '');
-  expect(shownText(card)).toContain('✓ api-key of media/jellyfin');
+  expect(shownText(card)).toContain('✓ api-key in media/jellyfin');
   expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   expect(wordsOf(await house.ask('secret rotate media/*,home/* api-key'))).toContain(
-    'api-key can’t be used in a bulk rotation',
+    'A bulk rotation doesn’t accept api-key',
   );
 });
 

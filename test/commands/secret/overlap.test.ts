@@ -50,7 +50,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'the name stays with the password of the other user',
-    'its Secret would get the password for wallabag-b, but not the username',
+    'the Kubernetes Secret would get the password for wallabag-b, but not the username',
     ({ cluster }) => {
       const fixed = [first, { ...second, text: first.text }] as const;
       cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: fixed } }));
@@ -58,7 +58,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'an ExternalSecret would never follow',
-    'home/wallabag would keep using wallabag-a: its refreshPolicy is CreatedOnce',
+    'home/wallabag would keep using wallabag-a. Its refreshPolicy is CreatedOnce',
     ({ cluster }) => {
       const updateBlocker = {
         why: 'its refreshPolicy is CreatedOnce',

@@ -16,7 +16,7 @@ describe('secret rotate', () => {
         ✓ Vault wrote v8, was v7 TOOK
         ✓ home/homarr Ready with v8 TOOK
         ✓ media/jellyfin Ready with v8 TOOK
-        – Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes
+        – Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes
         ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
         Value: password, 32 characters, alphanumeric (190 bits)
         Reason: “because”
@@ -43,7 +43,7 @@ describe('secret rotate', () => {
     for (const property of ['id', 'id.pub']) {
       const card = await house.ask(`secret rotate media/jellyfin ${property} --location vault-only`);
       expect(card.state).toBe('failure');
-      expect(wordsOf(card)).toContain(`${property} is half of a key pair (ssh: id and id.pub)`);
+      expect(wordsOf(card)).toContain(`${property} is half of a key pair (id and id.pub)`);
     }
     expect(house.vault.writes).toEqual([]);
   });
@@ -59,7 +59,7 @@ describe('secret rotate', () => {
         · write kv/media/jellyfin, currently v7
         · sync home/homarr
         · sync media/jellyfin
-        – Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes
+        – Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes
         · restart Deployment media/jellyfin
         Request ID
       "
@@ -334,7 +334,7 @@ describe('secret rotate', () => {
     const card = await house.ask('secret rotate media/jellyfin', mediaPerson);
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('2 more objects use it in namespaces that you can’t see');
+    expect(shownText(card)).toContain('2 more objects use this value in namespaces that you can’t see');
     expect(shownText(card)).not.toContain('homarr');
   });
 
@@ -385,7 +385,7 @@ describe('secret rotate', () => {
     house.cluster.guarded = { state: 'not-enforced', why: 'the admission policy is not in force' };
     const card = await house.ask('secret rotate media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('sync not requested: the admission policy is not in force');
+    expect(shownText(card)).toContain('no sync was requested because the admission policy is not in force');
     expect(house.cluster.marks).toEqual([]);
     expect(house.cluster.restarted).toEqual([]);
   });
@@ -423,7 +423,7 @@ describe('secret rotate', () => {
       fix: 'Fix the policy',
     });
     expect(shownText(await house.ask('secret rotate media/jellyfin'))).toContain(
-      '– Deployment home/homarr keeps the previous value: its Secret has not synced the new version',
+      '– Deployment home/homarr keeps the previous value because its Secret has not synced the new version',
     );
   });
 

@@ -12,7 +12,7 @@ describe('secret uses', () => {
     expect(shownText(await house.ask('secret uses media/jellyfin'))).toMatchInlineSnapshot(`
       "· 4 workloads use media/jellyfin
         A rotation would restart Deployment media/jellyfin and Deployment media/sidecar.
-        Deployment home/homarr (volume): needs no restart: its mounted file is updated automatically within minutes
+        Deployment home/homarr (volume): doesn’t need a restart, because its mounted file updates within a few minutes
         Deployment media/jellyfin (env): would be restarted
         Deployment media/sidecar (env): would be restarted by Reloader
         CronJob media/report (env): reads the new value on its next run

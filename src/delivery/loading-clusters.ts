@@ -80,7 +80,7 @@ export function clusterNotLoaded({ name, problem }: UnloadedCluster, next: strin
   return new ChatelaineError({
     code: 'cache-not-ready',
     doing: `waiting for cluster ${name}`,
-    wrong: `Chatelaine can’t see cluster ${name} (${problem})`,
+    wrong: `Chatelaine has no current data from cluster ${name} (${problem})`,
     state: 'The new value was not written.',
     next,
   });

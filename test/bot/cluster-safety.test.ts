@@ -78,7 +78,7 @@ test('a password that an init container sets reaches production although staging
   await restart(world, { limits: { rolloutSeconds: 2, syncSeconds: 2 } });
   await untilShown(world, '/secret uses media/wiki', 'Deployment staging:media/wiki');
   const rotation = await ask(world, '/secret rotate media/wiki api-key');
-  expect(rotation.text).not.toContain('were not synced or restarted');
+  expect(rotation.text).not.toContain('didn’t sync or restart anything');
 
   world.production.kubernetes.faults.frozenExternalSecrets.clear();
   await ask(world, '/secret sync media/wiki');

@@ -297,7 +297,7 @@ test('of a server that only a person can restart is written once somebody takes 
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
   );
   expect(refused.text).toContain(
-    'Or run the command again with --no-restart, restart it yourself, and immediately restart the other workloads: /secret sync home/immich --restart.',
+    'Alternatively, add --no-restart and restart it yourself. Then immediately run /secret sync home/immich --restart to restart the other workloads.',
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
@@ -520,7 +520,7 @@ describe('of a user that Vault makes at each read', () => {
   test('is listed, with who uses it and what ends it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created its user .* ago. It expires with the Vault token .*, at most 2 h 0 min/,
+      /Vault created its user .* ago. It will expire along with the Vault token .*, at most 2 h 0 min/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');

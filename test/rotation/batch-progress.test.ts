@@ -51,7 +51,7 @@ describe('a broken app', () => {
     const card = await house.ask(`secret ${line} --confirm`);
     expect(versionCounts(house)).toEqual([2, 1, 1]);
     expect(shownText(card)).toContain('Wrote v2 of kv/apps/a. Deployment apps/a is not ready');
-    expect(shownText(card)).toMatch(/Stopped at apps\/a.*2 secrets not started/);
+    expect(shownText(card)).toMatch(/Stopped at apps\/a.*Rotation was not started for 2 secrets/);
 
     house.cluster.rollout = ready;
     house.cluster.syncs.set('apps/a', { state: 'failed', reason: 'SecretSyncedError', message: 'denied' });
@@ -130,7 +130,7 @@ describe('scheduled rotation', () => {
     expect(await run(house)).toBe('continue');
     expect(house.cluster.restarted).toEqual(['apps/a']);
     expect(versionCounts(house)).toEqual([2, 1, 1]);
-    expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('window has closed: 2 secrets not started');
+    expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('window has closed. Rotation was not started for 2 secrets');
     expect(repliesOf(house)).toBe('');
   });
 
@@ -192,7 +192,7 @@ describe('a freeze', () => {
     const card = await house.ask('secret leaked apps --confirm');
     expect(house.vault.store.read('apps/a', 1).data).toEqual({ token: canary });
     expect(versionCounts(house)).toEqual([2, 1, 1]);
-    expect(shownText(card)).toContain('2 secrets not started');
+    expect(shownText(card)).toContain('Rotation was not started for 2 secrets');
     expect(repliesOf(house)).toContain(
       'apps/a: Wrote v2 of kv/apps/a. The old versions may still be readable.',
     );

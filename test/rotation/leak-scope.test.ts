@@ -34,7 +34,7 @@ test('is green if everything was replaced, and says that deleted versions can be
   const house = withShop();
   const card = await house.ask('secret leaked shop --confirm');
   expect(card).toMatchObject({ state: 'success', title: 'Replaced 1 leaked value in shop' });
-  expect(wordsOf(card)).toContain('can be undeleted');
+  expect(wordsOf(card)).toContain('can still be undeleted');
   expect(isReadable(house)).toBe(false);
 });
 
@@ -91,7 +91,7 @@ test('accepts a scope that has only a certificate, but not from someone who may 
   const card = await house.ask('secret leaked network --confirm');
   expect(card.state).toBe('warning');
   expect(wordsOf(card)).toContain('Certificate network/wildcard');
-  expect(wordsOf(await house.ask('secret leaked network', shopPerson))).toContain('that you can see matches');
+  expect(wordsOf(await house.ask('secret leaked network', shopPerson))).toContain('that you can access match');
 });
 
 test('selects the Secrets that a workload uses', async () => {
@@ -130,7 +130,7 @@ describe('keeps the old version, and is not green,', () => {
         house.cluster.run(workload('shop/late', { references: [{ use: 'env' }] }), 'web');
     });
     const card = await house.ask('secret leaked shop --confirm');
-    expect(wordsOf(card)).toContain('Deployment shop/late: It started using the Secret during the rotation');
+    expect(wordsOf(card)).toContain('Deployment shop/late started using the Secret during the rotation');
     expect(isReadable(house)).toBe(true);
   });
 

@@ -92,10 +92,10 @@ describe('secret leaked', () => {
     house.cluster.add(externalSecret('media/radarr', ['media/radarr#token']));
     await house.ask('secret leaked media --confirm --reason laptop', mediaPerson);
     const report = [...house.replies.values()].map(wordsOf).join('\n');
-    const lasting = report.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d/g, 'TIME').replace(/t [0-9a-f]{8}/, 't ID');
+    const lasting = report.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d/g, 'TIME').replace(/ID [0-9a-f]{8}/, 'ID …');
     expect(lasting).toMatchInlineSnapshot(`
       "Leak report for media, requested by @kim
-      Started TIME UTC, request ID. Reason: “laptop”
+      Started at TIME UTC (request ID …). Reason: “laptop”
       • token in media/radarr: Replaced by v2. Old versions deleted as of TIME UTC.
       Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
       Needs manual action:
@@ -144,7 +144,7 @@ describe('secret leaked', () => {
     house.vault.fails.set('patch', fault('vault-sealed'));
     const stopped = await house.ask('secret leaked media/jellyfin media/sonarr --confirm');
     expect(stopped.state).toBe('failure');
-    expect(shownText(stopped)).toContain('2 secrets not started');
+    expect(shownText(stopped)).toContain('Rotation was not started for 2 secrets');
     house.vault.fails.delete('patch');
     await house.ask('secret rotate media/sonarr');
     const [again] = stopped.actions ?? [];
@@ -210,7 +210,7 @@ describe('secret leaked', () => {
       const house = withDroppedKey();
       house.cluster.add(externalSecret('apps/archive', ['apps/web#enc-key']));
       expect(shownText(await house.ask('secret leaked apps'))).toContain(
-        'enc-key of apps/archive: The newest version of kv/apps/web doesn’t have this key',
+        'enc-key in apps/archive: The newest version of kv/apps/web doesn’t have this key',
       );
       const card = await house.ask('secret leaked apps --confirm');
       expect(card.state).not.toBe('success');
@@ -266,7 +266,7 @@ describe('secret leaked', () => {
     const house = openHouse();
     house.cluster.otherReaders.push(objectName('home/homarr'));
     const card = await house.ask('secret leaked media/jellyfin --confirm');
-    expect(shownText(card)).toContain('home/homarr: It reads the same path through a SecretStore');
+    expect(shownText(card)).toContain('home/homarr reads the same path through a SecretStore');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   });
 
@@ -290,7 +290,7 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/sonarr media/jellyfin --confirm');
     expect(card.state).toBe('warning');
     expect(shownText(card)).toMatch(/media\/sonarr: .terraform. writes kv\/media\/sonarr/);
-    expect(shownText(card)).toContain('license of media/sonarr: Get a new value');
+    expect(shownText(card)).toContain('license in media/sonarr: Get a new value');
     expect(versionsOf(house, 'media/sonarr')).toEqual(Array(7).fill('live'));
     expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
   });

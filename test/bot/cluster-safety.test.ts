@@ -106,7 +106,7 @@ test('a static role’s password reaches production although staging is stuck, a
 
   world.staging.link.cut('refused');
   await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
-  expect((await ask(world, '/secret rotate media/wiki')).text).toContain('where an app would be locked out');
+  expect((await ask(world, '/secret rotate media/wiki')).text).toContain('it would be locked out');
 });
 
 test('a dual login is switched once, in the mount that has its metadata', async () => {

@@ -44,7 +44,9 @@ describe('a batch', () => {
     const { house, versions } = houseWith(() => ['production']);
     const card = await house.ask('secret rotate apps/* --confirm');
     expect(versions()).toEqual([1, 1]);
-    expect(shownText(card)).toContain('has no current data from cluster production (no response). Rotation was not started for 2 secrets');
+    expect(shownText(card)).toContain(
+      'has no current data from cluster production (no response). Rotation was not started for 2 secrets',
+    );
     expect(card.actions?.map(({ label }) => label)).toContain('Continue');
   });
 });
@@ -104,7 +106,9 @@ describe.each([
   });
 
   test('doesn’t write for a cluster that never loads, but delivers what it has written', async () => {
-    await expect(resume(Number.POSITIVE_INFINITY)).rejects.toThrow('has no current data from cluster staging');
+    await expect(resume(Number.POSITIVE_INFINITY)).rejects.toThrow(
+      'has no current data from cluster staging',
+    );
     expect(await resume(Number.POSITIVE_INFINITY, { progress: written })).toBe(20_000);
   });
 });

@@ -23,7 +23,11 @@ function delivery(database: string | undefined, rollout: string) {
 }
 
 test.each([
-  ['set', 'late', 'PostgreSQL accepts only the new password. Deployment home/paperless may now be locked out'],
+  [
+    'set',
+    'late',
+    'PostgreSQL accepts only the new password. Deployment home/paperless may now be locked out',
+  ],
   ['waiting', 'waiting', 'Deployment home/paperless can log in until PostgreSQL gets the new password'],
 ])('database %s and rollout %s: says who can log in', (database, rollout, text) => {
   expect(describeLockOut(delivery(database, rollout))).toContain(text);

@@ -130,7 +130,9 @@ describe('scheduled rotation', () => {
     expect(await run(house)).toBe('continue');
     expect(house.cluster.restarted).toEqual(['apps/a']);
     expect(versionCounts(house)).toEqual([2, 1, 1]);
-    expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('window has closed. Rotation was not started for 2 secrets');
+    expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain(
+      'window has closed. Rotation was not started for 2 secrets',
+    );
     expect(repliesOf(house)).toBe('');
   });
 

@@ -91,7 +91,9 @@ test('accepts a scope that has only a certificate, but not from someone who may 
   const card = await house.ask('secret leaked network --confirm');
   expect(card.state).toBe('warning');
   expect(wordsOf(card)).toContain('Certificate network/wildcard');
-  expect(wordsOf(await house.ask('secret leaked network', shopPerson))).toContain('that you can access match');
+  expect(wordsOf(await house.ask('secret leaked network', shopPerson))).toContain(
+    'that you can access match',
+  );
 });
 
 test('selects the Secrets that a workload uses', async () => {

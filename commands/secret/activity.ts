@@ -24,11 +24,11 @@ import {
 import { listSources } from './list-sources.ts';
 
 const notListed =
-  'syncs, restarts, temporary credentials, database user rollbacks, merged or closed pull requests, or removals whose grace period has ended';
+  'syncs, restarts, temporary credentials, database user rollbacks, pull requests that are no longer open, or secrets that were removed more than `git.graceDays` days ago';
 
-const coverageNote = `Shows only the latest rotation of each database password and certificate. Doesn’t show ${notListed}.`;
+const coverageNote = `This list doesn’t include ${notListed}. For database passwords and certificates, it includes only the latest rotation.`;
 
-const coverageNoteForPerson = `Doesn’t show database password and certificate rotations, which have no recorded author. Also doesn’t show ${notListed}.`;
+const coverageNoteForPerson = `This list doesn’t include ${notListed}. It also leaves out rotations of database passwords and certificates, because their author isn’t recorded.`;
 
 export const activity = defineCommand({
   name: 'secret activity',
@@ -125,7 +125,7 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: 'listing recent changes',
-      wrong: '--since is in the future',
+      wrong: 'the --since date is in the future',
       state: 'Nothing was changed.',
       next: 'Use an earlier date, or a duration such as 7d. Dates are interpreted as UTC.',
       argument: 'since',
@@ -136,7 +136,11 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
 }
 
 function unreadableLines(paths: number, why: string | undefined): readonly string[] {
-  return paths === 0 ? [] : [`This list may be incomplete. Couldn’t read ${count(paths, 'path')}: ${why}.`];
+  return paths === 0
+    ? []
+    : [
+        `Some changes may be missing, because Chatelaine couldn’t read ${count(paths, 'Vault path')}: ${why}.`,
+      ];
 }
 
 function coverageLines(

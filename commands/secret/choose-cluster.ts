@@ -104,10 +104,10 @@ function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | unde
 }
 
 function whyUnclear(owners: readonly ClusterName[], [unloaded]: readonly ClusterName[]): string {
-  if (owners.length > 1) return `the secret exists in clusters ${owners.join(', ')}`;
+  if (owners.length > 1) return `the secret exists in more than one cluster (${owners.join(', ')})`;
   return owners.length === 1
     ? `Chatelaine has no current data from cluster ${unloaded}, so it can’t tell whether the secret exists there too`
-    : 'several clusters are configured, and the name doesn’t specify one';
+    : 'more than one cluster is configured, and you didn’t specify which one to use';
 }
 
 /** Whether the cluster `name.focus` has an ExternalSecret with the target's name that reads the mount `name.mount`. */
@@ -135,14 +135,17 @@ function hasSecret(
 function onlyOrMain(fleet: Fleet, views: readonly ViewName[]): ViewName | undefined {
   const [first] = views;
   if (first === undefined || views.length === 1 || isSameMount(first, fleet.main)) return first;
-  throw mountUnclear('the secret could be in several mounts', views);
+  throw mountUnclear(
+    'the cluster uses more than one Vault mount, and you didn’t specify which one to use',
+    views,
+  );
 }
 
 function namedMount(views: readonly ViewName[], typed: string): ViewName {
   const [view, ...more] = views.filter(
     ({ vault, mount }) => typed === mount || typed === `${vault}:${mount}`,
   );
-  if (view === undefined) throw mountUnclear(`the cluster doesn’t use a mount named ${typed}`, views);
+  if (view === undefined) throw mountUnclear(`the cluster doesn’t use a Vault mount named ${typed}`, views);
   if (more.length > 0) throw mountUnclear(`several Vaults have a mount named ${typed}`, [view, ...more]);
   return view;
 }
@@ -154,7 +157,7 @@ function mountUnclear(wrong: string, views: readonly ViewName[]): ChatelaineErro
     doing: 'choosing a Vault mount',
     wrong,
     state: 'Nothing was changed.',
-    next: flags.length === 0 ? 'Omit `--mount`.' : `Specify ${flags.join(' or ')}.`,
+    next: flags.length === 0 ? 'Omit `--mount`.' : `Run the command again with ${flags.join(' or ')}.`,
   });
 }
 

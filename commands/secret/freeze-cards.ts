@@ -36,14 +36,17 @@ export function nothingCoveredCard(scope: FreezeScope, { fleet }: CommandContext
       state: 'failure',
       title: `Nothing was frozen: ${scope} is a cluster, not a namespace`,
       lines: [
-        ['To freeze the cluster, add a colon: ', { command: `/secret freeze ${scope}: --reason TEXT` }],
+        [
+          'To freeze the whole cluster, add a colon after its name. For example, run ',
+          { command: `/secret freeze ${scope}: --reason TEXT` },
+        ],
       ],
       actions: [{ label: `Freeze cluster ${scope}`, command: `secret freeze ${scope}:` }],
     };
   }
   return {
     state: 'failure',
-    title: `Nothing was frozen: nothing matches ${scope}`,
+    title: `Nothing was frozen: no secrets match ${scope}`,
     lines: [
       'Use a namespace, a secret (namespace/name), a Vault path or a pattern as the scope.',
       ['To block all changes, run ', { command: '/secret freeze --reason TEXT' }],
@@ -69,11 +72,11 @@ export function frozenCard(
           ]
         : []),
       may.text === ''
-        ? 'No one can lift this freeze. Add a grant with the thaw permission to the configuration.'
+        ? 'No one has permission to lift this freeze. To allow it, add a grant with the `thaw` permission to the configuration.'
         : [
-            'It can be lifted by ',
+            'To lift the freeze, ask ',
             ...formatWords(may.text, may.mentions),
-            ' with ',
+            ' to run ',
             { command: `/${thawCommand(scope)}` },
           ],
     ],
@@ -108,7 +111,12 @@ export function tooManyFreezesCard(): Card {
   return {
     state: 'failure',
     title: `Nothing was frozen: the limit of ${maxFreezes} freezes has been reached`,
-    lines: [['Thaw one of them, then freeze everything with ', { command: '/secret freeze --reason TEXT' }]],
+    lines: [
+      [
+        'Lift one of the existing freezes first. You can then freeze all secrets with ',
+        { command: '/secret freeze --reason TEXT' },
+      ],
+    ],
     actions: [{ label: 'Show freezes', command: 'vault status' }],
   };
 }

@@ -23,11 +23,11 @@ export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext
     code: 'bad-argument',
     doing: 'checking the scope',
     wrong: `there is no cluster named ${named}`,
-    state: 'Nothing was frozen.',
+    state: 'Nothing was changed.',
     next:
       all.length === 0
-        ? 'The configuration lists no clusters, so leave the cluster out.'
-        : `Use one of: ${all.join(', ')}.`,
+        ? 'No named clusters are configured. Run the command again without a cluster name.'
+        : `Available clusters: ${all.join(', ')}.`,
   });
 }
 

@@ -25,7 +25,7 @@ export const get = defineCommand({
     return {
       card: {
         state: 'info',
-        title: `The bot can’t show you the value of ${name}`,
+        title: `Chatelaine can’t show you the value of ${name}`,
         lines: [
           ...paths.map((path) => [
             'Read it with your own Vault login: ',

@@ -37,7 +37,7 @@ export const history = defineCommand({
         title:
           only !== undefined && all.length === 1
             ? `v${only.metadata.currentVersion} is the newest version of ${secret.name}`
-            : `${secret.name} reads ${all.length} paths`,
+            : `${secret.name} reads from ${all.length} Vault paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
           ...versionLines(metadata),

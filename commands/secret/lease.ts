@@ -33,7 +33,7 @@ const maxNamedApprovers = 3;
  */
 export const lease = defineCommand({
   name: 'secret lease',
-  notDone: (target) => `Access to ${target} was not requested`,
+  notDone: (target) => `Couldn’t request access to ${target}`,
   summary: 'Request temporary credentials from Vault',
   details: [
     'Asks for temporary credentials from a Vault role, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
@@ -104,7 +104,8 @@ export const lease = defineCommand({
  */
 function formatLength(milliseconds: number, typed: string): Parsed<{ readonly text: string }> {
   const minutes = milliseconds / 60_000;
-  if (milliseconds < minLengthMs || milliseconds > maxLengthMs) return { problem: 'must be from 5m to 12h' };
+  if (milliseconds < minLengthMs || milliseconds > maxLengthMs)
+    return { problem: 'must be between 5m and 12h' };
   if (!Number.isInteger(minutes)) return { problem: 'must be a whole number of minutes' };
   return { text: minutes % 60 === 0 && typed !== `${minutes}m` ? `${minutes / 60}h` : `${minutes}m` };
 }
@@ -139,7 +140,10 @@ async function assertPossible(
     const most = `${Math.floor(terms.maxMs / 60_000)}m`.replace(/^(\d+)m$/, (minutes, amount: string) =>
       Number(amount) % 60 === 0 ? `${Number(amount) / 60}h` : minutes,
     );
-    throw refusal(`Vault limits this access to ${describeLength(most)}`, `Try again with \`--for ${most}\`.`);
+    throw refusal(
+      `Vault allows access to this role for at most ${describeLength(most)}`,
+      `Try again with \`--for ${most}\`.`,
+    );
   }
 }
 
@@ -147,22 +151,22 @@ function unknownPersonError({ id, surface }: Actor): ChatelaineError {
   return surface === 'slack'
     ? refusal(
         'your Vault username is not in the configuration',
-        `Ask an admin to add \`${id}\` and your Vault username to \`vault.people\`.`,
+        `Ask an admin to add your Slack ID (\`${id}\`) and your Vault username to \`vault.people\`.`,
       )
     : refusal('Chatelaine can’t verify your identity in a terminal', 'Run the command in Slack.');
 }
 
 function noApproverError(): ChatelaineError {
   return refusal(
-    'no one else could approve it, because you are the only person in `vault.people`',
+    'there is no one to approve your request, because you are the only person listed in `vault.people`',
     'Ask an admin to add a second person who can approve requests.',
   );
 }
 
 function roleNotSetUpError(role: AccessRole, person: RoleName): ChatelaineError {
   return refusal(
-    `Vault has no role with that name that ${person} can request`,
-    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to let you request that role.`,
+    `the role doesn’t exist, or the Vault user ${person} isn’t allowed to request it`,
+    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to give you permission to request it.`,
   );
 }
 
@@ -171,7 +175,7 @@ function refusal(wrong: string, next: string): ChatelaineError {
     code: 'bad-argument',
     doing: 'requesting access',
     wrong,
-    state: 'No request was sent, and nothing was changed.',
+    state: 'No request was sent.',
     next,
   });
 }

@@ -16,7 +16,10 @@ export function withOutage(card: Card, outage: string, summary: string): Card {
     ...card,
     state: 'warning',
     title: outage,
-    lines: [`Running apps keep their current secrets. Last synced: ${summary}.`, ...(card.lines ?? [])],
+    lines: [
+      `Running apps keep their current secrets. The list shows the result of the last sync. ${summary}.`,
+      ...(card.lines ?? []),
+    ],
     actions: [{ label: 'Vault status', command: 'vault status' }],
   };
 }
@@ -30,7 +33,7 @@ export function summaryOf(
   if (all.length === 0) return `No secrets${where} are visible to you`;
   const secrets = `${count(all.length, 'secret')}${where}`;
   if (notReady > 0)
-    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
+    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, and ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
   if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'is', 'are')} waiting for a value`;
   return all.length === 1 ? `The only secret${where} is Ready` : `All ${secrets} are Ready`;
 }
@@ -42,11 +45,11 @@ export function overdueCard({ overdue, checked, unreadable, why }: RotationRepor
       checked === 0 && unreadable > 0
         ? 'Can’t tell whether any rotations are overdue'
         : overdue.length === 0
-          ? 'No rotation is overdue'
+          ? 'No rotations are overdue'
           : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
     lines: [
       ...overdue.map((each): Text => overdueLine(each, now)),
-      ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
+      ...(unreadable > 0 ? [`Couldn’t read ${count(unreadable, 'Vault path')}: ${why}.`] : []),
     ],
     details: [`Checked ${count(checked, 'path')}.`],
   };
@@ -66,7 +69,7 @@ export function tableWithPaths(
 function overdueLine(each: OverdueRotation, now: number): Text {
   const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
   return [
-    `${each.property === undefined ? '' : `${each.property} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
+    `${each.property === undefined ? '' : `${each.property} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))} (due every ${each.days === 1 ? 'day' : `${each.days} days`}). Last rotated on ${each.last.slice(0, 10)}`,
     ...by,
   ];
 }

@@ -4,7 +4,6 @@ import type { Text } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
 import { count } from '../../src/core/text.ts';
 import type { Location } from '../../src/secrets/locations.ts';
-import { locationWords } from '../../src/secrets/locations.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
 
 /** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
@@ -28,20 +27,28 @@ export interface Policy {
   readonly auto?: boolean | undefined;
 }
 
+const locationTitles: Readonly<Record<Location, string>> = {
+  'vault-only': 'stored only in Vault',
+  shared: 'also stored in another system',
+  external: 'issued by a vendor',
+  'encryption-key': 'an encryption key',
+};
+
 export function policyTitle(what: string, { location, every, auto }: Policy): string {
-  if (every === undefined) return `${what}: ${location === undefined ? '' : locationWords[location]}`;
+  if (every === undefined)
+    return location === undefined ? what : `Marked ${what} as ${locationTitles[location]}`;
   if (every === 'never') return `${what} no longer has a rotation policy`;
   const days = count(parseDays(every) ?? 0, 'day');
   return auto === true
     ? `${what} will be rotated automatically every ${days}`
-    : `${what} is due for rotation every ${days}`;
+    : `${what} should now be rotated every ${days}`;
 }
 
 export function intervalLines(every: string | undefined, auto = false): readonly Text[] {
   if (every === undefined || every === 'never') return [];
   return [
     auto
-      ? 'When a rotation is due, Chatelaine runs it in the next nightly window and reports the result here.'
+      ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window and post the result here.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
 }
@@ -53,6 +60,6 @@ export function locationLines(location: Location | undefined): readonly Text[] {
   return [
     location === 'vault-only'
       ? 'You can now rotate it with a single command.'
-      : 'Chatelaine won’t rotate it, because changing it only in Vault would lock the app out.',
+      : 'Chatelaine won’t rotate this key, because the app would lose access if the value changed only in Vault.',
   ];
 }

@@ -92,7 +92,7 @@ export async function saveRolePolicy(
     title: policyTitle(`The database password for ${name}`, { location, every, auto }),
     lines: intervalLines(every, auto),
     details: [
-      `Vault’s ${plural(roles.length, 'role', 'roles')}: ${roles.map((role) => `${role.mount}/${role.name}`).join(', ')}`,
+      `Vault ${plural(roles.length, 'role', 'roles')}: ${roles.map((role) => `${role.mount}/${role.name}`).join(', ')}`,
     ],
   };
 }
@@ -144,11 +144,11 @@ function notAutomaticError(
   const { wrong, next } =
     kept === undefined
       ? {
-          wrong: `${properties.join(', ')} may also be stored outside Vault`,
+          wrong: `the value of ${properties.join(', ')} may also be stored outside Vault, so it isn’t safe to rotate automatically`,
           next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
-          wrong: `a database would keep the old ${kept}`,
+          wrong: `the key ${kept} can’t be rotated automatically, because a database would keep the old value`,
           next: say`For instructions, run ${suggest(`/secret rotate ${target} ${kept}`)}.`,
         };
   return new ChatelaineError({

@@ -113,7 +113,7 @@ export const policy = defineCommand({
           ...(unknown.length === 0
             ? []
             : [
-                `The current version has no ${unknown.join(', ')}; it has ${existing.join(', ')}.`,
+                `The current version doesn’t contain ${unknown.join(', ')}. Its keys are: ${existing.join(', ')}.`,
                 ...undoLines(secret.name, unknown, every),
               ]),
           ...locationLines(location),

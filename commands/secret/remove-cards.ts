@@ -23,8 +23,8 @@ export function previewCard(
         label: 'In Vault',
         value:
           progress.where === undefined
-            ? 'nothing is deleted'
-            : `${progress.where}: deleted after the merge, and can be restored`,
+            ? 'nothing will be deleted'
+            : `${progress.where} will be deleted after the merge (a Vault admin can restore it)`,
       },
       {
         label: 'Used by',

@@ -6,6 +6,7 @@ import { nameOrCount, plural } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import { visibilityFor } from '../../src/delivery/visible-state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { joinNames } from '../../src/incidents/incident.ts';
 import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { isFullyVisible, staleCacheLines, staleCacheLinesBesideHolders } from '../../src/ports/cluster.ts';
@@ -79,9 +80,9 @@ function missingLines(name: string, { where, missing }: PathStatus): readonly Te
   const them = plural(missing.length, 'it', 'them');
   return [
     [
-      `${name} reads ${missing.join(', ')}, which ${where} doesn’t have. Generate ${them}: `,
+      `${name} needs ${missing.join(', ')}, which ${plural(missing.length, 'is', 'are')} missing from ${where}. To generate ${them}, run `,
       { command: `/secret rotate ${name} ${missing.join(' ')}` },
-      `, or enter ${them}: `,
+      `. To enter ${them} yourself, run `,
       { command: `/secret set ${name} ${missing.join(' ')}` },
     ],
   ];
@@ -97,13 +98,19 @@ function missingActions(name: string, paths: readonly PathStatus[]): readonly Ac
 }
 
 function failureLine(reader: SyncedSecret): string {
-  return `${formatObjectName(reader)}: “${reader.ready.message}” (${reader.ready.reason})`;
+  const { message, reason } = reader.ready;
+  if (message === '' && reason === '')
+    return `${formatObjectName(reader)} is not Ready, and reports no reason.`;
+  return `${formatObjectName(reader)}: “${message}” (${reason})`;
 }
 
 function outdatedLines(outdated: Inventory): readonly string[] {
   if (outdated.length === 0) return [];
-  const names = outdated.map(({ name }) => name).join(', ');
-  return [`Still using an older value: ${names}. Run a sync to update them and restart them if needed.`];
+  const names = joinNames(outdated.map(({ name }) => name));
+  const verb = plural(outdated.length, 'is', 'are');
+  return [
+    `${names} ${verb} still using an older value. Run a sync to deliver the newest value and restart any workloads that need it.`,
+  ];
 }
 
 /** The title says whether every workload has the newest version. */

@@ -133,9 +133,10 @@ function workloadState(
   return { state };
 }
 
-const restartedInSameSecond = 'it restarted in the same second as the write, so it may have either value';
+const restartedInSameSecond =
+  'it restarted in the same second that the value was written, so it may have the old or the new value';
 
-const notSeenRestarting = 'no restart was seen since the value was written';
+const notSeenRestarting = 'Chatelaine hasn’t detected a restart since the value was written';
 
 /**
  * Lists the database users as unverifiable, unless this version is recorded as verified or is the path's only one. A

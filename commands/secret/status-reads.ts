@@ -98,7 +98,7 @@ export async function readPath(
       const missing = missingProperties(secret, path, []);
       return {
         ...nothing,
-        line: `Vault has nothing at ${where} yet.`,
+        line: `${where} doesn’t exist in Vault yet.`,
         missing,
         known: true,
         facts: { ...facts, missingKeys: missing },
@@ -141,7 +141,7 @@ export async function readStaticRole(
     const when = Number.isNaN(age) ? 'at an unknown time' : `${describeDuration(age)} ago`;
     const line = `Vault last set the password for ${user} ${when}.`;
     if (activeLogin !== undefined && credentialsPath(activeLogin.idle.role) === credentialsPath(role))
-      return { ...found, line: `${line} The next rotation switches to this user.`, fields };
+      return { ...found, line: `${line} The next rotation will switch the apps to this user.`, fields };
     return { ...found, line, fields, newest: newestPassword(role, lastRotation, activeLogin) };
   } catch (error) {
     if (!isKnownError(error)) throw error;
@@ -169,7 +169,7 @@ export async function readDynamicRole(
     where: newUserPath(role),
     line: Number.isNaN(age)
       ? 'Vault has not created a user for this secret yet.'
-      : `Vault created its user ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
+      : `Vault created a user for this secret ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
     fields: [],
     details: [`Vault role: ${role.mount}/${role.name}`],
     newest: newestDynamicCredentials(target),
@@ -179,7 +179,7 @@ export async function readDynamicRole(
   };
 }
 
-/** Describes the current version, such as `v8 of kv/media/jellyfin was written 3 min ago, asked for by @ada.` */
+/** Describes the current version, such as `v8 of kv/media/jellyfin was written 3 min ago at the request of @ada.` */
 function versionLine(where: string, { currentVersion, versions, custom }: SecretMetadata, now: number): Text {
   const current = versions.find(({ version }) => version === currentVersion);
   const record = readVersionRecords(custom).find(({ version }) => version === currentVersion);
@@ -187,12 +187,13 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
     current === undefined
       ? ''
       : ` was written ${describeDuration(now - Date.parse(current.createdTime))} ago`;
-  const state = current === undefined || current.state === 'live' ? '' : `, and is ${current.state}`;
+  const state =
+    current === undefined || current.state === 'live' ? '' : `, and has since been ${current.state}`;
   const vaultUser = current?.createdBy && ` by the Vault user ${quoted(current.createdBy)}`;
   const by =
     record === undefined || record.actor === '?'
-      ? (vaultUser ?? ', author unknown')
-      : `, requested by ${record.actor}`;
+      ? (vaultUser ?? ' (author unknown)')
+      : ` at the request of ${record.actor}`;
   return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
 }
 
@@ -224,7 +225,7 @@ function dueField({ property, days, last, by, due }: RotationPolicy, now: number
     label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
     value: mentionActor(
       by,
-      `every ${days === 1 ? 'day' : `${days} days`}, ${when}; last ${last.slice(0, 10)}${who}`,
+      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}`,
     ),
   };
 }

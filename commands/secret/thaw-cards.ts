@@ -34,12 +34,12 @@ export function clearedCard(rejected: RejectedRecord): Card {
     state: 'warning',
     title: 'All secret changes are allowed again',
     lines: [
-      'Cleared an unsigned freeze record. If you still need any of its freezes, create them again.',
+      'The freeze record wasn’t signed, so Chatelaine cleared it. If you still need any of the freezes that it contained, create them again.',
       ...unsignedFreezeLines(rejected),
     ],
     details: [
       `The unsigned record is kept in the annotations of the Lease ${rejected.lease.name}.`,
-      'Unless an older Chatelaine release wrote the record, find out who did. Only the bot should write Leases in its namespace.',
+      'An older Chatelaine release may have written the record. If not, find out who wrote it, because only the bot should write Leases in its namespace.',
     ],
   };
 }
@@ -79,7 +79,7 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     title:
       overlapping === undefined
         ? `${describeWritesFirst(freeze.scope)} are allowed again`
-        : `Lifted the freeze on ${describePlace(freeze.scope)}, but ${describeWrites(overlapping.scope)} are still frozen`,
+        : `Lifted the freeze, but ${describeWrites(overlapping.scope)} are still blocked by another freeze`,
     lines: [
       ...others.map((each) => freezeLine(each, context.clock.now())),
       ...hiddenLines,
@@ -92,6 +92,12 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
             { label: `Thaw ${describePlace(overlapping.scope)}`, command: thawCommand(overlapping.scope) },
           ],
         }),
-    details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: ${quoted(freeze.reason)}.`]],
+    details: [
+      [
+        `The freeze lasted ${lasted}. It was created by `,
+        { person: freeze.by },
+        `: ${quoted(freeze.reason)}.`,
+      ],
+    ],
   };
 }

@@ -143,7 +143,7 @@ async function findRestore(
     ([name]) => PropertyName.safeParse(name).data ?? [],
   );
   const removed = current.filter((name) => !restored.includes(name));
-  const removal = `v${restores} doesn’t have ${removed.join(', ')}, which the rollback removes.`;
+  const removal = `The rollback will remove ${removed.join(', ')}, which didn’t exist in v${restores}.`;
   return {
     restores,
     properties: [...new Set([...current, ...restored])].toSorted(),
@@ -153,7 +153,7 @@ async function findRestore(
 
 function leakWarnings(custom: SecretMetadata['custom'], version: number): readonly string[] {
   return mayHaveLeaked(custom, version)
-    ? [`Warning: v${version} was reported as leaked. Restoring it puts the leaked values back into use.`]
+    ? [`Warning: v${version} was reported as leaked. Restoring it would put the leaked values back into use.`]
     : [];
 }
 
@@ -166,7 +166,7 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
   if (!areOpen.includes(true))
     throw undoError(
       target,
-      `request ${requestId} is no longer waiting`,
+      `there is no pending rollback with the request ID ${requestId}`,
       say`Check the secret with ${suggest(`/secret status ${target}`)}.`,
     );
   const lines = [
@@ -182,13 +182,17 @@ function assertPathIsClear(secret: Secret, version: number | undefined): void {
   const { paths, namedPath, target, where } = secret;
   const mayMeanLogin = target.dualLogin !== undefined && version === undefined;
   if (paths.length < 2 || namedPath !== undefined || mayMeanLogin) return;
-  throw pathQuestion(secret, paths, `it reads several paths (${where}), and an undo restores only one`);
+  throw pathQuestion(
+    secret,
+    paths,
+    `the secret reads from several Vault paths (${where}), and you can only roll back one path at a time`,
+  );
 }
 
 function loginHasNoVersionsError(target: string): ChatelaineError {
   return undoError(
     target,
-    'a database login has no versions',
+    'this secret contains database credentials, and Vault doesn’t keep earlier versions of them',
     say`To switch back to the previous database user, run ${suggest(`/secret undo ${target} --overlap`)}.`,
   );
 }
@@ -197,9 +201,10 @@ function ambiguousUndoError(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `rolling back ${target}`,
-    wrong: 'it contains both KV values and a database login',
+    wrong:
+      'the secret contains both KV values and database credentials, and you didn’t specify which to roll back',
     state: 'Nothing was changed.',
-    next: say`To roll back the login, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the values, add \`--version N\`.`,
+    next: say`To switch back to the previous database user, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the KV values, add \`--version N\`.`,
   });
 }
 
@@ -226,11 +231,16 @@ function findVersion(
     );
     const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: \`${undeleteCommand(where, found.version)}\`.`;
     const next = found.state === 'deleted' ? undelete : history;
-    throw undoError(target, `v${found.version} of ${where} was ${found.state}`, next);
+    throw undoError(target, `version ${found.version} of ${where} was ${found.state}`, next);
   }
-  if (version !== undefined) throw undoError(target, `${where} has no earlier version v${version}`, history);
-  const next = say`Specify a version: ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
-  throw undoError(target, 'no earlier version is recorded as verified', next);
+  if (version !== undefined)
+    throw undoError(target, `version ${version} is not an earlier version of ${where}`, history);
+  const next = say`Specify the version to restore with ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
+  throw undoError(
+    target,
+    'Chatelaine hasn’t verified any earlier version, so it can’t choose one for you',
+    next,
+  );
 }
 
 function undoError(target: string, wrong: string, next: Wording): ChatelaineError {

@@ -51,7 +51,7 @@ export function usesCard(
     lines: [
       ...(readers.length > 0
         ? []
-        : [['Check the key name. Available keys: ', { command: `/secret status ${secret.name}` }]]),
+        : [['Check the key name. To list the keys, run ', { command: `/secret status ${secret.name}` }]]),
       restarted.length === 0
         ? 'A rotation wouldn’t restart any workloads.'
         : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,
@@ -70,7 +70,7 @@ export function usesCard(
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),
       `Path: ${secret.where}`,
-      'Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.',
+      'This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.',
     ],
     actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
   };
@@ -85,7 +85,7 @@ function titleOf(
     return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
   return readers.length === 0
     ? `No ExternalSecret reads ${subject}`
-    : `Found no workload that uses ${subject}`;
+    : `No workloads were found that use ${subject}`;
 }
 
 function isPlanned(reader: SyncedSecret, planned: readonly ReaderProgress[]): boolean {
@@ -113,19 +113,27 @@ function otherLine({ kind, namespace, name, why }: OtherHolder): string {
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
-  return `${server} user ${user} logs in with it: ${why ?? `${operator} would set the new password`}`;
+  return `The ${server} user ${user} logs in with this secret${why === undefined ? `, and ${operator} would set the new password.` : `: ${why}`}`;
 }
 
 export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
   const { ofApps, ofServers, byHand, ofSuperuser, takenOnce } = atStart;
-  const say = (names: readonly PropertyName[], what: string): readonly string[] =>
-    [...new Set(names)].map((name) => `${name}: ${what}.`);
+  const say = (names: readonly PropertyName[], sentence: (name: string) => string): readonly string[] =>
+    [...new Set(names)].map(sentence);
   return [
-    ...say(ofApps, 'the app’s init container would set the new password in PostgreSQL'),
-    ...say(ofServers, 'the database would load the new password when it restarts'),
-    ...say(byHand, 'the database loads a new password when you restart it'),
-    ...say(ofSuperuser, 'nothing would update the PostgreSQL superuser password, so it would not be rotated'),
-    ...say(takenOnce, 'the database only reads it when it is first initialized, so it would not be rotated'),
+    ...say(ofApps, (key) => `The app’s init container would set the new value of ${key} in PostgreSQL.`),
+    ...say(ofServers, (key) => `The database would load the new value of ${key} when it restarts.`),
+    ...say(byHand, (key) => `You would need to restart the database to load the new value of ${key}.`),
+    ...say(
+      ofSuperuser,
+      (key) =>
+        `The key ${key} would not be rotated, because it is the PostgreSQL superuser password and wouldn’t be updated in the database.`,
+    ),
+    ...say(
+      takenOnce,
+      (key) =>
+        `The key ${key} would not be rotated, because the database only reads it during initial setup.`,
+    ),
   ];
 }
 
@@ -140,7 +148,7 @@ function consumerLine(consumer: ConsumerProgress): string {
     flux: 'Flux would reconcile it automatically',
     nobody: consumer.why ?? 'would not be restarted',
   };
-  const how = consumer.uses.join(', ') || 'listed for Reloader';
+  const how = consumer.uses.join(', ') || 'Reloader annotation';
   const note = consumer.outdated === false ? ', although it only uses other keys of the Secret' : '';
   return `${formatWorkload(consumer)} (${how}): ${then[consumer.by]}${note}`;
 }

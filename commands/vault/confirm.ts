@@ -13,7 +13,7 @@ import { selectVaults, vaultArgument } from './select-vaults.ts';
 /** A confirmation is stored with its author and time, and expires after a fixed period. */
 export const confirm = defineCommand({
   name: 'vault confirm',
-  notDone: () => 'Nothing was confirmed',
+  notDone: () => 'Couldn’t record the check',
   summary: 'Mark a disaster recovery check as done',
   details: [
     'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. For example, each person who holds an unseal key runs `/vault confirm shares` to confirm that they still have it.',
@@ -74,14 +74,14 @@ export const confirm = defineCommand({
 
 function noteRefused(problem: string): ChatelaineError {
   return refusal(
-    `the note can’t be saved: ${problem}`,
-    'Use plain text. If the note contained a secret, treat it as leaked and delete the message that contains it.',
+    `the note can’t be saved, because ${problem}`,
+    'Try again with a note in plain words. If the note did contain a secret, treat the secret as leaked and delete your message.',
   );
 }
 
 function notAShareHolder(): ChatelaineError {
   return refusal(
-    'the configuration doesn’t list you as a key holder, and each holder must confirm their own unseal key',
+    'only unseal key holders can confirm this check, and you aren’t listed as a key holder',
     'Ask an admin to add you to `recovery.shareHolders`.',
   );
 }

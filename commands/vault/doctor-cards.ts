@@ -1,7 +1,7 @@
 /** The card of `vault doctor`. */
 
 import type { Card, Text } from '../../src/core/card.ts';
-import { count, plural } from '../../src/core/text.ts';
+import { count } from '../../src/core/text.ts';
 import type { Finding } from '../../src/ports/doctor.ts';
 import { areas } from '../../src/ports/doctor.ts';
 
@@ -35,13 +35,13 @@ function titleOf(errors: number, warnings: number): string {
  */
 function uncheckedLine(amount: number): readonly Text[] {
   if (amount === 0) return [];
-  const unseen = `${count(amount, 'more check')} ${plural(amount, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
+  const unseen = `You need to run ${count(amount, 'more check')} yourself, using your own access to the cluster or the Git host. For instructions, run `;
   return [[unseen, { command: '/vault doctor --all' }]];
 }
 
 function linesOf(finding: Finding): readonly Text[] {
   const { state, what, evidence, fix } = finding;
-  const first = `${marks[state]} ${subjectOf(finding)}: ${state === 'unknown' ? 'not checked: ' : ''}${what} (${evidence})`;
+  const first = `${marks[state]} ${subjectOf(finding)}${state === 'unknown' ? ' (not checked)' : ''}: ${what} (${evidence})`;
   return fix === undefined ? [first] : [first, withArrow(fix)];
 }
 
@@ -60,9 +60,12 @@ function passedLines(passed: readonly Finding[]): readonly Text[] {
   const parts = areas
     .map((area) => ({ area, amount: passed.filter((each) => each.area === area).length }))
     .filter(({ amount }) => amount > 0)
-    .map(({ area, amount }) => `${area} ${amount}`);
+    .map(({ area, amount }) => `${area} (${amount})`);
   if (parts.length === 0) return [];
   return [
-    [`${marks.ok} Passed: ${parts.join(', ')}. To list every check: `, { command: '/vault doctor --all' }],
+    [
+      `${marks.ok} Checks passed: ${parts.join(', ')}. To list every check, run `,
+      { command: '/vault doctor --all' },
+    ],
   ];
 }

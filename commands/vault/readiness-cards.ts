@@ -2,7 +2,7 @@
 
 import type { Card, Step, Text } from '../../src/core/card.ts';
 import { stepMark } from '../../src/core/card.ts';
-import { count, trimEndSlashes } from '../../src/core/text.ts';
+import { count, plural, trimEndSlashes } from '../../src/core/text.ts';
 
 const guide = 'runbooks/restore.md';
 
@@ -11,16 +11,17 @@ export function readinessCard(steps: readonly Step[], docsUrl: string | undefine
   const ready = steps.filter(({ state }) => state === 'done');
   const missing = steps.filter(({ state }) => state === 'failed');
   const doubtful = steps.filter(({ state }) => state !== 'done' && state !== 'failed');
+  const open = missing.length + doubtful.length;
   const isReady = ready.length === steps.length;
   return {
     state: isReady ? 'success' : 'warning',
     title: isReady
       ? 'Vault can be restored after a disaster'
-      : `${count(missing.length + doubtful.length, 'disaster-recovery check')} to confirm`,
+      : `${count(open, 'disaster recovery check')} ${plural(open, 'needs', 'need')} attention`,
     lines: isReady
       ? ['Every prerequisite for a restore has been checked or confirmed.']
       : [
-          'This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.',
+          'These checks don’t affect running apps, but they show whether Vault could be restored after a disaster. Ask a Vault admin to complete and confirm them.',
           ...[...missing, ...doubtful].map(
             ({ text, state }): Text => [`${stepMark(state)} `, ...[text].flat()],
           ),

@@ -68,8 +68,8 @@ function unknownVault(name: string, known: readonly string[]): ChatelaineError {
     state: 'Nothing was changed.',
     next:
       known.length === 0
-        ? 'Only one Vault is configured, so leave the name out.'
-        : `Use one of: ${known.join(', ')}.`,
+        ? 'Only one Vault is configured, so you don’t need to specify a name.'
+        : `Available Vaults: ${known.join(', ')}.`,
   });
 }
 

@@ -42,6 +42,6 @@ function notConfigured(): ChatelaineError {
     doing: 'requesting a snapshot',
     wrong: 'no snapshot CronJob is configured',
     state: 'Nothing was changed.',
-    next: 'Set `snapshots.enabled` in the chart’s values, or name your own CronJob in `config.recovery.snapshots`.',
+    next: 'Set `snapshots.enabled` in the Helm values. If you already have your own CronJob, specify it in `config.recovery.snapshots` instead.',
   });
 }

@@ -40,7 +40,7 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
     state: problem === '' && others === '' ? 'success' : 'warning',
     title: problem === '' ? `${name} is unsealed` : problem,
     lines: [
-      ...(problem === '' ? [] : ['The node may be sealed. Chatelaine can’t check until the node responds.']),
+      ...(problem === '' ? [] : ['Chatelaine can’t tell whether a node is sealed until that node responds.']),
       ...requested.map((each) => `${describeReplica(each)}.`),
       ...(others === '' ? [] : [`Other nodes: ${others}.`]),
     ],
@@ -55,12 +55,12 @@ export function guideCard(replicas: readonly Replica[]): Card {
     state: 'warning',
     title: `${names} ${plural(sealed.length, 'needs', 'need')} to be unsealed`,
     lines: [
-      'Each key holder runs this command and enters their unseal key at the prompt:',
+      `Ask the key holders to run the following ${plural(sealed.length, 'command', 'commands')} and enter their unseal key at the prompt:`,
       ...sealed.map((replica): Text => {
         const shares = describeShares(replica);
         return [`${replica.name}${shares && ` (${shares})`}: `, { code: unsealCommand(replica.address) }];
       }),
-      'Repeat until enough keys are entered. Never pass a key as an argument or paste it into a chat.',
+      'A node is unsealed once enough keys have been entered. Never pass a key as an argument or paste it into a chat.',
     ],
     actions: [checkAgainButton],
     details: replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),

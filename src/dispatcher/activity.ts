@@ -14,6 +14,7 @@ import type { ProposalRecord } from '../proposals/proposal.ts';
 import { proposalSubject } from '../proposals/proposal.ts';
 import type { DatedRoleRotation, DatedVersion } from '../rotation/inventory.ts';
 import { preferredReader } from '../rotation/inventory.ts';
+import { changeWords } from './home-tasks.ts';
 
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
 export function rejectedRecordsNote(amount: number): Text {
@@ -75,7 +76,7 @@ export function listActivity(
     ...proposals.map((record) => ({
       at: record.openedAt,
       by: record.actor.id,
-      what: `proposed ${record.progress.change === 'remove' ? 'removing ' : ''}${proposalSubject(record.progress)}`,
+      what: `opened a pull request to ${changeWords[record.progress.change]} ${proposalSubject(record.progress)}`,
     })),
     ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
@@ -87,7 +88,7 @@ export function listActivity(
       .map(({ at, by, freeze }) => ({
         at,
         by: by.id,
-        what: `thawed ${describeWrites(freeze.scope)}`,
+        what: `lifted the freeze on ${describeWrites(freeze.scope)}`,
       })),
   ];
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));

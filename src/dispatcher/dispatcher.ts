@@ -306,9 +306,9 @@ function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): vo
   throw new ChatelaineError({
     code: 'not-permitted',
     doing: `running /${command.name}`,
-    wrong: 'a person has to run this command, not an agent',
+    wrong: 'agents aren’t allowed to run this command',
     state: 'Nothing was changed.',
-    next: say`Ask the user to run ${suggest(typedCommand(command, rawArgs))} in Slack, or without the slash in a terminal.`,
+    next: say`Ask the user to run ${suggest(typedCommand(command, rawArgs))} in Slack. They can also run it in a terminal with the chatelaine CLI.`,
   });
 }
 
@@ -320,7 +320,7 @@ function argsOf(command: Command, { rawArgs }: DispatchRequest): unknown {
     doing: `reading the arguments of /${command.name}`,
     wrong: describeProblems(problems, missing),
     state: 'Nothing was changed.',
-    next: say`For its arguments, run ${suggest(`/${command.name} --help`)}.`,
+    next: say`For usage, run ${suggest(`/${command.name} --help`)}.`,
   });
 }
 

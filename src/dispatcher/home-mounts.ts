@@ -69,7 +69,7 @@ function vaultCard(replicas: readonly Replica[]): Card {
   const problem = describeProblem({ replicas });
   return problem === ''
     ? { state: 'success', title: 'Vault is healthy', actions }
-    : { state: 'warning', title: problem, lines: ['Vault still serves secrets.'], actions };
+    : { state: 'warning', title: problem, lines: ['Vault is still serving secrets.'], actions };
 }
 
 /**
@@ -80,7 +80,7 @@ export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly 
   return [...unavailableClusters(mounts.map(({ view }) => view.cluster)).keys()].map((name) => ({
     state: 'warning',
     title: `Cluster ${name} is unavailable`,
-    lines: ['Its secrets may be missing from this page, or out of date.'],
+    lines: ['Information about its secrets on this page may be incomplete or out of date.'],
     actions,
   }));
 }

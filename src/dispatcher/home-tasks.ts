@@ -38,7 +38,7 @@ export interface Task {
   readonly link?: Link;
 }
 
-const changeWords = {
+export const changeWords = {
   new: 'create',
   add: 'add',
   adopt: 'adopt',

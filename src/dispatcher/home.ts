@@ -265,7 +265,7 @@ export class HomePages implements Homes {
         title: 'Latest changes',
         lines: [
           ...all.slice(0, maxLatest).map(activityLine),
-          ...(isComplete ? [] : ['This list may not include every new secret version.']),
+          ...(isComplete ? [] : ['Some recent changes may be missing from this list.']),
         ],
         actions: [{ label: 'Show the last 7 days', command: 'secret activity --since 7d' }],
       },
@@ -284,7 +284,9 @@ export class HomePages implements Homes {
         {
           state: 'warning',
           title: 'All secret changes are frozen',
-          lines: ['The freeze record can’t be read, so all secrets are treated as frozen.'],
+          lines: [
+            'Chatelaine can’t read the stored list of freezes, so it is blocking all changes as a precaution.',
+          ],
         },
       ];
     // Show the start time instead of a duration, which would change the page constantly.

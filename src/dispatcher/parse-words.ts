@@ -31,7 +31,8 @@ export function parseWords(
   words: readonly string[],
   isQuoted: IsQuoted = () => false,
 ): ParsedWords {
-  if (words.length > maxWords) return { rawArgs: {}, errors: [`more than ${maxWords} arguments`] };
+  if (words.length > maxWords)
+    return { rawArgs: {}, errors: [`too many arguments (the limit is ${maxWords})`] };
   const reader = new WordParser(command, (remaining) => isQuoted(words.length - remaining.length - 1));
   reader.read(words);
   return { rawArgs: reader.rawArgs(), errors: reader.errors };
@@ -84,7 +85,7 @@ class WordParser {
         this.#fields.flatMap((each) => each.flag ?? []),
       );
       this.errors.push(
-        `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : `; did you mean --${likely}`}`,
+        `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : ` (did you mean --${likely}?)`}`,
       );
     } else if (field.kind === 'flag') {
       if (at >= 0) this.errors.push(`--${name} doesn’t take a value`);

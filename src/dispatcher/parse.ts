@@ -88,7 +88,7 @@ function unknownCommand(
     card: {
       state: 'failure',
       isQuiet: true,
-      title: `There is no command ${quote(typed)}`,
+      title: `Unknown command ${quote(typed)}`,
       lines: [
         ...suggestionLines(meant),
         `Available commands: ${[...new Set(known)].join(', ')}. Nothing was changed.`,
@@ -174,11 +174,9 @@ function usageCard(command: Command, errors: readonly string[]): Card {
     isQuiet: true,
     title: `${commandExample(`/${command.name}`)} was not run: ${errors.slice(0, 3).join('; ')}`,
     lines: [
-      [{ command: usageOf(command) }],
-      [
-        'Nothing was changed.',
-        ...(example === undefined ? [] : [' For example: ', { command: `/${example}` }]),
-      ],
+      ['Usage: ', { command: usageOf(command) }],
+      ...(example === undefined ? [] : [['Example: ', { command: `/${example}` }]]),
+      'Nothing was changed.',
     ],
   };
 }

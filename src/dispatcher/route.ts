@@ -85,12 +85,12 @@ export function clusterNamedBy(
   const likely = closestMatch(cluster, clusters);
   const known =
     clusters.length === 0
-      ? 'The configuration lists no clusters.'
-      : `The clusters are ${clusters.join(', ')}.`;
+      ? 'No named clusters are configured.'
+      : `Available clusters: ${clusters.join(', ')}.`;
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: `looking for ${quote(target)}`,
-    wrong: `there is no cluster ${quote(cluster)}`,
+    wrong: `there is no cluster named ${quote(cluster)}`,
     state: 'Nothing was changed.',
     next: likely === undefined ? known : `Did you mean ${likely}?`,
   });
@@ -181,7 +181,7 @@ function assertOneMount(found: readonly Lookup[]): void {
   const paths = mounts.flatMap(({ mount, secret }) =>
     (secret?.paths ?? []).map((path) => inCluster(clusterOf(name), `${mount.mount}/${path}`)),
   );
-  throw choose(name, `it reads several mounts: ${paths.join(', ')}`, paths);
+  throw choose(name, `the secret reads from several Vault mounts: ${paths.join(', ')}`, paths);
 }
 
 /**
@@ -200,7 +200,7 @@ function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: read
   const name = withoutCluster(names[0] ?? '');
   throw choose(
     name,
-    `Chatelaine has no current data from cluster ${missed}, so it can’t tell whether ${name} is there too`,
+    `Chatelaine has no current data from cluster ${missed}, so it can’t tell whether ${name} exists there too`,
     names,
   );
 }

@@ -22,7 +22,9 @@ export type SignedSource = keyof typeof recordNames;
 export function uncheckedLines(sources: readonly SignedSource[]): readonly string[] {
   if (sources.length === 0) return [];
   const names = new Intl.ListFormat('en').format(sources.map((source) => recordNames[source]));
-  return [`Couldn’t check ${names}: this terminal has no signing key (signing.terminalKeys).`];
+  return [
+    `Couldn’t check ${names}, because no signing key is configured for the terminal (signing.terminalKeys).`,
+  ];
 }
 
 export interface FreezeReport {

@@ -61,7 +61,7 @@ function joinCards(name: string, answers: readonly StageAnswer[]): Card {
   };
   return {
     state: statesByConcern.find((state) => states.includes(state)) ?? states[0] ?? 'info',
-    title: `${name} has its own value in each of ${answers.length} clusters`,
+    title: `${name} exists in ${answers.length} clusters, each with its own value`,
     lines: answers.flatMap(({ card: { title, lines = [] } }) => [title, ...lines]),
     details: answers.flatMap(({ stage, card: { fields = [], details = [] } }) =>
       [...fields.map(({ label, value }): Text => [`${label}: `, ...[value].flat()]), ...details].map((each) =>

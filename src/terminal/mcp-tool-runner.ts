@@ -146,8 +146,8 @@ function refuseUnknown(command: Command, rawArgs: RawArguments): Card | undefine
 function tooManyCalls(): Card {
   return {
     state: 'failure',
-    title: `${maxCalls} calls are already in progress`,
-    lines: ['Nothing was started. Wait for one of them to finish, then try again.'],
+    title: `${maxCalls} tool calls are already in progress`,
+    lines: ['This call was not started. Wait for another call to finish, then try again.'],
   };
 }
 
@@ -155,8 +155,8 @@ function cancelled(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'running the command',
-    wrong: 'the agent cancelled it',
-    state: 'Any operation that had already started will continue.',
+    wrong: 'the agent cancelled the command',
+    state: 'If an operation had already started, it will continue.',
     next: 'Check the result with /secret status.',
   });
 }

@@ -48,7 +48,7 @@ async function refused(line: string, as?: string): Promise<string> {
   const fresh = cardsOf(world, as).filter(({ ts }) => !before.has(ts));
   expect(fresh).toHaveLength(1);
   expect(card.text).toMatch(
-    /was not|can’t be|Can’t (?:show|list)|Couldn’t |There is no command|closing quote|the limit is|the most|Only full members|don’t have permission/,
+    /was not|can’t be|Can’t (?:show|list)|Couldn’t |Unknown command|closing quote|the limit is|the most|Only full members|don’t have permission/,
   );
   expect(card.state, card.text).toBe(
     /Only full members|You don’t have permission/.test(card.text) ? 'failure' : 'info',
@@ -101,7 +101,8 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     expect(text).toContain(`/${name} was not run: `);
     expect(text).toContain(why);
     expect(text).toContain(form);
-    expect(text).toContain(`Nothing was changed. For example: /${name}`);
+    expect(text).toContain(`Example: /${name}`);
+    expect(text).toContain('Nothing was changed.');
   });
 
   test('--help shows its form', async () => {
@@ -203,7 +204,7 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin ../other', 'Keys can only contain letters, digits and . ˍ -'],
     ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
     [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Keys can have at most 50 entries'],
-    [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 arguments'],
+    [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'too many arguments (the limit is 200)'],
     ['/secret rotate media/jellyfin --reason "open', 'The opening quote (") has no closing quote'],
     ['/secret list media home', 'unexpected argument “home”'],
     ['/secret list --failing=no', '--failing doesn’t take a value'],
@@ -234,12 +235,12 @@ describe('wrong arguments', () => {
   });
 
   test.each([
-    ['/secret frobnicate', 'There is no command “/secret frobnicate”'],
+    ['/secret frobnicate', 'Unknown command “/secret frobnicate”'],
     ['/secret rotat media/jellyfin', 'Available commands: rotate, '],
-    ['/secret <!channel>', 'There is no command'],
-    ['/secret \u202eetator', 'There is no command “/secret \\u{202e}etator”'],
-    ['/vault rekey abcdef', 'There is no command “/vault rekey”'],
-    ['/secret help frobnicate', 'There is no command “/secret frobnicate”'],
+    ['/secret <!channel>', 'Unknown command'],
+    ['/secret \u202eetator', 'Unknown command “/secret \\u{202e}etator”'],
+    ['/vault rekey abcdef', 'Unknown command “/vault rekey”'],
+    ['/secret help frobnicate', 'Unknown command “/secret frobnicate”'],
   ])('%s is no command', async (line, why) => {
     expect(await refused(line)).toContain(why);
   });

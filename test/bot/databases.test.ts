@@ -520,7 +520,7 @@ describe('of a user that Vault makes at each read', () => {
   test('is listed, with who uses it and what ends it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created its user .* ago. It will expire along with the Vault token .*, at most 2 h 0 min/,
+      /Vault created a user for this secret .* ago. It will expire along with the Vault token .*, at most 2 h 0 min/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');

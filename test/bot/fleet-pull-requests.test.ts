@@ -66,7 +66,7 @@ test('without a cluster, asks for one unless only one cluster has the secret', a
     'production:media/ombi',
   ]);
   expect((await ask(world, '/secret remove media/jellyfin')).text).toContain(
-    'exists in clusters staging, production',
+    'exists in more than one cluster (staging, production)',
   );
   expect((await ask(world, '/secret remove media/preview')).text).toContain(
     'Remove the secret staging:media/preview?',
@@ -99,7 +99,9 @@ test('a typed value goes to the Vault of its cluster, and other commands name th
     'secret set staging:media/ombi token',
   );
   expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
-  expect((await world.say('/secret activity')).text).toContain('proposed token in staging:media/ombi');
+  expect((await world.say('/secret activity')).text).toContain(
+    'opened a pull request to create token in staging:media/ombi',
+  );
   world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');
   await shown(/staging:media\/ombi has been applied\./);
 });

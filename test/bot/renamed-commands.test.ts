@@ -29,7 +29,7 @@ test.each([
   ['/bao help', '/bao status'],
   ['/keys list --help', '/keys list --overdue'],
   ['/keys rotate --nonsense', '/keys rotate was not run'],
-  ['/keys statsu', 'There is no command “/keys statsu”'],
+  ['/keys statsu', 'Unknown command “/keys statsu”'],
   ['/keys status nothing/there', 'To see all secrets, run `/keys list`.'],
   ['/bao doctor', '/bao doctor --all'],
 ])('the answer to %s uses the configured names', async (line, expected) => {

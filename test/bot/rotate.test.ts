@@ -213,7 +213,7 @@ describe('what is not rotated by one click', () => {
   test('the other answers are remembered too, and refuse', async () => {
     const question = await ask(world, '/secret rotate media/database');
     const card = await pressAndSee(world, question.entry, 'Also stored in another system');
-    expect(card.text).toContain('password in media/database: also stored in another system');
+    expect(card.text).toContain('Marked password in media/database as also stored in another system');
     expect((await ask(world, '/secret rotate media/database')).text).toContain(
       'It must also be changed in another system',
     );

@@ -62,7 +62,7 @@ test('a version that was verified before staging was added is not trusted there'
   const both = await world.restart();
   await until('the bot to be ready', () => both.problems().length === 0);
   const status = await ask(world, '/secret status media/jellyfin');
-  expect(status.text).toMatch(/older value:.*Deployment staging:media\/jellyfin/);
+  expect(status.text).toMatch(/Deployment staging:media\/jellyfin.* still using an older value/);
 
   expect((await ask(world, '/secret sync media/jellyfin')).state).toBe('success');
   expect(appState(world.staging)).toMatchObject({ synced: true, restarts: 1 });

@@ -88,7 +88,7 @@ test('the doctor sees its port listen, and says what the bot is not told', async
   // Of the seed, not of the port.
   expect(text).toContain('has 1 warning');
   expect(text).toContain('home/mealie');
-  expect(text).toContain('Git: not checked: whether the repository has a webhook for this bot');
+  expect(text).toContain('Git (not checked): whether the repository has a webhook for this bot');
   expect(text).not.toContain(secret);
 });
 

@@ -73,8 +73,8 @@ describe('help', () => {
         .toSorted(),
     );
     expect(plainText(cardOf('vault help').title)).toBe('Vault commands');
-    expect(cardOf('help nothing').title).toContain('There is no command');
-    expect(cardOf('secret help nothing').title).toContain('There is no command');
+    expect(cardOf('help nothing').title).toContain('Unknown command');
+    expect(cardOf('secret help nothing').title).toContain('Unknown command');
   });
 
   test('every command has a summary without a full stop, an example, and a name of two words', () => {

@@ -92,7 +92,7 @@ describe('a person’s own page', () => {
     const house = openHouse();
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     const latest = (await pageOf(house, admin)).at(-1);
-    expect(latest?.lines).toEqual(['This list may not include every new secret version.']);
+    expect(latest?.lines).toEqual(['Some recent changes may be missing from this list.']);
   });
 
   test('opens while the record of open pages can’t be read, and leaves that record alone', async () => {

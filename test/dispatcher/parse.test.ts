@@ -84,12 +84,12 @@ describe('parsing words', () => {
     ['secret list Media', 'Namespace can only contain lowercase letters'],
     ['secret status media/jellyfin extra', 'unexpected argument “extra”'],
     ['vault status now', 'unexpected argument “now”'],
-    [`secret status ${'x '.repeat(300)}`, 'more than 200 arguments'],
+    [`secret status ${'x '.repeat(300)}`, 'too many arguments (the limit is 200)'],
   ])('/%s is not run: %s', (line, why) => {
     const card = cardOf(line);
     expect(card.state).toBe('failure');
     expect(card.title).toContain(why);
-    expect(plainText(card.lines?.[1] ?? '')).toContain('Nothing was changed.');
+    expect(plainText(card.lines?.at(-1) ?? '')).toContain('Nothing was changed.');
     const [family = '', name = ''] = line.split(' ');
     expect(formIn(card)).toContain(`/${family} ${name}`);
   });
@@ -97,7 +97,7 @@ describe('parsing words', () => {
   test.each([
     ['secret rotate', 'Secret must be specified', ['target']],
     ['secret policy home/paperless', '--every must be specified', ['properties', 'location']],
-    ['secret sonarr', 'There is no command', []],
+    ['secret sonarr', 'Unknown command', []],
   ])('/%s: %s', (line, why) => {
     expect(cardOf(line).title).toContain(why);
   });
@@ -162,7 +162,7 @@ describe('parsing words', () => {
     expect(plainText(cardOf('secret rotat').lines?.[0] ?? '')).toContain(
       'Available commands: rotate, leaked, set, undo, new,',
     );
-    expect(cardOf('nothing').title).toBe('There is no command “/nothing”');
+    expect(cardOf('nothing').title).toBe('Unknown command “/nothing”');
   });
 
   test.each([
@@ -249,7 +249,7 @@ describe('any words', () => {
           const text = [title, ...lines, ...fields.map(({ value }) => value)].map(plainText).join('');
           expect(text).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u);
           expect(plainText(title).length).toBeLessThan(600);
-          if (parsed.kind === 'ask') expect(formIn(parsed.card)).toBe(usageOf(parsed.command));
+          if (parsed.kind === 'ask') expect(formIn(parsed.card)).toBe(`Usage: ${usageOf(parsed.command)}`);
         },
       ),
       { numRuns: 300 },

@@ -39,7 +39,7 @@ test.each([
   ['policy media/a every 3 months', 'a month has 28 to 31 days'],
   ['policy media/a every 36h', 'whole number of days'],
   ['policy media/a every 11y', 'from 1 to 3650'],
-  ['lease database/readonly --for 1d --reason x', 'from 5m to 12h'],
+  ['lease database/readonly --for 1d --reason x', 'between 5m and 12h'],
   ['lease database/readonly --for 5m30s --reason x', 'whole number of minutes'],
   ['rotate media/* --before 01/02/2026', 'the day or the month'],
   ['sync media/a media/b', 'this command takes one at a time'],

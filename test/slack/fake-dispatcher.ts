@@ -79,7 +79,7 @@ export function fakeDispatcher(): FakeDispatcher {
       if (command === undefined) {
         return {
           kind: 'answer',
-          card: { state: 'failure', title: `There is no command ${words.join(' ')}` },
+          card: { state: 'failure', title: `Unknown command ${words.join(' ')}` },
         };
       }
       return parseRawArgs(command, parseWords(command, words.slice(2)).rawArgs);

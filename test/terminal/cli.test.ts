@@ -120,8 +120,9 @@ describe('the output', () => {
     expect(text).toBe(
       [
         '✗ `/secret list` was not run: unknown flag “--bogus”',
-        '  /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
-        '  Nothing was changed. For example: /secret list',
+        '  Usage: /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
+        '  Example: /secret list',
+        '  Nothing was changed.',
         '',
       ].join('\n'),
     );

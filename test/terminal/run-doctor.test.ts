@@ -82,7 +82,9 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(
       await configured({ grants, groups: {}, alerts: undefined, recovery: {} }),
     );
-    expect(text).toMatch(/^✓ No problems found in this installation\n {2}\d more checks need your own login/);
+    expect(text).toMatch(
+      /^✓ No problems found in this installation\n {2}You need to run \d more checks yourself/,
+    );
     expect(code).toBe(exitCodes.done);
   });
 
@@ -133,7 +135,7 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(await configured({ vault: {}, surprise: 1 }));
     expect(text).toContain('surprise is not a known key');
     expect(text).toContain('vault.address');
-    expect(text).toContain('? Configuration: not checked: everything else');
+    expect(text).toContain('? Configuration (not checked): everything else');
     expect(code).toBe(exitCodes.failed);
   });
 
@@ -153,7 +155,7 @@ describe('chatelaine doctor', () => {
       const { code, text } = await run(await configured());
       expect(text).toContain('✗ Vault: no Vault node is active');
       expect(text).toContain('✗ Kubernetes: the API server closed the connection without responding');
-      expect(text).toContain('Slack 4');
+      expect(text).toContain('Slack (4)');
       expect(code).toBe(exitCodes.failed);
     } finally {
       world.vault.faults.down = false;

@@ -18,7 +18,7 @@ test('secret activity says who did what, newest first, and only what they may se
   await house.ask('secret thaw security');
   const text = withoutTimes(shownText(await house.ask('secret activity --since 1m')));
   expect(text).toContain(`TIME ${admin.id} froze secret changes in security: “audit”`);
-  expect(text).toContain(`TIME ${admin.id} thawed secret changes in security`);
+  expect(text).toContain(`TIME ${admin.id} lifted the freeze on secret changes in security`);
   expect(text).toContain('TIME someone wrote v8 of home/sonarr');
   expect(text).toContain(`TIME ${mediaPerson.id} wrote v8 of media/jellyfin`);
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/sonarr');
@@ -41,7 +41,7 @@ test('lists database password and certificate rotations, for those who may see t
   expect(text).toContain('Vault set a new password for database user linkding in home/linkding');
   expect(text).toContain('cert-manager issued the certificate network/wildcard');
   expect(text).not.toContain('media/web');
-  expect(text).toContain('Doesn’t show syncs');
+  expect(text).toContain('doesn’t include syncs');
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toMatch(/linkding|wildcard/);
 
   house.certificates.fails = fault('kubernetes-unreachable');

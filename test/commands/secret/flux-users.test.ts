@@ -28,7 +28,7 @@ test('uses lists what Flux fills the value into, and what it would do', async ()
       HelmRelease media/sonarr (valuesFrom): Flux would reconcile it automatically
       ExternalSecret media/sonarr (data): would be synced and verified
       Path: kv/media/sonarr
-      Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
+      This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
       Status: /secret status media/sonarr
       Request ID
     "

@@ -13,7 +13,7 @@ describe('secret freeze and thaw', () => {
       state: 'success',
       title: 'All secret changes are frozen',
     });
-    expect(wordsOf(frozen)).toContain('It can be lifted by @platform-admins with /secret thaw');
+    expect(wordsOf(frozen)).toContain('To lift the freeze, ask @platform-admins to run /secret thaw');
     for (const line of [
       'secret rotate media/jellyfin',
       'secret sync media/jellyfin',
@@ -45,7 +45,7 @@ describe('secret freeze and thaw', () => {
     const refused = await house.ask('secret freeze vault --reason moving');
     expect(refused).toMatchObject({
       state: 'failure',
-      title: 'Nothing was frozen: nothing matches vault',
+      title: 'Nothing was frozen: no secrets match vault',
       actions: [{ command: 'secret freeze' }],
     });
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
@@ -123,8 +123,8 @@ describe('secret freeze and thaw', () => {
   });
 
   test.each([
-    ['media', '', 'Lifted the freeze on media, but all secret changes are still frozen'],
-    ['', 'media', 'Lifted the freeze on everything, but secret changes in media are still frozen'],
+    ['media', '', 'Lifted the freeze, but all secret changes are still blocked by another freeze'],
+    ['', 'media', 'Lifted the freeze, but secret changes in media are still blocked by another freeze'],
     ['media', 'home', 'Secret changes in media are allowed again'],
   ])('a thaw of “%s” says whether “%s” is still frozen', async (scope, other, title) => {
     const house = openHouse();

@@ -290,21 +290,21 @@ describe('secret lease', () => {
       'a role that Vault has not',
       'secret lease database/other --reason x',
       mediaPerson,
-      'has no role with that name',
+      'The role doesn’t exist, or the Vault user',
     ],
     [
       'longer than Vault gives it',
       'secret lease database/readonly --for 5h --reason x',
       mediaPerson,
-      'limits this access to 4 h',
+      'allows access to this role for at most 4 h',
     ],
-    ['for days', 'secret lease database/readonly --for 13h --reason x', mediaPerson, 'from 5m to 12h'],
-    ['for a moment', 'secret lease database/readonly --for 1m --reason x', mediaPerson, 'from 5m to 12h'],
+    ['for days', 'secret lease database/readonly --for 13h --reason x', mediaPerson, 'between 5m and 12h'],
+    ['for a moment', 'secret lease database/readonly --for 1m --reason x', mediaPerson, 'between 5m and 12h'],
     [
       'for another unit',
       'secret lease database/readonly --for 1d --reason x',
       mediaPerson,
-      'must be from 5m to 12h',
+      'must be between 5m and 12h',
     ],
     ['without a reason', 'secret lease database/readonly', mediaPerson, 'reason'],
     [
@@ -326,6 +326,8 @@ describe('secret lease', () => {
 
   test('asks nobody if there is nobody else', async () => {
     const house = openLeasing({ peopleInVault: { [mediaPerson.id]: RoleName.parse('kim') } });
-    expect(shownText(await house.ask(asks, mediaPerson))).toContain('No one else could approve it');
+    expect(shownText(await house.ask(asks, mediaPerson))).toContain(
+      'There is no one to approve your request',
+    );
   });
 });

@@ -215,7 +215,7 @@ test('a login has no versions to go back to', async () => {
   await house.ask('secret rotate home/wallabag');
   const before = house.vault.writes.length;
   const card = await house.ask('secret undo home/wallabag --version 1');
-  expect(wordsOf(card)).toContain('A database login has no versions');
+  expect(wordsOf(card)).toContain('Vault doesn’t keep earlier versions');
   expect(house.vault.writes).toHaveLength(before);
 });
 

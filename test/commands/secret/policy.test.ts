@@ -8,8 +8,8 @@ describe('secret policy', () => {
   test('stores a location, and explains what it means', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token --location external');
-    expect(card.title).toBe('token in media/sonarr: issued by a vendor');
-    expect(wordsOf(card)).toContain('Chatelaine won’t rotate it');
+    expect(card.title).toBe('Marked token in media/sonarr as issued by a vendor');
+    expect(wordsOf(card)).toContain('Chatelaine won’t rotate this key');
     expect(house.vault.writes).toEqual(['annotate media/sonarr chatelaine-locations']);
     expect(wordsOf(await house.ask('secret rotate media/sonarr'))).toContain(
       'media/sonarr was not rotated\ntoken can’t be rotated automatically.',
@@ -19,7 +19,7 @@ describe('secret policy', () => {
   test('says so if the property does not exist', async () => {
     const card = await openHouse().ask('secret policy media/sonarr tokne --location external');
     expect(card.state).toBe('warning');
-    expect(wordsOf(card)).toContain('The current version has no tokne; it has token.');
+    expect(wordsOf(card)).toContain('The current version doesn’t contain tokne. Its keys are: token.');
   });
 
   test('rotates nothing by itself that a database would not take, wherever it is said to be', async () => {
@@ -27,7 +27,7 @@ describe('secret policy', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
     expect(wordsOf(await house.ask('secret policy media/sonarr every 30d --auto'))).toContain(
-      'A database would keep the old token. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
+      'The key token can’t be rotated automatically, because a database would keep the old value. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
     );
   });
 
@@ -57,10 +57,10 @@ describe('secret policy', () => {
         value: expect.arrayContaining([expect.stringContaining('every 84 days, overdue for')]) as unknown,
       });
       await house.ask('secret rotate media/linkding linkding');
-      expect(await overdue()).toContain('No rotation is overdue');
+      expect(await overdue()).toContain('No rotations are overdue');
       house.vault.rotations.set('linkding', '2026-01-01T00:00:00Z');
       await house.ask('secret policy media/linkding --every never');
-      expect(await overdue()).toContain('No rotation is overdue');
+      expect(await overdue()).toContain('No rotations are overdue');
     });
 
     test('needs the right to it, and to rotate it where that happens by itself', async () => {

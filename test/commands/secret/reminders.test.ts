@@ -9,10 +9,12 @@ describe('rotation policies', () => {
     async (how) => {
       const house = openHouse();
       const card = await house.ask(`secret policy media/jellyfin ${how}`);
-      expect(card.title).toBe('media/jellyfin is due for rotation every 90 days');
+      expect(card.title).toBe('media/jellyfin should now be rotated every 90 days');
       const status = await house.ask('secret status media/jellyfin');
       const field = status.fields?.find(({ label }) => label === 'Rotation');
-      expect(plainText(field?.value ?? '')).toMatch(/^every 90 days, due in 90 days; last \d{4}-\d\d-\d\d/);
+      expect(plainText(field?.value ?? '')).toMatch(
+        /^every 90 days, due in 90 days\. Last rotated on \d{4}-\d\d-\d\d/,
+      );
       await house.ask('secret policy media/jellyfin every never');
       const after = await house.ask('secret status media/jellyfin');
       expect(after.fields?.some(({ label }) => label === 'Rotation')).toBe(false);
@@ -22,7 +24,7 @@ describe('rotation policies', () => {
   test('of a property, beside its location', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token every 4w --location external');
-    expect(card.title).toBe('token in media/sonarr is due for rotation every 28 days');
+    expect(card.title).toBe('token in media/sonarr should now be rotated every 28 days');
     expect(house.vault.secrets.get('media/sonarr')?.custom).toMatchObject({
       'chatelaine-every': 'token=28d',
       'chatelaine-locations': 'token=external',
@@ -54,7 +56,7 @@ describe('rotation policies', () => {
     const card = await house.ask('secret list --overdue');
     expect((card.lines ?? []).map(plainText)).toEqual([
       expect.stringMatching(
-        /^api-key in media\/jellyfin \(\+1\): overdue for .+, every day\. Last rotated 2026-01-01 by U1$/,
+        /^api-key in media\/jellyfin \(\+1\): overdue for .+ \(due every day\)\. Last rotated on 2026-01-01 by U1$/,
       ),
       expect.stringMatching(/^secret in security\/dex: overdue for .* by U2$/),
     ]);

@@ -11,7 +11,7 @@ describe('secret status', () => {
     const card = await house.ask('secret status jellyfin');
     expect(shownText(card).replace(/\d+ ms ago/, 'AGO')).toMatchInlineSnapshot(`
       "✓ media/jellyfin: every app has the newest version (v8)
-        v8 of kv/media/jellyfin was written AGO, requested by U0ADMIN.
+        v8 of kv/media/jellyfin was written AGO at the request of U0ADMIN.
         Keys   api-key
         home/homarr: Ready, synced AGO
         media/jellyfin: Ready, synced AGO
@@ -63,7 +63,7 @@ describe('secret status', () => {
     const card = await house.ask('secret status media/jellyfin');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain(
-      'media/jellyfin reads smtp, which kv/media/jellyfin doesn’t have. Generate it: /secret rotate media/jellyfin smtp,',
+      'media/jellyfin needs smtp, which is missing from kv/media/jellyfin. To generate it, run /secret rotate media/jellyfin smtp.',
     );
   });
 

@@ -52,8 +52,8 @@ describe('secret undo', () => {
   });
 
   test.each([
-    ['secret undo media/jellyfin --version 12', 'kv/media/jellyfin has no earlier version v12'],
-    ['secret undo media/sonarr --version 7', 'kv/media/sonarr has no earlier version v7'],
+    ['secret undo media/jellyfin --version 12', 'Version 12 is not an earlier version of kv/media/jellyfin'],
+    ['secret undo media/sonarr --version 7', 'Version 7 is not an earlier version of kv/media/sonarr'],
   ])('%s is refused', async (line, words) => {
     const house = openHouse();
     expect(shownText(await house.ask(line))).toContain(words);
@@ -77,7 +77,7 @@ describe('secret undo', () => {
     const house = openHouse();
     house.vault.overwrite('media/jellyfin', { webhook: canary });
     const { result, waiting } = await startUndo(house);
-    expect(wordsOf(waiting)).toContain('v6 doesn’t have webhook');
+    expect(wordsOf(waiting)).toContain('will remove webhook, which didn’t exist in v6');
     house.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect((await result).state).toBe('success');
     expect(house.cluster.marks.toSorted()).toEqual(['home/homarr', 'media/jellyfin']);
@@ -113,7 +113,7 @@ describe('secret undo', () => {
     const command = waiting.actions![0]!.command;
     await other.ask(command);
     expect(await result).toMatchObject({ state: 'info', title: 'Cancelled the rollback of media/jellyfin' });
-    expect(wordsOf(await other.ask(command))).toContain('is no longer waiting');
+    expect(wordsOf(await other.ask(command))).toContain('no pending rollback with the request ID');
     await other.operations.close();
   });
 

@@ -19,7 +19,7 @@ describe('secret uses', () => {
         ExternalSecret home/homarr (data): would be synced and verified
         ExternalSecret media/jellyfin (data): would be synced and verified
         Path: kv/media/jellyfin
-        Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
+        This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID
       "
@@ -31,17 +31,17 @@ describe('secret uses', () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     expect(shownText(await house.ask('secret uses media/sonarr'))).toContain(
-      'token: the database only reads it when it is first initialized, so it would not be rotated.',
+      'The key token would not be rotated, because the database only reads it during initial setup.',
     );
   });
 
   test('says so if nobody reads a property', async () => {
     expect(shownText(await openHouse().ask('secret uses media/jellyfin api-kye'))).toMatchInlineSnapshot(`
       "· No ExternalSecret reads api-kye in media/jellyfin
-        Check the key name. Available keys: /secret status media/jellyfin
+        Check the key name. To list the keys, run /secret status media/jellyfin
         A rotation wouldn’t restart any workloads.
         Path: kv/media/jellyfin
-        Chatelaine can’t see apps that read Vault without External Secrets or from a cluster that it doesn’t manage.
+        This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID
       "

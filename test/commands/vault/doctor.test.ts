@@ -34,9 +34,9 @@ describe('vault doctor', () => {
            → bao policy write chatelaine x.hcl
         ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
            → Fill it.
-        1 more check needs your own login to the cluster or the Git host. Run them when you have time: /vault doctor --all
-        ? Vault: not checked: whether the audit log records the requester (reading the audit settings requires sudo)
-        ✓ Passed: Vault 1, Kubernetes 1. To list every check: /vault doctor --all
+        You need to run 1 more check yourself, using your own access to the cluster or the Git host. For instructions, run /vault doctor --all
+        ? Vault (not checked): whether the audit log records the requester (reading the audit settings requires sudo)
+        ✓ Checks passed: Vault (1), Kubernetes (1). To list every check, run /vault doctor --all
         Request ID
       "
     `);

@@ -32,8 +32,8 @@ describe('vault readiness', () => {
     await house.ask('vault confirm shares');
     const card = await house.ask('vault readiness');
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
-      "▲ 4 disaster-recovery checks to confirm
-        This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.
+      "▲ 4 disaster recovery checks need attention
+        These checks don’t affect running apps, but they show whether Vault could be restored after a disaster. Ask a Vault admin to complete and confirm them.
         ✗ Restore drill: no one has confirmed that a snapshot was restored into an empty cluster and its data was readable. To confirm, run /vault confirm restore-drill
         ✗ Root token: no one has confirmed that the root token was revoked. To confirm, run /vault confirm root-token
         ✗ Audit device: no one has confirmed that an audit device is enabled and its log is retained. To confirm, run /vault confirm audit-device
@@ -139,7 +139,7 @@ describe('vault confirm', () => {
     );
     const house = openHouse({ grants });
     expect(shownText(await house.ask('vault confirm shares', stranger))).toContain(
-      'each holder must confirm their own',
+      'you aren’t listed as a key holder',
     );
     expect((await house.ask('vault confirm shares', admin)).state).toBe('success');
   });

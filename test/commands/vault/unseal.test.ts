@@ -26,10 +26,10 @@ describe('vault unseal', () => {
   test('shows which replica, the exact command, and the shares given so far', async () => {
     expect(shownText(await houseWithSealed().ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-2 and vault-3 need to be unsealed
-        Each key holder runs this command and enters their unseal key at the prompt:
+        Ask the key holders to run the following commands and enter their unseal key at the prompt:
         vault-2 (1 of 3 unseal keys entered): bao operator unseal -address=http://vault-2:8200
         vault-3 (0 of 3 unseal keys entered): bao operator unseal -address=http://vault-3:8200
-        Repeat until enough keys are entered. Never pass a key as an argument or paste it into a chat.
+        A node is unsealed once enough keys have been entered. Never pass a key as an argument or paste it into a chat.
         vault-0 is active.
         vault-1 is standby.
         Check again: /vault unseal
@@ -62,7 +62,7 @@ describe('vault unseal', () => {
     );
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 can’t be reached
-        The node may be sealed. Chatelaine can’t check until the node responds.
+        Chatelaine can’t tell whether a node is sealed until that node responds.
         vault-0 is active.
         vault-1 can’t be reached: it refused the connection.
         Check again: /vault unseal

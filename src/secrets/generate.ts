@@ -127,20 +127,21 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     wrong: problem,
     state: 'Nothing was changed.',
     next: unusable?.next ?? `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
-    argument: 'length',
+    argument: unusable?.argument ?? 'length',
   });
 }
 
 function unusableOption(
   recipe: Recipe,
   options: { length?: number; alphabet?: Alphabet },
-): { readonly wrong: string; readonly next: string } | undefined {
+): { readonly wrong: string; readonly next: string; readonly argument?: string } | undefined {
   if (recipe.kind === 'uuid' && options.length !== undefined)
     return { wrong: 'a UUID has a fixed length', next: 'Omit the length and try again.' };
   if (recipe.kind !== 'password' && options.alphabet !== undefined)
     return {
       wrong: `an alphabet only applies to passwords, not to ${recipe.kind} values`,
       next: 'Omit the alphabet, or generate a password instead.',
+      argument: 'alphabet',
     };
   return undefined;
 }

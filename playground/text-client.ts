@@ -167,8 +167,13 @@ class ReplyWatcher {
 
   #isFinal(): boolean {
     const answers = this.#answers();
-    // Only a top-level message answers this command. A thread reply is the bot reporting on an earlier request.
-    const hasAnswer = answers.some(({ threadTs }) => threadTs === undefined);
+    // Only a top-level message in this channel or a direct message answers the command. A thread reply reports on an
+    // earlier request, and a message in another channel is an alert.
+    const isElsewhere = (channel: string): boolean =>
+      channel !== this.#options.channel && !channel.startsWith('D');
+    const hasAnswer = answers.some(
+      ({ threadTs, channel }) => threadTs === undefined && !isElsewhere(channel),
+    );
     return hasAnswer && !answers.some(isWorking) && !this.#hasOutdatedMessage();
   }
 

@@ -103,7 +103,7 @@ function connectToSlack({ loaded, clock, log }: StartOptions): SlackAdapter {
       doing: 'starting the bot',
       wrong: 'the configuration has no slack section',
       state: 'Chatelaine did not start.',
-      next: 'Add the section to run the bot, or specify a command, such as: secret list.',
+      next: 'To run the bot, add a slack section. To use the CLI instead, specify a command, such as `chatelaine secret list`.',
     });
   }
   const token = (source: typeof slack.appToken): string =>
@@ -179,7 +179,10 @@ export async function startWebhook(
     onProposal(number) {
       const call = { signal: AbortSignal.timeout(checkRequestTimeoutMs), requestId: 'webhook' };
       requestCheck(gitops.proposals, number, clock, call).catch((error: unknown) => {
-        log.warn({ reason: describeUnknown(error) }, 'webhook not processed: the proposal is polled');
+        log.warn(
+          { reason: describeUnknown(error) },
+          'webhook not processed: the pull request will be polled instead',
+        );
       });
     },
   });

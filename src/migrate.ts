@@ -55,7 +55,10 @@ function readBotKeys(loaded: LoadedConfiguration): SigningKeys {
     return readSigningKeys(loaded, 'bot');
   } catch (error) {
     if (!isKnownError(error, 'config-invalid')) throw error;
-    throw wrongKey(`only the bot’s own key can sign old records (${error.message})`, runInBotPod);
+    throw wrongKey(
+      `the bot’s own key is required to sign old records, but it couldn’t be loaded (${error.wrong})`,
+      runInBotPod,
+    );
   }
 }
 

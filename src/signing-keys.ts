@@ -28,10 +28,13 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
     if (lines.length > 0 && lines.every(({ length }) => length >= minKeyLength)) return lines;
     throw new ChatelaineError({
       code: 'config-invalid',
-      doing: `reading signing.${name}`,
-      wrong: source === undefined ? 'no keys are configured' : 'there are no keys, or a key is too short',
+      doing: 'reading the signing keys',
+      wrong:
+        source === undefined
+          ? `signing.${name} is not configured`
+          : `signing.${name} has no keys, or one of its keys is too short`,
       state: 'Chatelaine did not start.',
-      next: 'Put one key on each line. Generate a key with `openssl rand -hex 32`. See docs/signing-keys.md.',
+      next: 'Generate a key with `openssl rand -hex 32`. If you have several keys, put each on its own line. See docs/signing-keys.md.',
     });
   };
   const keys = { bot: read('bot'), terminal: read('terminal'), agent: read('agent') };
@@ -57,8 +60,8 @@ export function findMissingTerminalKey(
     code: 'config-invalid',
     doing: 'reading signing.terminalKeys',
     wrong: 'this terminal has no signing key',
-    state: 'Only read-only commands work without one. Nothing was changed.',
-    next: 'Set `signing.terminalKeys` to a key that the bot also has. Generate one with `openssl rand -hex 32`.',
+    state: 'Without a key, you can only run read-only commands. Nothing was changed.',
+    next: 'Set `signing.terminalKeys` to the same key here and in the bot’s configuration. You can generate a key with `openssl rand -hex 32`.',
   });
 }
 
@@ -83,8 +86,8 @@ function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): v
   const name = moreTrusted === 'bot' ? 'any user' : 'the terminal user';
   throw new ChatelaineError({
     code: 'config-invalid',
-    doing: `reading signing.${keyNames[one]}`,
-    wrong: `one of its keys is also in signing.${keyNames[moreTrusted]}, so anyone with that key could run any operation as ${name}`,
+    doing: 'reading the signing keys',
+    wrong: `a key in signing.${keyNames[one]} is also in signing.${keyNames[moreTrusted]}, so anyone with that key could run any operation as ${name}`,
     state: 'Chatelaine did not start.',
     next: 'Generate a separate key with `openssl rand -hex 32`.',
   });

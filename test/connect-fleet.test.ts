@@ -100,7 +100,7 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     [
       'has no kubeconfig',
       { server: undefined, tokenFile: undefined, kubeconfig: '/missing/kubeconfig' },
-      'the kubeconfig can’t be read',
+      'can’t read the kubeconfig',
     ],
     ['is too large', { maxObjects: 1 }, 'exceeds this cluster’s cache limit of 1'],
   ])('%s', async ([, changes, expected]) => {
@@ -143,7 +143,7 @@ test('a second entry for the same Vault is refused, with both names', async () =
   const fleet = await connect(world, { vaults: [{ ...entry, address: await aliasOf(world.vault.url) }] });
   await expect(
     fleet.vaultOf({ vault: 'staging', mount: 'kv' }).vault.metadata('media/jellyfin', call()),
-  ).rejects.toThrow('staging and production are the same Vault');
+  ).rejects.toThrow('staging and production point to the same Vault');
   expect(await fleet.main.vault.metadata('media/jellyfin', call())).toBeDefined();
   const clone = { ...entry, address: await aliasOf(world.vault.url), skipDuplicateCheck: true };
   const allowed = await connect(world, { vaults: [clone] });

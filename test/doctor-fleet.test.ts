@@ -65,7 +65,7 @@ test('names each broken cluster with its own problem', async () => {
   expect(leases.map(({ cluster }) => cluster)).toEqual(['production']);
   const lines = JSON.stringify(doctorCard(findings, false).lines);
   expect(lines).toContain('✗ Kubernetes in staging: the API server rejected the bot’s token');
-  expect(lines).toMatch(/no grant covers some clusters or mounts.*cluster staging, /);
+  expect(lines).toMatch(/some clusters or mounts aren’t covered by any grant.*cluster staging, /);
 }, 60_000);
 
 test('finds a second entry for one Vault, and a store of a Vault that its cluster doesn’t list', async () => {
@@ -82,7 +82,7 @@ test('finds a second entry for one Vault, and a store of a Vault that its cluste
     expect.stringContaining('Vault production, which isn’t configured for this cluster'),
   ]);
   expect(findings.filter(({ vault }) => vault === 'again').map(({ what }) => what)).toEqual([
-    'again and staging are the same Vault, so again isn’t used',
+    'the entries again and staging point to the same Vault, so the bot ignores again',
   ]);
   expect(findings).toContainEqual(expect.objectContaining({ vault: 'staging', state: 'ok' }));
 });

@@ -29,7 +29,11 @@ export function checkFile<Value>(text: string, schema: z.ZodType<Value>): Checke
   if (problem !== undefined) return { errors: [describeYamlProblem(problem)] };
   if (second !== undefined) {
     const line = lineAt(second.tree.range[0]);
-    return { errors: [`line ${line}: the file must contain one YAML document. Remove this ---`] };
+    return {
+      errors: [
+        `line ${line}: the file must contain only one YAML document. Remove the --- separator on this line`,
+      ],
+    };
   }
   const lineOf = (key: Problem['key']): number | undefined => {
     const offset = locate(document?.tree, key);

@@ -102,7 +102,7 @@ function checkGrant(
     ...(everybody && wide.length > 0
       ? [
           findings.warning(
-            `${key} gives every full workspace member these permissions: ${wide.join(', ')}`,
+            `${key} gives these permissions to every full member of the Slack workspace: ${wide.join(', ')}`,
             `to: ${to.join(', ')}; namespaces: ${namespaces.join(', ') || 'none'}`,
             'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
           ),
@@ -155,7 +155,7 @@ function checkGrantedClusters(configuration: Configuration): readonly Finding[] 
   if (missing.length === 0) return [];
   return [
     findings.warning(
-      'no grant covers some clusters or mounts, so no one can manage their secrets',
+      'some clusters or mounts aren’t covered by any grant, so no one can manage their secrets',
       listSome(missing, 5),
       [
         'A grant without `clusters` covers only the local cluster and `vault.mount`. To cover everything, add ',
@@ -244,19 +244,19 @@ function checkCoverage(
     if (reachesEveryPath(grant)) {
       return [
         findings.warning(
-          `${key} covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can extend it to other secrets`,
+          `${key} covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can use the grant to change other teams’ secrets`,
           `namespaces: ${namespaces.join(', ')}; paths: ${paths?.join(', ')}`,
-          ['Limit the grant to the team’s own paths: ', { code: pathsToPaste([...own]) }],
+          ['To limit the grant to the team’s own paths, set ', { code: pathsToPaste([...own]) }],
         ),
       ];
     }
     if (paths !== undefined || foreign.length === 0) return [];
     return [
       findings.warning(
-        `${key} has no paths, so it doesn’t allow changes to some of the secrets in its namespaces`,
-        `${listSome(foreign, 5)}: ${whyNotCovered(deployer)}`,
+        `${key} doesn’t list any paths, so some secrets in its namespaces can’t be changed with this grant`,
+        `affects ${listSome(foreign, 5)}, because ${whyNotCovered(deployer)}`,
         [
-          'Changing these paths affects everything that reads them. To allow it anyway, list the paths in the grant: ',
+          'Changing one of these secrets affects every app that reads it. To allow such changes anyway, add this to the grant: ',
           { code: pathsToPaste([...own, ...foreign]) },
         ],
       ),
@@ -388,6 +388,6 @@ export function configurationErrorFindings(faults: readonly string[]): readonly 
 
 function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
   return cannotVerifyReview === true
-    ? 'in this cluster, the bot can’t verify that an ExternalSecret matches Git, so a grant for specific namespaces needs paths'
-    : 'also read in other namespaces, or read by an ExternalSecret that Flux doesn’t deploy from Git';
+    ? 'the bot can’t verify that the ExternalSecrets in this cluster match Git'
+    : 'each is read by an ExternalSecret that is in another namespace or that Flux doesn’t deploy from Git';
 }

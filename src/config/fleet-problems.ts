@@ -70,7 +70,7 @@ function vaultProblems(configuration: Configuration): readonly Problem[] {
     ...vaults.flatMap((vault, at) =>
       repeats(mountsOf(vault), (a, b) => a === b).map(([mount]) => ({
         key: [...vaultKey(at), 'otherMounts', mount - 1],
-        wrong: 'repeats a mount of this Vault',
+        wrong: 'is already listed as a mount of this Vault',
       })),
     ),
     ...configuration.vaults.flatMap(({ name }, at) =>

@@ -145,7 +145,8 @@ function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
         : [
             {
               key: ['grants', index, 'to', at],
-              wrong: 'must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
+              wrong:
+                'must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
             },
           ],
     ),
@@ -163,7 +164,12 @@ function peopleProblems({ alerts, recovery, groups }: Configuration): readonly P
     names.flatMap((name, at) =>
       slackUserId.test(name) || Object.hasOwn(groups, name)
         ? []
-        : [{ key: [...key, at], wrong: 'must be a group defined in groups, or a Slack user ID (U…)' }],
+        : [
+            {
+              key: [...key, at],
+              wrong: 'must be a group name from the groups section, or a Slack user ID (U…)',
+            },
+          ],
     ),
   );
 }
@@ -187,7 +193,7 @@ function readText(path: string, { readFile }: Environment): string {
       doing: `reading the configuration ${path}`,
       wrong: describeReadError(error),
       state: 'Chatelaine did not start.',
-      next: 'Pass the file with --config FILE or CHATELAINE_CONFIG. docs/configuration.md has an example.',
+      next: 'Specify the configuration file with --config FILE or CHATELAINE_CONFIG. See docs/configuration.md for an example.',
     });
   }
 }

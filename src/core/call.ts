@@ -19,7 +19,7 @@ export function withDeadline(
       new ChatelaineError({
         code: 'deadline-passed',
         doing,
-        wrong: `it took longer than ${Math.round(milliseconds / 1000)} s`,
+        wrong: `the request took longer than ${Math.round(milliseconds / 1000)} s`,
         state: 'Changes made before the timeout were not rolled back.',
         next: say`Run ${suggest('/secret status')} to check the current state.`,
         outcomeUnknown: true,

@@ -3,8 +3,8 @@
 /** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
-  ENOTFOUND: 'has an unknown host name',
-  EAI_AGAIN: 'has a host name that couldn’t be resolved',
+  ENOTFOUND: 'couldn’t be found in DNS',
+  EAI_AGAIN: 'couldn’t be looked up in DNS',
   EHOSTUNREACH: 'is unreachable',
   ENETUNREACH: 'is unreachable',
   EACCES: 'is unreachable',
@@ -57,6 +57,6 @@ function describeCode(code: string | undefined): string {
   if (code === undefined) return 'didn’t respond in time';
   const known = connectErrors[code];
   if (known !== undefined) return known;
-  if (certificateCode.test(code)) return `has an untrusted certificate (${code})`;
+  if (certificateCode.test(code)) return `presented an untrusted certificate (${code})`;
   return code.endsWith('_TIMEOUT') ? 'didn’t respond in time' : 'closed the connection without responding';
 }

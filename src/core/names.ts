@@ -45,7 +45,7 @@ function pathProblem(path: string): string | undefined {
   if (path.length > 512) return 'is longer than 512 characters';
   const segments = path.split('/');
   if (segments.includes('')) return 'has an empty segment';
-  if (path.includes('..')) return 'has two dots in a row';
+  if (path.includes('..')) return 'must not contain two dots in a row';
   if (segments.some((part) => part.length > 128)) return 'has a segment longer than 128 characters';
   if (!segments.every((part) => vaultPathSegment.test(part))) {
     return 'can only contain letters, digits and . _ @ + = ~ -';
@@ -76,7 +76,7 @@ const lowerSubdomain = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-
 export const Namespace = pattern(
   lowerLabel,
   63,
-  'can only contain lowercase letters, digits and -, and must start and end with a letter or digit',
+  'can only contain lowercase letters, digits and hyphens, and must start and end with a letter or digit',
 ).brand<'Namespace'>();
 export type Namespace = z.infer<typeof Namespace>;
 
@@ -84,7 +84,7 @@ export type Namespace = z.infer<typeof Namespace>;
 export const ClusterName = pattern(
   lowerLabel,
   32,
-  'can only contain lowercase letters, digits and -, and must start and end with a letter or digit',
+  'can only contain lowercase letters, digits and hyphens, and must start and end with a letter or digit',
 ).brand<'ClusterName'>();
 export type ClusterName = z.infer<typeof ClusterName>;
 
@@ -102,7 +102,7 @@ export const QualifiedNamespace = validatedString((text) => {
 export const ResourceName = pattern(
   lowerSubdomain,
   253,
-  'can only contain lowercase letters, digits, - and ., and must start and end with a letter or digit',
+  'can only contain lowercase letters, digits, hyphens and dots, and must start and end with a letter or digit',
 ).brand<'ResourceName'>();
 export type ResourceName = z.infer<typeof ResourceName>;
 
@@ -118,7 +118,7 @@ export type VaultMount = z.infer<typeof VaultMount>;
 export const RoleName = pattern(
   /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?$/,
   128,
-  'can only contain letters, digits and . _ -, and must start and end with a letter, a digit or _',
+  'can only contain letters, digits, dots, underscores and hyphens, and must start and end with a letter, a digit or an underscore',
 ).brand<'RoleName'>();
 export type RoleName = z.infer<typeof RoleName>;
 
@@ -129,7 +129,7 @@ export const PropertyName = pattern(
   // A leading dot is common (`.dockerconfigjson`); dots alone are not a name.
   /^(?:\.?[A-Za-z0-9_])[A-Za-z0-9._-]*$/,
   253,
-  'can only contain letters, digits and . _ -, and must start with a letter, a digit or _ (optionally after a dot)',
+  'can only contain letters, digits, dots, underscores and hyphens, and must start with a letter, a digit or an underscore (a single leading dot is also allowed)',
 ).brand<'PropertyName'>();
 export type PropertyName = z.infer<typeof PropertyName>;
 

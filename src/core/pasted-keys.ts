@@ -136,14 +136,14 @@ export function shareRefusal(): Card {
       [
         'To replace the unseal keys, log in as a Vault admin and run ',
         { code: 'bao operator rotate-keys -init -key-shares=5 -key-threshold=3' },
-        '. Key holders then log in and enter their old keys with ',
+        '. Each key holder must then log in and enter their old key with ',
         { code: 'bao operator rotate-keys' },
         '. With HashiCorp Vault, use ',
         { code: 'vault operator rekey' },
         ' for both steps.',
       ],
       ['Only enter unseal keys at the prompt of the command shown by ', { command: '/vault unseal' }, '.'],
-      'If this wasn’t an unseal key, it was rejected because Chatelaine refuses any random-looking text of 43 characters or more.',
+      'As a precaution, Chatelaine rejects any random-looking text of 43 characters or more, even if it isn’t an unseal key.',
     ],
   };
 }

@@ -73,7 +73,10 @@ class Converter {
   #resolve(name: string, alias: unknown): unknown {
     const anchored = this.#anchors.get(name);
     if (anchored === undefined)
-      throw new YamlValueError(alias, 'an alias has no anchor. If a value starts with *, put it in quotes');
+      throw new YamlValueError(
+        alias,
+        'an alias refers to an anchor that doesn’t exist. If a value starts with *, put it in quotes',
+      );
     if (anchored.size === undefined) throw new YamlValueError(alias, 'an alias is inside its own anchor');
     this.#grow(anchored.size, alias);
     return anchored.value;

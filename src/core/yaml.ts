@@ -98,7 +98,7 @@ const causes: Readonly<Partial<Record<YAMLError['code'], string>>> = {
   BAD_SCALAR_START: 'a value starts with a reserved character, such as @ or %. Put the value in quotes',
   BAD_DQ_ESCAPE: 'a backslash in double quotes starts an invalid escape. Use single quotes',
   BLOCK_AS_IMPLICIT_KEY: 'a value contains a colon and a space, or the next line is indented too far',
-  MULTILINE_IMPLICIT_KEY: 'a key has no colon and space after it',
+  MULTILINE_IMPLICIT_KEY: 'a key must be followed by a colon and a space',
   MISSING_CHAR: 'a closing quote, a colon, a comma or a space is missing',
   TAG_RESOLVE_FAILED: 'an unquoted ! starts a tag that can’t be resolved',
   RESOURCE_EXHAUSTION: 'the document is nested too deeply',

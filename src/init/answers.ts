@@ -98,6 +98,6 @@ function answersError(doing: string, wrong: string): ChatelaineError {
     doing,
     wrong,
     state: 'Nothing was written.',
-    next: 'Check the file that you pass to --answers. docs/init.md lists every key.',
+    next: 'Update your answers file (--answers), then run init again. See docs/init.md for all keys.',
   });
 }

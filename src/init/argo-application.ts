@@ -111,7 +111,7 @@ export function argoDeploySteps(how: {
 }): readonly string[] {
   const { manualPath, isAutomated } = how;
   const sync = isAutomated
-    ? 'Argo CD then installs the bot.'
+    ? 'Argo CD will then install the bot.'
     : 'Then sync the new and changed Applications in Argo CD.';
   if (manualPath === undefined) return [`Commit and push. ${sync}`];
   const command = `kubectl apply -f ${manualPath}`;

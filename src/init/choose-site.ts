@@ -160,7 +160,7 @@ export function askLocation<Choice>(
     key: 'location',
     ask: 'Where should the bot’s manifests go?',
     hint: ['Enter a number or a path:', ...list].join('\n'),
-    required: `the location is unclear. Choose one of: ${paths.join(', ')}`,
+    required: `init can’t tell where the manifests should go. Choose one of: ${paths.join(', ')}`,
     read: (typed) => {
       const index = /^\d+$/.test(typed)
         ? Number(typed) - 1
@@ -184,6 +184,6 @@ function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError
     doing: 'looking for a place for the bot in this repository',
     wrong: reasons || 'every directory that Flux applies belongs to another app',
     state: 'Nothing was written.',
-    next: 'Add a Flux Kustomization named apps that applies a new directory and doesn’t set targetNamespace. When Flux has applied it, run init again.',
+    next: 'Add a Flux Kustomization named apps that applies a new directory and doesn’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
   });
 }

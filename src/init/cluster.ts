@@ -30,7 +30,10 @@ export async function setUpCluster(
   const { name } = cluster;
   const bot = chooseInstallation(findInstallations(checkout.files));
   if (localClusterOf(bot) === name)
-    throw invalid(`${name} is the bot’s own cluster`, 'Pass the name of the cluster that you want to add.');
+    throw invalid(
+      `the bot already runs in cluster ${name}`,
+      'Pass the name of the cluster that you want to add.',
+    );
   const planner = bot && remotePlanner(checkout.files, bot, name);
   prompt.say(
     bot === undefined
@@ -77,7 +80,7 @@ async function chooseDirectory(
       ask: `Where should the manifest for ${cluster.name} go?`,
       hint: planner.hint,
       default: planner.defaultDirectory,
-      required: 'the cluster’s directory is unknown. You can also pass --directory',
+      required: 'init can’t tell which directory belongs to the cluster. You can also pass --directory',
       read: readDirectory,
     });
   }

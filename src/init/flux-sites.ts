@@ -21,7 +21,7 @@ import { isInfrastructure } from './unit-roles.ts';
 
 export const fluxValuesKeys = ['spec', 'values', 'config'];
 
-export const fluxDeploySteps = ['Commit and push. Flux installs the bot at its next reconciliation.'];
+export const fluxDeploySteps = ['Commit and push. Flux will install the bot at its next reconciliation.'];
 
 interface Search extends SiteContext {
   readonly namespace: Namespace;
@@ -156,7 +156,7 @@ function layoutSite(search: Search, layout: AppLayout): Site {
     appDirectory: appDirectoryOf(layout),
     plan(release) {
       const options = planOptions(search, { layout, folder }, release);
-      const copyKey = `When Flux has created the namespace ${namespace}, copy the Secret with your age key into it. Flux needs it there to decrypt the tokens.`;
+      const copyKey = `After Flux has created the namespace ${namespace}, copy the Secret with your age key into it. Flux needs it there to decrypt the tokens.`;
       const keySteps = release.secret !== undefined && needsAgeKey(options) ? [copyKey] : [];
       return { ...planAt(folder, planFiles(options)), deploySteps: [...fluxDeploySteps, ...keySteps] };
     },

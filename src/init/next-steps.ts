@@ -51,7 +51,7 @@ function missingSettings(outcome: Outcome): readonly string[] {
     lacksGitToken &&
       `Add the Git credentials to the Secret ${tokensSecretName}, or remove \`git\` from the configuration.`,
     configuration?.grants.length === 0 &&
-      'Run init again and name at least one admin. Until then, no one can use the bot.',
+      'Run init again and enter at least one admin. Until then, no one can use the bot.',
     hasOwnAuthority &&
       configuration !== undefined &&
       configuration.vault.caFile === undefined &&

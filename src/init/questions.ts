@@ -155,7 +155,7 @@ function findPeople(typed: string, people: readonly Person[]): Checked<readonly 
     const isThis = (text: string): boolean => text.toLowerCase() === name.toLowerCase();
     const matching = people.filter(({ id, name: full, handle }) => [id, full, handle].some(isThis));
     if (matching.length > 1)
-      return `${matching.length} people are called ${quote(name)}. Enter a user ID instead`;
+      return `${matching.length} people are named ${quote(name)}. Enter a user ID instead`;
     if (matching[0] !== undefined) return matching[0];
     if (people.length === 0) {
       const isId = /^[UW][A-Z0-9]{2,20}$/.test(name);
@@ -165,7 +165,7 @@ function findPeople(typed: string, people: readonly Person[]): Checked<readonly 
       name.toLowerCase(),
       people.map(({ handle }) => handle.toLowerCase()),
     );
-    return `no member is called ${quote(name)}${close === undefined ? '' : `; did you mean ${close}?`}`;
+    return `no Slack member is named ${quote(name)}${close === undefined ? '' : `. Did you mean ${close}?`}`;
   });
   const wrong = found.find((each) => typeof each === 'string');
   if (wrong !== undefined) return { wrong };

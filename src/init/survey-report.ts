@@ -69,7 +69,7 @@ export function describeStore({
     `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} from ${server}, mount ${mount}`,
     ...(login === undefined
       ? [
-          '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable it, and the store stays as it is',
+          '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable Kubernetes auth without changing the store',
         ]
       : []),
     ...(version === 'v1'

@@ -88,7 +88,7 @@ async function offerCreation(
 function keep(prompt: Prompt, secret: ObjectName): TokensStorage {
   prompt.say(
     '',
-    `✓ The Secret ${formatObjectName(secret)} already exists in the cluster. It is kept, and its contents aren’t checked.`,
+    `✓ The Secret ${formatObjectName(secret)} already exists in the cluster. It will be kept, and init doesn’t check its contents.`,
     `  To enter new tokens, run \`kubectl delete secret ${secret.name} -n ${secret.namespace}\`, then run init again. That also replaces the signing keys.`,
   );
   return { kind: 'existing' };

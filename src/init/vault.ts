@@ -121,7 +121,9 @@ function requiredSettings({
       differences: (found: Readonly<Record<string, unknown>>) => {
         const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
         const { hmac } = (setting?.[1] ?? {}) as { readonly hmac?: unknown };
-        return hmac === false ? [] : ['the header is hashed now, and will be logged in plaintext'];
+        return hmac === false
+          ? []
+          : ['the header is currently hashed, and will be logged in plaintext instead'];
       },
     })),
   ];

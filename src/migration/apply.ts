@@ -87,7 +87,10 @@ async function signFreezes(store: RecordStore, { old, sign }: Decision, call: Ca
     : { freezes: [], thawed: [] };
   for (const record of sign) if (record.kind === 'freeze') state = withFreeze(state, record.freeze) ?? state;
   if (state.freezes.length > maxFreezes)
-    throw refused(`there would be more than ${maxFreezes} freezes`, 'Thaw some scopes first.');
+    throw refused(
+      `migrating this record would exceed the limit of ${maxFreezes} freezes`,
+      'Thaw some existing freezes, then run the command again.',
+    );
   const lease = without(old.lease, oldFreezesAnnotation);
   const saved = await store.of(freezeRecord).change({ lease, record: undefined }, state, call);
   if (saved === undefined) throw changedMeanwhile(lease.name);
@@ -133,7 +136,7 @@ async function signDeletedPath(store: RecordStore, deletedPath: DeletedPath, cal
 function unreadableDestination({ name }: Lease): ChatelaineError {
   return refused(
     `the Lease ${name} already exists with different content`,
-    'Run `chatelaine doctor` to see what is wrong with it.',
+    'Run `chatelaine doctor` to check that Lease.',
   );
 }
 
@@ -150,8 +153,8 @@ function changedMeanwhile(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing: `migrating the Lease ${name}`,
-    wrong: 'it changed after you reviewed it',
-    state: 'The Lease was left unchanged.',
+    wrong: 'the Lease changed after you reviewed it',
+    state: 'It was not migrated.',
     next: 'Make sure that no pod of the old release is running, then run the command again.',
   });
 }

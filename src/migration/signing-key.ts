@@ -11,7 +11,7 @@ import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
 
 export const runInBotPod =
-  'Run this command in a bot pod, where the key is mounted. docs/upgrading.md shows how.';
+  'Run this command in a bot pod, where the key is mounted. See docs/upgrading.md for instructions.';
 
 /**
  * Throws config-invalid unless the configured key is the bot's own. The bot signs each record with its own key first,
@@ -31,7 +31,7 @@ export async function assertBotKey(options: RecordStoreOptions, call: Call): Pro
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(0, 1)))) return;
   throw wrongKey(
     'can’t confirm that signing.keys contains the bot’s key, because no existing record is signed with it',
-    `${runInBotPod} If you are in one, open the app’s Home tab in Slack, which creates a signed record, and try again.`,
+    `${runInBotPod} If you are already in a bot pod, open the app’s Home tab in Slack to create a signed record, then try again.`,
   );
 }
 

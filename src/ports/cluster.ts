@@ -6,6 +6,7 @@
 import type { Call } from '../core/call.ts';
 import { namespaceFlags } from '../core/cluster-names.ts';
 import type { ClusterName, Namespace } from '../core/names.ts';
+import { count } from '../core/text.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { StoreName } from './secret-sync.ts';
 import type { WorkloadKind } from './workloads.ts';
@@ -96,7 +97,7 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
     return [
       `Chatelaine has no current data from cluster ${unseen.join(' or ')}, so this information may be incomplete or out of date (${reason}).`,
     ];
-  const others = more.length === 0 ? '' : `, and ${more.length} more`;
+  const others = more.length === 0 ? '' : `, and ${count(more.length, 'more problem')}`;
   return [
     `Chatelaine can’t reach the cluster right now, so this information may be out of date (${first}${others}).`,
   ];

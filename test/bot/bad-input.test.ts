@@ -201,7 +201,10 @@ describe('wrong arguments', () => {
       '/secret rotate media/jellyfin --location maybe',
       '--location must be one of vault-only, shared, external',
     ],
-    ['/secret rotate media/jellyfin ../other', 'Keys can only contain letters, digits and . ˍ -'],
+    [
+      '/secret rotate media/jellyfin ../other',
+      'Keys can only contain letters, digits, dots, underscores and hyphens',
+    ],
     ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
     [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Keys can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'too many arguments (the limit is 200)'],

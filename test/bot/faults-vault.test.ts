@@ -109,7 +109,7 @@ describe('Vault', () => {
         world,
         `/secret ${command} media/calm${more}`,
         'failure',
-        "The bot's policy does not allow read on kv/",
+        'The bot’s Vault policy doesn’t grant read access to kv/',
         'Nothing was changed.',
         'Compare the policy in Vault with manifests/vault/chatelaine.hcl',
       );
@@ -154,7 +154,7 @@ describe('Vault', () => {
       '/secret rotate media/first',
       'failure',
       'api-key in media/first was not rotated',
-      'Someone else wrote v2 at 20',
+      'Someone else wrote v2 (20',
       'but this request was based on v1. Nothing was changed.',
       'Check who wrote it, then try again if the change is still needed.',
     );

@@ -131,7 +131,9 @@ describe('without a signing key', () => {
     async (line) => {
       const { code, err } = await run(line, { over });
       expect(code).toBe(1);
-      expect(err).toContain('This terminal has no signing key. Only read-only commands work without one.');
+      expect(err).toContain(
+        'This terminal has no signing key. Without a key, you can only run read-only commands.',
+      );
     },
   );
 });

@@ -66,12 +66,12 @@ describe('the configuration’s inspector', () => {
     [
       'rotations by everybody',
       { grants: [{ ...grants[0], to: ['*'] }] },
-      'warning: grants[0] gives every full workspace member these permissions: rotate (to: *; namespaces: media, home-*)',
+      'warning: grants[0] gives these permissions to every full member of the Slack workspace: rotate (to: *; namespaces: media, home-*)',
     ],
     [
       'everybody in a group',
       { groups: { all: ['*'] }, grants: [{ ...grants[0], may: ['read', 'sync', 'inspect'], to: ['all'] }] },
-      'warning: grants[0] gives every full workspace member these permissions: sync, inspect',
+      'warning: grants[0] gives these permissions to every full member of the Slack workspace: sync, inspect',
     ],
     [
       'a grant without namespaces',
@@ -86,7 +86,7 @@ describe('the configuration’s inspector', () => {
     [
       'a grant that reaches all of Vault from one namespace',
       { grants: [{ ...grants[0], paths: ['**'] }] },
-      'warning: grants[0] covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can extend it to other secrets (namespaces: media, home-*; paths: **)',
+      'warning: grants[0] covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can use the grant to change other teams’ secrets (namespaces: media, home-*; paths: **)',
     ],
     ['no replicas', { vault: { ...vault, replicas: [] } }, 'warning: no Vault nodes are configured'],
     [

@@ -125,7 +125,7 @@ test.for([
       clusters: [staging, production].map((each) => ({ ...each, mounts: ['kv'] })),
     },
   ],
-  ['vault.otherMounts[1] repeats a mount', { vault: { ...vault, otherMounts: ['team', 'kv'] } }],
+  ['vault.otherMounts[1] is already listed as a mount', { vault: { ...vault, otherMounts: ['team', 'kv'] } }],
   [
     'clusters[0].vaults makes one cluster use both vault and vaults[0]',
     { ...two({ vaults: ['vault', 'second'] }), vaults: [{ ...second, knownAs: [vault.address] }] },

@@ -155,7 +155,7 @@ surprise: 1
       'line 4: slack.editsPerMinute must be a number',
       'line 5: slack.colour is not a known key. Valid keys: mode, botToken, appToken, signingSecret, port, commands, quietHours, editsPerMinute, apiUrl',
       'line 7: vault.address must be a URL that starts with http:// or https://',
-      'line 8: vault.mount has two dots in a row',
+      'line 8: vault.mount must not contain two dots in a row',
       'line 9: vault.auth must be `kubernetes: { mount, role, tokenFile }` (each key is optional) or `tokenFile: /path`',
       'line 11: groups.Admins is not a valid name. It must start with a lowercase letter and contain only lowercase letters, digits, - and _, such as platform-admins',
       'line 12: groups.media[0] must be a Slack user ID (U…), *, terminal or agent',
@@ -177,9 +177,9 @@ ${vault}grants:
     expect(errorsIn(text)).toEqual([
       'line 2: slack.botToken refers to a file that can’t be read: read error',
       'line 3: slack.appToken refers to an environment variable that is empty or not set',
-      'line 8: grants[0].to[0] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
-      'line 8: grants[0].to[2] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
-      'line 8: grants[0].to[3] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[0] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[2] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[3] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
     ]);
   });
 
@@ -208,8 +208,8 @@ ${vault}grants:
   test.each([
     ['a: "open', 'invalid YAML'],
     ['a: 1\na: 2', 'line 2: invalid YAML: a key appears twice'],
-    ['a: 1\n---\nb: 2', 'line 2: the file must contain one YAML document'],
-    ['a: *nobody', 'an alias has no anchor'],
+    ['a: 1\n---\nb: 2', 'line 2: the file must contain only one YAML document'],
+    ['a: *nobody', 'an alias refers to an anchor that doesn’t exist'],
     ['- 1', 'the file must be a map'],
     ['', 'vault is required'],
     ['just text', 'the file must be a map'],

@@ -39,7 +39,7 @@ describe('signing keys', () => {
       ['terminal', typed],
     ] as const)
       expect(() => keysOf(reader, { ...files, '/agent': shared }, signing)).toThrow(
-        'reading signing.agentKeys: one of its keys',
+        'a key in signing.agentKeys is also in',
       );
   });
 

@@ -188,7 +188,7 @@ describe('the dispatcher', () => {
         }),
     );
     const { card } = await dispatcherOf(command, 20).run(requestFor(command));
-    expect(plainText(card?.lines?.[0] ?? '')).toContain('It took longer than 0 s.');
+    expect(plainText(card?.lines?.[0] ?? '')).toContain('The request took longer than 0 s.');
   });
 
   test('aborts commands when the process stops', async () => {

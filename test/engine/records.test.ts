@@ -340,5 +340,5 @@ test('a key of the bot that terminals have, too, is refused', () => {
       'bot',
     );
   expect(read('terminal')).toEqual({ bot: [keys.bot], terminal: [keys.terminal], agent: [] });
-  expect(() => read('both')).toThrow('one of its keys is also in signing.keys');
+  expect(() => read('both')).toThrow('is also in signing.keys');
 });

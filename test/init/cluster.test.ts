@@ -107,8 +107,8 @@ test.for<[string[], string, object]>([
   [['staging', '--server', 'http://staging.example.org'], 'invalid arguments for init cluster', flux],
   [['staging', '--context', 'staging'], 'invalid arguments for init cluster', flux],
   [['staging', '--directory', '../outside'], '--directory is not valid', flux],
-  [['edge'], 'the cluster’s directory is unknown', flux],
-  [['hub'], 'hub is the bot’s own cluster', argo],
+  [['edge'], 'which directory belongs to the cluster', flux],
+  [['hub'], 'the bot already runs in cluster hub', argo],
 ])('refuses %j, and writes nothing', async ([words, expected, files]) => {
   const laptop = await open(files);
   const { code, text } = await laptop.run(...words);

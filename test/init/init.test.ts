@@ -382,7 +382,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     const laptop = await open();
     const { code, text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
     expect(code).toBe(1);
-    expect(text).toContain('name at least one admin');
+    expect(text).toContain('enter at least one admin');
     expect(text).toContain('✗ Slack rejected the bot token (Slack returned invalid_auth)');
     expect(text).toContain('the tokens for the Secret chatelaine-tokens');
     expect(text).not.toContain('xoxb-wrong');

@@ -358,7 +358,7 @@ test('if two directories are equally likely, the user has to choose', async () =
   const files = { 'apps/wiki.yaml': release('wiki'), 'services/mail.yaml': release('mail') };
   const flux = fluxOf(['apps', 'services']);
   await expect(plan(files, flux)).rejects.toThrow(
-    /location: .* the location is unclear. Choose one of: apps\/chatelaine, services\/chatelaine/,
+    /location: .* init can’t tell where the manifests should go. Choose one of: apps\/chatelaine, services\/chatelaine/,
   );
   expect((await plan(files, flux, 'chatelaine', { answers: { location: '2' } })).site.path).toBe(
     'services/chatelaine',
@@ -381,5 +381,5 @@ test('a kustomization file isn’t added where it would hide a manifest that Flu
     'apps/media/wiki/release.yaml': release('wiki'),
     'apps/chatelaine/chatelaine/ns.yaml': namespace('own'),
   };
-  await expect(plan(files, fluxOf(['apps']))).rejects.toThrow('ns.yaml would no longer be applied');
+  await expect(plan(files, fluxOf(['apps']))).rejects.toThrow('ns.yaml from being applied');
 });

@@ -83,7 +83,7 @@ test('who may not is told so, and a sealed Vault too', async () => {
   };
   const denied = await laptop.init({ 'Apply the changes': 'yes' }, weak);
   expect(denied.text).toContain(
-    'your token doesn’t have permission to update sys/policies/acl/chatelaine, or has expired',
+    'your token has expired or doesn’t have permission to update sys/policies/acl/chatelaine',
   );
   for (const { name } of world.vault.replicas) world.vault.seal(name);
   const sealed = await laptop.init({}, asRoot());

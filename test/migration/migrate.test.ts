@@ -259,7 +259,7 @@ describe('concurrent changes', () => {
       return acceptAll(shown);
     });
     expect(result.code).toBe(exitCodes.partial);
-    expect(result.text).toContain(`✗ ${name}: it changed after you reviewed it`);
+    expect(result.text).toContain(`✗ ${name}: the Lease changed after you reviewed it`);
     expect(cluster.get(name)).toEqual(forged);
     expect(await cluster.confirmations()).toHaveLength(name === 'attestations' ? 0 : 2);
   });
@@ -318,7 +318,7 @@ describe('records of the new release', () => {
       cluster,
       Array.from({ length: maxFreezes }, (_, index) => `app-${index}`),
     );
-    expect((await cluster.run(acceptAll)).text).toContain('more than 50 freezes');
+    expect((await cluster.run(acceptAll)).text).toContain('the limit of 50 freezes');
     expect(cluster.get('freeze')).toEqual(before);
   });
 

@@ -479,9 +479,11 @@ describe('the rest', () => {
     const grants = [{ to: ['*'], may: ['rotate'], namespaces: ['media', 'no-such'] }];
     const found = wrongIn(await examine({ grants }));
     expect(found).toEqual([
-      expect.stringContaining('grants[0] gives every full workspace member these permissions: rotate'),
+      expect.stringContaining(
+        'grants[0] gives these permissions to every full member of the Slack workspace: rotate',
+      ),
       expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
-      expect.stringContaining('grants[0] has no paths, so it doesn’t allow changes to some of the secrets'),
+      expect.stringContaining('grants[0] doesn’t list any paths, so some secrets in its namespaces'),
     ]);
   });
 

@@ -240,7 +240,7 @@ export class FakeVault implements Vault {
   #at(method: keyof Vault, path: string): KvEntry {
     this.#failing(method);
     const entry = this.store.entry(path);
-    if (entry === undefined) throw fault('vault-missing', `there is nothing at kv/${path}`);
+    if (entry === undefined) throw fault('vault-missing', `kv/${path} doesn’t exist in Vault`);
     return entry;
   }
 

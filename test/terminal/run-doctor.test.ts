@@ -144,7 +144,7 @@ describe('chatelaine doctor', () => {
     expect(none.text).toContain('✗ Configuration: file not found');
     expect(none.code).toBe(exitCodes.failed);
     const lost = await run(await configured({ kubernetes: { kubeconfig: '/no/such/file' } }), ['--all']);
-    expect(lost.text).toContain('✗ Kubernetes: the kubeconfig can’t be read');
+    expect(lost.text).toContain('✗ Kubernetes: can’t read the kubeconfig');
     expect(lost.text).toContain('✓ Vault: the bot can log in');
   });
 

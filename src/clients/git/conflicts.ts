@@ -39,7 +39,7 @@ export function deletionBlocked(host: HostClient, branch: BranchName): Chatelain
   return gitHostError(host.describe({ path: '', doing: `deleting the branch ${branch}` }), {
     code: 'forge-denied',
     wrong: `the Git host refused to delete the branch ${branch}`,
-    next: `Check the repository’s rulesets and branch protection: the bot must be allowed to delete \`${ownBranchPrefix}**\`.`,
+    next: `Check the repository’s rulesets and branch protection. The bot must be allowed to delete \`${ownBranchPrefix}**\`.`,
   });
 }
 
@@ -48,7 +48,7 @@ export function branchBlocked(host: HostClient, { branch }: Change): ChatelaineE
   return gitHostError(host.describe({ path: '', doing: `committing to ${branch}` }), {
     code: 'forge-denied',
     wrong: `the Git host refused to create or update the branch ${branch}`,
-    next: `Check the repository’s rulesets and branch protection: the bot must be allowed to create and update \`${ownBranchPrefix}**\`. Also check that there is no branch named \`${ownBranchPrefix.slice(0, -1)}\`.`,
+    next: `Check the repository’s rulesets and branch protection. The bot must be allowed to create and update \`${ownBranchPrefix}**\`. Also check that there is no branch named \`${ownBranchPrefix.slice(0, -1)}\`.`,
   });
 }
 
@@ -65,7 +65,7 @@ export function nothingToPropose(host: HostClient, branch: BranchName, base: Bra
   return conflict(
     host,
     `opening a pull request from ${branch}`,
-    `${base} already contains every commit on ${branch}`,
+    `the branch ${base} already contains every commit on ${branch}`,
     'The branch was already merged, or nothing was committed to it.',
   );
 }
@@ -79,7 +79,7 @@ export function assertOwnBranch(host: HostClient, branch: BranchName, base: Bran
   throw conflict(
     host,
     `changing the branch ${branch}`,
-    `its name doesn’t start with ${ownBranchPrefix}, or it is the branch that the cluster is deployed from`,
-    'No action is needed. The bot only changes its own branches.',
+    `the bot isn’t allowed to change the branch ${branch}`,
+    `No action is needed. The bot only changes branches that start with ${ownBranchPrefix}, and never the base branch.`,
   );
 }

@@ -213,7 +213,7 @@ function checkPeople(
           findings.error(
             `the bot uses a personal account: ${bot}`,
             `git.people.${botOwners[0]}`,
-            'Create a dedicated account or app for the bot to open pull requests with.',
+            'Create a dedicated account or app for the bot.',
           ),
         ]),
     ...(shared.length === 0

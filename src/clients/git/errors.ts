@@ -123,7 +123,7 @@ const runDoctor = `Run ${commandExample('/vault doctor')} to check the Git host,
 function denied({ permission }: RequestInfo): ErrorText {
   return {
     code: 'forge-denied',
-    wrong: `the bot’s token is missing a permission: ${permission}`,
+    wrong: `the bot’s token is missing a required permission (${permission})`,
     next: runDoctor,
   };
 }
@@ -131,7 +131,7 @@ function denied({ permission }: RequestInfo): ErrorText {
 function missing(): ErrorText {
   return {
     code: 'forge-missing',
-    wrong: 'it doesn’t exist on the Git host, or the bot’s token can’t access it',
+    wrong: 'the requested resource doesn’t exist on the Git host, or the bot’s token can’t access it',
     next: runDoctor,
   };
 }
@@ -152,7 +152,7 @@ function unexpectedStatus(status: number): ErrorText {
     wrong: moved
       ? `the Git host returned a redirect (HTTP ${status}). To protect its token, the bot doesn’t follow redirects`
       : `the Git host rejected the request for an unknown reason (HTTP ${status})`,
-    next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : runDoctor,
+    next: moved ? 'Check git.address. If the repository was renamed, update git.repository.' : runDoctor,
   };
 }
 

@@ -110,7 +110,7 @@ export class InstallationToken implements Credential {
       wrong:
         response.status === 404
           ? `the app has no installation ${installationId}`
-          : `the app’s installation ${installationId} has no access to ${asApp.repository}`,
+          : `the app’s installation ${installationId} doesn’t have access to ${asApp.repository}`,
       next: 'Install the app on this repository. The installation ID for git.auth.app is the number at the end of the installation’s URL.',
     });
   }

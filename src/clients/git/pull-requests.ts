@@ -118,8 +118,8 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     if (branchHead === undefined || baseHead === undefined) {
       throw gitHostError(host.describe(openRequest(branch, {})), {
         code: 'forge-missing',
-        wrong: `there is no branch ${branchHead === undefined ? branch : base}`,
-        next: 'Check that `git.base` names an existing branch.',
+        wrong: `the branch ${branchHead === undefined ? branch : base} doesn’t exist`,
+        next: 'Check that `git.base` is set to an existing branch.',
       });
     }
     if (await dialect.isDescendant({ ancestor: branchHead, of: baseHead }, call)) {

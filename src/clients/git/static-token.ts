@@ -13,7 +13,7 @@ export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Cre
     async authorization() {
       const token = readToken(read);
       if (tokenPattern.test(token)) return `${scheme} ${token}`;
-      throw unreadable('it is empty or contains invalid characters');
+      throw unreadable('the Git token is empty or contains invalid characters');
     },
     invalidate: () => false,
   };

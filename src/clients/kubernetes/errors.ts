@@ -91,7 +91,7 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
     return {
       code: 'kubernetes-denied',
       wrong: `the bot’s ServiceAccount doesn’t have permission to ${request.verb} ${resourceOf(request)}`,
-      next: say`Reapply the chart’s RBAC roles. ${suggest('/vault doctor')} shows the command.`,
+      next: say`Reapply the chart’s RBAC roles. Run ${suggest('/vault doctor')} to get the command.`,
     };
   }
   if (status === 404) {
@@ -145,7 +145,7 @@ const installers: readonly (readonly [group: string, maker: string])[] = [
 
 function installHint(kind: ResourceKind): string {
   const installer = installers.find(([group]) => resources[kind].base.includes(group))?.[1];
-  return installer === undefined ? '' : `: ${installer} is not installed`;
+  return installer === undefined ? '' : `, because ${installer} is not installed`;
 }
 
 function isRead({ verb }: RequestSummary): boolean {
@@ -172,6 +172,6 @@ export function unexpectedResponse(request: RequestSummary): ChatelaineError {
     wrong: 'the API server returned an invalid response',
     state: isRead(request) ? nothingChanged : unknownState,
     outcomeUnknown: !isRead(request),
-    next: 'Check for a proxy between the bot and the API server.',
+    next: 'Check whether a proxy between the bot and the API server is intercepting requests.',
   });
 }

@@ -33,9 +33,7 @@ function loadKubeconfigFile(
   config: KubeConfig,
   { file, context }: ClusterAccess & { how: 'kubeconfig' },
 ): void {
-  loadKubeconfigFiles(config, file, (path, cause) =>
-    invalid(`the kubeconfig can’t be read: ${path}: ${cause}`),
-  );
+  loadKubeconfigFiles(config, file, (path, cause) => invalid(`can’t read the kubeconfig ${path}: ${cause}`));
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
     const which = context === undefined ? 'its current context' : 'the configured context';
@@ -48,8 +46,8 @@ function invalid(wrong: string): ChatelaineError {
     code: 'config-invalid',
     doing: 'loading the Kubernetes connection settings',
     wrong,
-    state: 'Nothing was started.',
-    next: 'Correct the kubernetes section of the configuration.',
+    state: 'Nothing was changed.',
+    next: 'Fix the `kubernetes` section of the configuration.',
   });
 }
 

@@ -65,7 +65,7 @@ export function createSend(options: SendOptions): Send {
       return body;
     } catch (error) {
       const { status, wrong: reason } = isKnownError(error) ? error : {};
-      log.debug({ ...fields(), code: describeUnknown(error), status, reason }, 'kubernetes did not do it');
+      log.debug({ ...fields(), code: describeUnknown(error), status, reason }, 'kubernetes request failed');
       throw error;
     }
   };

@@ -81,7 +81,8 @@ class Reader {
   read(): Branch {
     const [first, ...others] = this.#parsed.documents;
     if (first === undefined) return this.#refuse('the document is empty');
-    if (others.length > 0) return this.#refuse('the text has several documents, and each needs its own file');
+    if (others.length > 0)
+      return this.#refuse('the file contains several YAML documents, but only one is supported');
     const { tree: document, problem, warning } = first;
     if (problem !== undefined) return this.#refuse(`invalid YAML: ${problem.cause} (line ${problem.line})`);
     if (warning !== undefined) return this.#refuse(`${taggedMessage} (line ${warning.line})`);
@@ -157,10 +158,7 @@ class Reader {
     if (scalar.type !== 'PLAIN') return { kind: 'leaf', type: 'str', text: value };
     const leaf = resolvePlain(value);
     if (leaf !== undefined) return leaf;
-    return this.#refuse(
-      'a number is not in decimal notation. Write it in decimal, or put it in quotes',
-      offsetOf(scalar),
-    );
+    return this.#refuse('a number must be written in decimal notation or put in quotes', offsetOf(scalar));
   }
 
   #assertUntagged(node: Node): void {
@@ -177,7 +175,7 @@ class Reader {
     throw sopsError('sops-document', {
       doing: 'encrypting a document',
       wrong: `${wrong}${line}`,
-      next: 'Simplify the YAML, then try again.',
+      next: 'Fix the YAML, then try again.',
     });
   }
 }

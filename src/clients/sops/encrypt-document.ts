@@ -267,7 +267,7 @@ function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, posi
 function plaintextValueError(rule: EncryptionRule, { path }: Position): Error {
   return sopsError('sops-left-clear', {
     doing: `encrypting with ${rule.name}`,
-    wrong: `the rule’s ${rule.selection.by} ${oneLine(rule.selection.pattern)} would leave ${oneLine(path.join('.'))} in plaintext`,
+    wrong: `the rule’s ${rule.selection.by} (${oneLine(rule.selection.pattern)}) would leave ${oneLine(path.join('.'))} in plaintext`,
     next: 'Change the rule to encrypt stringData, for example with encrypted_regex: ^(data|stringData)$.',
   });
 }

@@ -25,7 +25,7 @@ export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
   const refuse = (wrong: string): never => {
     throw sopsError('sops-rule-unusable', {
       doing: `encrypting ${oneLine(path)} with ${found.name}`,
-      wrong: `${wrong}. The rule: ${oneLine(found.text)}`,
+      wrong: `${wrong}. The matching rule is: ${oneLine(found.text)}`,
       next: 'Encrypt this file with the sops CLI, or add a rule for it that has only age recipients.',
     });
   };
@@ -161,7 +161,7 @@ function findRule(
     const name = `${at} in ${rules.path} (${pattern === '' ? 'for every path' : `path_regex ${oneLine(pattern)}`})`;
     const matches =
       pattern === '' ||
-      compilePattern(pattern, () => unreadable(rules, `${name} is not a valid regular expression`));
+      compilePattern(pattern, () => unreadable(rules, `${name} has an invalid regular expression`));
     if (matches === true || matches(relative)) return { rule: parsed.data, name, text: texts[index] ?? '' };
   }
   throw noRule(rules, relative, texts);
@@ -207,7 +207,7 @@ function noRule(rules: SopsRules, path: string, texts: readonly string[]): Error
     wrong:
       list === ''
         ? `${rules.path} has no creation_rules`
-        : `no rule in ${rules.path} matches that path. ${list}`,
+        : `no rule in ${rules.path} matches the file’s path. The rules are: ${list}`,
     next: `Use a path that matches a rule, or add a rule to ${rules.path}.`,
   });
 }
@@ -235,7 +235,7 @@ export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[]
   const recipients = [...new Set(ageRecipients(group))];
   if (others.length > 0) {
     refuse(
-      `the rule has ${others.join(' and ')} keys, but Chatelaine encrypts only with age, so those keys couldn’t decrypt the file`,
+      `the rule has ${others.join(' and ')} keys, but Chatelaine encrypts only with age, so you wouldn’t be able to decrypt the file with those keys`,
     );
   }
   if (recipients.length === 0) refuse('the rule has no age recipient');
@@ -263,11 +263,11 @@ function ageRecipients(group: KeyGroup): readonly string[] {
 function assertRecipient(recipient: string, refuse: Refuse): void {
   const shown = recipient.slice(0, 12).replace(/[^\w-]/g, '?');
   if (recipient.startsWith('ssh-'))
-    refuse(`${shown}… is an SSH key, but Chatelaine supports only age1… recipients`);
+    refuse(`the recipient ${shown}… is an SSH key, but Chatelaine supports only age1… recipients`);
   try {
     new Encrypter().addRecipient(recipient);
   } catch {
-    refuse(`${shown}… is not a supported age recipient`);
+    refuse(`the recipient ${shown}… is not a supported age recipient`);
   }
 }
 
@@ -281,7 +281,7 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
   });
   if (given.length > 1) {
     return refuse(
-      `the rule has ${given.map(({ by }) => by).join(' and ')}, but sops allows only one of them`,
+      `the rule sets ${given.map(({ by }) => by).join(' and ')}, but sops allows only one of them`,
     );
   }
   const selection = given[0] ?? defaultSelection;
@@ -299,7 +299,7 @@ const defaultIndent = 4;
 
 /** Follows `sops`: 0 selects the default, and unsupported values become 2. */
 function readIndent(rules: SopsRules, indent: number): number {
-  if (indent < 0) throw unreadable(rules, 'stores.yaml.indent is negative');
+  if (indent < 0) throw unreadable(rules, 'stores.yaml.indent must not be negative');
   if (indent === 0) return defaultIndent;
   return indent < 2 || indent > 9 ? 2 : indent;
 }

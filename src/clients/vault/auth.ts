@@ -115,7 +115,10 @@ async function readToken(file: string): Promise<string> {
   // with an error that quotes the token.
   if (/^[\x21-\x7e]{8,}$/.test(token)) return token;
   const why = /^E[A-Z]+$/.test(token) ? ` (${token})` : '';
-  throw loginError(`the token in ${file} can’t be used${why}`, 'Check how that file is mounted.');
+  throw loginError(
+    `can’t read a valid token from ${file}${why}`,
+    'Check that the file is mounted and contains the token.',
+  );
 }
 
 function loginError(
@@ -151,7 +154,7 @@ function refusedLogin(
     );
   if (status === 403) {
     return loginError(
-      `Vault rejected the bot’s ServiceAccount, or can’t verify it with the API server (${how})`,
+      `Vault rejected the bot’s ServiceAccount, or couldn’t verify it with the API server (${how})`,
       'Check that the Vault role matches the namespace, name and token audience of the bot’s ServiceAccount. Then check manifests/vault/token-reviewer.yaml.',
       status,
     );

@@ -177,7 +177,7 @@ function readCa(file: string, name: string | undefined): string {
       code: 'config-invalid',
       doing: 'connecting to Vault',
       wrong: `${file} can’t be read`,
-      state: 'Nothing was started.',
+      state: 'Nothing was changed.',
       next: `Check ${name === undefined ? 'vault.caFile' : `the caFile of Vault ${name}`} in the configuration.`,
     });
   }

@@ -240,7 +240,7 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
       ? []
       : [
           findings.warning(
-            `${outside.length} of ${checkedPaths.length} paths that ExternalSecrets read are outside the policy: they can't be rotated`,
+            `${outside.length} of ${checkedPaths.length} paths that ExternalSecrets read are outside the policy, so they can’t be rotated`,
             listSome(outside.map((path) => `${mount}/${path}`)),
             writePolicyFix,
           ),

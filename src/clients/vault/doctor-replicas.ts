@@ -42,7 +42,7 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
     : findings.error('no Vault node is active, so secrets can’t be read or written', describe(replicas), [
         'Run ',
         { command: '/vault status' },
-        ' to see each node’s state and how to unseal it',
+        ' to see each node’s state and how to unseal it.',
       ]);
   return [first, ...each, ...checkServerVersions(replicas)];
 }
@@ -84,9 +84,7 @@ function checkReplica(replica: Replica, active: Replica | undefined): readonly F
 }
 
 function describe(replicas: readonly Replica[]): string {
-  return replicas
-    .map(({ name, state, why }) => `${name} ${state}${why === undefined ? '' : ` (${why})`}`)
-    .join(', ');
+  return replicas.map(({ name, state, why }) => `${name} ${why ?? `is ${state}`}`).join(', ');
 }
 
 /** Warns if the nodes run different versions, which is normal only during an upgrade. */

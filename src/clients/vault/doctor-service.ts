@@ -38,7 +38,8 @@ export async function inspectService(
   const isListed = replicas.some((replica) => replica.address !== address);
   if (isListed && !replicas.some(({ state }) => state === 'sealed' || state === 'uninitialised')) {
     if (replicas.length < 2 || !isPlainService(address)) return [];
-    const evidence = 'it does by default, but this can only be tested while a node is sealed';
+    const evidence =
+      'the Vault chart’s Service does so by default, but this can only be tested while a node is sealed';
     return [findings.unknown(`whether ${address} routes to sealed nodes`, evidence, fix)];
   }
   const answers = await probeSeals(address, connection, signal);

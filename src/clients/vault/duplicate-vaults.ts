@@ -73,7 +73,7 @@ export class DuplicateVaults {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `connecting to Vault ${name}`,
-      wrong: `${name} and ${same.name} are the same Vault, so ${name} isn’t used`,
+      wrong: `the entries ${name} and ${same.name} point to the same Vault, so the bot ignores ${name}`,
       state: 'Nothing was changed.',
       next: `Remove ${name} from \`vaults\`, and add its URL to the \`knownAs\` list of ${same.name}. In \`clusters\`, replace ${name} with ${same.name}.`,
     });

@@ -39,7 +39,7 @@ export function noResponseError(
 ): ChatelaineError {
   return vaultError(info, {
     code: sent && info.writes ? 'vault-no-answer' : 'vault-unreachable',
-    wrong: `Vault ${why}${sent ? '' : '; nothing was sent'}`,
+    wrong: `Vault ${why}${sent ? '' : ', so the request wasn’t sent'}`,
     next: statusHint,
     mayBeApplied: sent,
   });
@@ -144,7 +144,7 @@ export function isFromVault({ isJson, body }: HttpResponse): boolean {
 function denied({ capability, path }: RequestInfo): ErrorText {
   return {
     code: 'vault-denied',
-    wrong: `the bot's policy does not allow ${capability} on ${path}`,
+    wrong: `the bot’s Vault policy doesn’t grant ${capability} access to ${path}`,
     next: 'Compare the policy in Vault with manifests/vault/chatelaine.hcl.',
   };
 }
@@ -157,7 +157,7 @@ export function unexpectedResponseError(
   const text: ErrorText = {
     code: info.writes ? 'vault-no-answer' : 'vault-unexpected',
     wrong: `the response (HTTP ${status}) didn’t come from Vault`,
-    next: 'Check for a proxy between the bot and Vault.',
+    next: 'Check whether a proxy between the bot and Vault is intercepting requests.',
     mayBeApplied: true,
   };
   return vaultError(info, text, status);
@@ -168,9 +168,9 @@ export function missingError({ doing }: RequestInfo, where: string): ChatelaineE
   return new ChatelaineError({
     code: 'vault-missing',
     doing,
-    wrong: `there is nothing at ${where}`,
+    wrong: `${where} doesn’t exist in Vault`,
     state: 'Nothing was changed.',
-    next: 'Check the path in the ExternalSecret, and that a value has been written to it.',
+    next: 'Check that the path in the ExternalSecret is correct, and that a value has been written to that path.',
     status: 404,
   });
 }
@@ -187,7 +187,7 @@ export function deletedError(
     wrong: `the latest version (v${version}) of ${where} was ${destroyed ? 'destroyed' : 'deleted'}`,
     state: 'Nothing was changed.',
     next: destroyed
-      ? 'It can’t be restored. Someone with write access to the path must write a new version.'
+      ? 'A destroyed version can’t be restored. Ask someone with write access to the path to write a new version.'
       : `Ask someone with access to restore it (\`${undeleteCommand(where, version)}\`) or to write a new version.`,
     status: 404,
   });

@@ -82,9 +82,9 @@ function userDeniedError({ doing, capability, path }: RequestInfo): ChatelaineEr
   return new ChatelaineError({
     code: 'vault-denied',
     doing,
-    wrong: `your token doesn’t have permission to ${capability} ${path}, or has expired`,
+    wrong: `your token has expired or doesn’t have permission to ${capability} ${path}`,
     state: 'Nothing was changed.',
-    next: 'Log in to Vault as an admin and run the command again. Existing settings are kept.',
+    next: 'Log in to Vault as an admin and run the command again. Your existing settings will be kept.',
   });
 }
 

@@ -64,7 +64,7 @@ async function throwIfChanged(
   if (now === 'missing' || now?.currentVersion === cas) return;
   const newest = now?.versions.at(-1);
   const which =
-    newest === undefined ? 'another version' : `v${newest.version} at ${newest.createdTime.slice(0, 19)}Z`;
+    newest === undefined ? 'another version' : `v${newest.version} (${newest.createdTime.slice(0, 19)}Z)`;
   const who = newest?.createdBy === undefined ? 'someone else' : `the Vault user ${quoted(newest.createdBy)}`;
   throw new ChatelaineError({
     code: 'vault-conflict',

@@ -155,7 +155,7 @@ describe('the Git host’s inspector', () => {
     [
       'another repository',
       () => ({ repository: RepositoryName.parse('homelab/other') }),
-      ['error: it doesn’t exist on the Git host, or the bot’s token can’t access it'],
+      ['error: the requested resource doesn’t exist on the Git host, or the bot’s token can’t access it'],
     ],
     [
       'an archived repository',

@@ -136,7 +136,7 @@ describe('the Git host', () => {
     [
       'a right that the token lacks',
       { status: 403, body: { message: token } },
-      { code: 'forge-denied', wrong: 'the bot’s token is missing a permission: Contents: read' },
+      { code: 'forge-denied', wrong: 'the bot’s token is missing a required permission (Contents: read)' },
     ],
     [
       'a secondary limit',

@@ -198,7 +198,7 @@ describe('a connection', () => {
     await adapter.close();
     expect(error).toMatchObject({
       state: 'Nothing was changed.',
-      wrong: expect.stringContaining('the API server has an unknown host name') as string,
+      wrong: expect.stringContaining('the API server couldn’t be found in DNS') as string,
     });
   });
 

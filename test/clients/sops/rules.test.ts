@@ -182,7 +182,7 @@ describe('without a usable rule', () => {
     );
     expect(fault.code).toBe(code);
     expect(fault.wrong + fault.doing).toContain(word);
-    if (code === 'sops-rule-unusable') expect(fault.wrong).toContain('The rule: ');
+    if (code === 'sops-rule-unusable') expect(fault.wrong).toContain('The matching rule is: ');
   });
 
   test.each([

@@ -167,7 +167,7 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'some paths left out',
     requiredPolicy.replaceAll('/*', '/media/*'),
-    "warning: 1 of 2 paths that ExternalSecrets read are outside the policy: they can't be rotated (kv/home/paperless)",
+    'warning: 1 of 2 paths that ExternalSecrets read are outside the policy, so they can’t be rotated (kv/home/paperless)',
   ],
   [
     'no rights on database passwords',
@@ -267,7 +267,7 @@ describe('the replicas', () => {
     for (const name of others) world.standIn.seal(name);
     const wrong = problemsIn(await inspect());
     expect(wrong[0]).toContain(
-      'error: no Vault node is active, so secrets can’t be read or written (vault-0 sealed, vault-1 sealed, vault-2 sealed)',
+      'error: no Vault node is active, so secrets can’t be read or written (vault-0 is sealed, vault-1 is sealed, vault-2 is sealed)',
     );
     expect(wrong).toContainEqual(expect.stringContaining('error: vault-2 is sealed'));
   });

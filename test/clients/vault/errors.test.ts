@@ -52,7 +52,7 @@ describe('a Vault that is', () => {
     for (const ask of [read, patch]) {
       const fault = await faultOf(ask(), 'vault-unreachable');
       expect(fault).toMatchObject({
-        wrong: 'Vault refused the connection; nothing was sent',
+        wrong: 'Vault refused the connection, so the request wasn’t sent',
         state: unchanged,
       });
     }
@@ -61,9 +61,7 @@ describe('a Vault that is', () => {
   test('unknown by name', async () => {
     world = await openWorld({ vault: { address: 'http://vault.invalid:8200' } });
     const fault = await faultOf(read(), 'vault-unreachable');
-    expect(fault.wrong).toMatch(
-      /^Vault has (?:an unknown host name|a host name that couldn’t be resolved); nothing was sent$/,
-    );
+    expect(fault.wrong).toMatch(/^Vault couldn’t be (?:found|looked up) in DNS, so the request wasn’t sent$/);
   });
 });
 

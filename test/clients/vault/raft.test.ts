@@ -50,7 +50,7 @@ describe('the state of Raft', () => {
     [
       403,
       { errors: ['permission denied'] },
-      "the bot's policy does not allow read on sys/storage/raft/autopilot/state",
+      'the bot’s Vault policy doesn’t grant read access to sys/storage/raft/autopilot/state',
     ],
     [200, { data: { servers: 'none' } }, 'Vault returned an unrecognised response'],
     [503, { errors: ['Vault is sealed'] }, 'Vault is sealed'],

@@ -111,14 +111,14 @@ describe('writing', () => {
     const path = VaultPath.parse('media/new');
     expect(await world.adapter.vault.create(path, values(), call())).toMatchObject({ version: 1 });
     const fault = await faultOf(world.adapter.vault.create(path, values(), call()), 'vault-conflict');
-    expect(fault.wrong).toContain('someone else wrote v1 at ');
+    expect(fault.wrong).toContain('someone else wrote v1 (');
     expect(world.standIn.read(path)?.version).toBe(1);
   });
 
   test('never overwrites a newer version', async () => {
     world.standIn.faults.conflict = 1;
     const fault = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-conflict');
-    expect(fault.wrong).toMatch(/^someone else wrote v8 at \d{4}-.*Z, but this request was based on v7$/);
+    expect(fault.wrong).toMatch(/^someone else wrote v8 \(\d{4}-.*Z\), but this request was based on v7$/);
     expect(fault.state).toBe('Nothing was changed.');
     expect(world.standIn.read(jellyfin)?.version).toBe(8);
     expect(JSON.stringify(world.standIn.read(jellyfin))).not.toContain(canary);

@@ -201,7 +201,7 @@ test('accepts a refusal by the policy without another login', async () => {
   await open();
   world.standIn.faults.denied = true;
   const fault = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-denied');
-  expect(fault.wrong).toBe("the bot's policy does not allow patch on kv/data/media/jellyfin");
+  expect(fault.wrong).toBe('the bot’s Vault policy doesn’t grant patch access to kv/data/media/jellyfin');
   expect(fault.next).toContain('manifests/vault/chatelaine.hcl');
   expect(logins()).toBe(1);
   expect(world.count('PATCH', 'jellyfin')).toBe(1);
@@ -249,7 +249,7 @@ test.each([
   [
     'is missing',
     { auth: { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile: '/nowhere/token' } },
-    /\/nowhere\/token can’t be used \(ENOENT\)/,
+    /valid token from \/nowhere\/token \(ENOENT\)/,
   ],
   [
     'names a role that Vault does not know',

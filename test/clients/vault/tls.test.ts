@@ -69,7 +69,9 @@ test('trusts the configured authority, and reuses connections', async () => {
 test('refuses a certificate from an unknown authority', async () => {
   world = await openWorld({ vault: { address } });
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-unreachable');
-  expect(fault.wrong).toMatch(/^Vault has an untrusted certificate \([A-Z_]+\); nothing was sent$/);
+  expect(fault.wrong).toMatch(
+    /^Vault presented an untrusted certificate \([A-Z_]+\), so the request wasn’t sent$/,
+  );
   expect(world.received).toEqual([]);
 });
 

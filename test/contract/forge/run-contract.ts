@@ -486,7 +486,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       for (const attempt of attempts) {
         await expect(attempt()).rejects.toMatchObject({
           code: 'forge-denied',
-          wrong: expect.stringMatching(/^the bot’s token is missing a permission: \S/),
+          wrong: expect.stringMatching(/^the bot’s token is missing a required permission \(\S/),
         });
       }
       await reader.close();

@@ -16,7 +16,7 @@ export const confirm = defineCommand({
   notDone: () => 'Couldn’t record the check',
   summary: 'Mark a disaster recovery check as done',
   details: [
-    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. For example, each person who holds an unseal key runs `/vault confirm shares` to confirm that they still have it.',
+    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. For example, each person who holds an unseal key uses the `shares` check to confirm that they still have it.',
     'Never put a key or token in --note. You can run this command during a freeze.',
   ],
   guide: 'snapshots.md',

@@ -34,7 +34,7 @@ export const leaked = defineCommand({
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
       description:
-        'Also rotate keys for which nobody has recorded whether the value is used outside Vault. Use this only if apps get those values from Vault alone',
+        'By default, Chatelaine skips a key if it doesn’t know whether another system also stores the value. Use this flag to rotate those keys too, but only if apps get the values from Vault alone',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({

@@ -151,7 +151,7 @@ export const newSecret = defineCommand({
       .default([])
       .meta({
         title: 'Entered by you',
-        description: 'Names of additional keys to create. You enter the values of these keys yourself',
+        description: 'Additional keys whose values you want to enter yourself, such as a vendor’s API key',
         onlyWith: { category: categoriesWithValues },
       }),
     user: z

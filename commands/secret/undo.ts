@@ -32,7 +32,7 @@ export const undo = defineCommand({
   summary: 'Roll back a secret to an earlier version',
   details: [
     'Chatelaine can’t read secret values, so it shows a rollback command for you to run with your own Vault login. The rollback restores all keys at the secret’s Vault path. After you run it, Chatelaine syncs the secret and restarts its workloads.',
-    'If you use zero-downtime rotation with two database users, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
+    'If the secret alternates between two database users for zero-downtime rotation, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
   ],
   guide: 'history.md',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
@@ -44,7 +44,7 @@ export const undo = defineCommand({
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
       description:
-        'Version to restore. The default is the most recent earlier version that Chatelaine verified in all workloads',
+        'Version to restore. By default, Chatelaine chooses the last version before the current one that was successfully deployed to all workloads',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',

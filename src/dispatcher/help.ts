@@ -108,12 +108,12 @@ export function hasExplainedChoices({ choices, meanings }: FormField): boolean {
   return choices.some((each) => meanings[each] !== undefined);
 }
 
-/** Describes when a field applies, such as `with --category certificate`. Empty if it always applies. */
+/** Describes when a field applies, such as `if --category is certificate`. Empty if it always applies. */
 function describeConditions(field: FormField, fields: readonly FormField[]): string {
   const conditions = Object.entries(field.onlyWith).map(([key, choices]) => {
     const lead = fields.find((each) => each.key === key);
     const listed = choices.join(', ').replace(/, ([^,]+)$/, ' or $1');
-    return `with ${lead === undefined ? key : argumentName(lead)} ${listed}`;
+    return `if ${lead === undefined ? key : argumentName(lead)} is ${listed}`;
   });
   return conditions.join(' and ');
 }

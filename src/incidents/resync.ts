@@ -230,25 +230,30 @@ export class ResyncRun {
     { round, signal }: { readonly round: number; readonly signal: AbortSignal },
   ): Promise<void> {
     const limit = pLimit(maxConcurrentSyncs);
+    // Syncs that are requested with the same `Call` share one check of Vault's standbys. Each request has the HTTP
+    // client's timeout.
+    const roundCall = this.#callWith(signal);
     const done = new AbortController();
     const showing = this.#showProgress(AbortSignal.any([signal, done.signal]));
     await Promise.all(
       failing.map(async (secret) => {
         const why = reasonNotToSync(secret, stores);
         if (why !== undefined) this.#reasons.set(formatObjectName(secret), why);
-        else await limit(() => this.#syncSecret(secret, round, signal));
+        else await limit(() => this.#syncSecret(secret, round, roundCall));
       }),
     ).finally(() => done.abort(new Error('done')));
     await showing;
   }
 
-  async #syncSecret({ namespace, name }: SyncedSecret, round: number, signal: AbortSignal): Promise<void> {
+  async #syncSecret({ namespace, name }: SyncedSecret, round: number, roundCall: Call): Promise<void> {
     const { secretSync, log } = this.#options;
+    const { signal } = roundCall;
     const fullName = formatObjectName({ namespace, name });
     try {
-      const outcome = await this.#withTimeout(signal, async (call) =>
-        secretSync.awaitSync(await secretSync.forceSync({ namespace, name }, this.#mark(round), call), call),
-      );
+      // External Secrets retries too. Syncing an ExternalSecret that has recovered would delay those that haven't.
+      if (secretSync.externalSecret({ namespace, name })?.ready.status === 'True') return;
+      const ticket = await secretSync.forceSync({ namespace, name }, this.#mark(round), roundCall);
+      const outcome = await this.#withTimeout(signal, (call) => secretSync.awaitSync(ticket, call));
       const why = notLiveReason(outcome);
       if (outcome.state === 'failed' || outcome.state === 'late') this.#reasons.set(fullName, why ?? '');
       else this.#verified.add(fullName);
@@ -315,8 +320,11 @@ export class ResyncRun {
   }
 
   #withTimeout<T>(signal: AbortSignal, send: (call: Call) => Promise<T>): Promise<T> {
-    const requestId = `seal-${this.#task.number}`;
-    return within({ signal, requestId }, callTimeoutMs, 'healing after an unseal', send);
+    return within(this.#callWith(signal), callTimeoutMs, 'healing after an unseal', send);
+  }
+
+  #callWith(signal: AbortSignal): Call {
+    return { signal, requestId: `seal-${this.#task.number}` };
   }
 }
 

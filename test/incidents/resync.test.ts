@@ -34,6 +34,7 @@ class AilingCluster extends FakeCluster {
   readonly outcomes = new Map<string, SyncOutcome>();
   /** Every sync waits for this. */
   gate: Promise<void> = Promise.resolve();
+  readonly syncCalls = new Set<Call | undefined>();
   maxRunning = 0;
   #running = 0;
 
@@ -53,7 +54,8 @@ class AilingCluster extends FakeCluster {
     this.pointing = this.pointing.map((each) => ({ ...each, ready: well }));
   }
 
-  override async forceSync(name: ObjectName, mark: string): Promise<SyncTicket> {
+  override async forceSync(name: ObjectName, mark: string, call?: Call): Promise<SyncTicket> {
+    this.syncCalls.add(call);
     this.#running += 1;
     this.maxRunning = Math.max(this.maxRunning, this.#running);
     this.asked.push(`${formatObjectName(name)} ${mark}`);
@@ -156,6 +158,23 @@ describe('after an unseal', () => {
     await saying('60 of 60 ExternalSecrets Ready,');
     expect(cluster.maxRunning).toBe(16);
     expect(cluster.asked).toHaveLength(60);
+    // With one `Call`, Vault's standbys are checked only once.
+    expect(cluster.syncCalls.size).toBe(1);
+  });
+
+  test('an ExternalSecret that recovers while it waits for its turn isn’t synced', async () => {
+    await start();
+    world.startReplica('first');
+    await sealAll(Array.from({ length: 20 }, (_, index) => `media/app-${index + 10}`));
+    const gate = Promise.withResolvers<void>();
+    cluster.gate = gate.promise;
+    unsealAll();
+    await waitFor(() => cluster.asked.length >= 16, 'the first syncs', 5_000);
+    cluster.add(externalSecret('media/app-29', ['media/app-29#key'], { ready: well }));
+    gate.resolve();
+    await saying('20 of 20 ExternalSecrets Ready,');
+    expect(cluster.marks).toHaveLength(19);
+    expect(cluster.marks).not.toContain('media/app-29');
   });
 
   test('ExternalSecrets that still fail are listed, with the reason and what to do', async () => {

@@ -68,6 +68,14 @@ describe('saving a journal', () => {
     expect(stored()).toMatchObject({ step: 0, tookMs: 5 });
   });
 
+  test('hides it from the search for abandoned operations only once it is closed', async () => {
+    const { options, journal } = await beginJournal();
+    await journal.save({ phase: 'ended' }, call);
+    expect(await options.records.listActive(call)).toHaveLength(1);
+    await journal.save({ phase: 'closed' }, call);
+    expect(await options.records.listActive(call)).toEqual([]);
+  });
+
   test('doesn’t overtake the removal of the journal', async () => {
     const { journal } = await beginJournal();
     const earlier = Promise.all([journal.save({ step: 1 }, call), journal.remove(call)]);

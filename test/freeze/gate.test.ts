@@ -287,6 +287,21 @@ describe('a replica that read the freezes a moment ago', () => {
     );
   });
 
+  it('reads them again when an operation starts more than 100 ms later', async () => {
+    const world = new World();
+    let now = 10_000;
+    const a = replica(world, 'a', {
+      leaseSeconds: 30,
+      freezeClock: { ...systemClock, monotonic: () => now },
+    });
+    await startRotation(a);
+    freezeWorld(world);
+    now += 101;
+    const from = a.calls.length;
+    await startRotation(a, 'request2', { before: 8 });
+    expect(a.calls.slice(from).filter((call) => /^(vault|watch-rollout)/.test(call))).toEqual([]);
+  });
+
   it('reads the freezes again with each save, so that no older answer lets the write pass', async () => {
     const world = new World();
     const clock: Clock = { ...systemClock, monotonic: () => 10_000 };

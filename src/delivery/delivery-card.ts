@@ -120,7 +120,13 @@ function conclude(
   if (problem === undefined && unverified?.holders.length === verdict.open.length)
     return unverified.conclusion;
   const hiddenProblem = { title: `Couldn’t verify the new ${noun} everywhere`, why: '' };
-  return concludeIncomplete(state, problem ?? hiddenProblem, error?.code === 'frozen', incomplete);
+  const shown = withCause(problem ?? hiddenProblem, error);
+  return concludeIncomplete(state, shown, error?.code === 'frozen', incomplete);
+}
+
+/** Objects that an operation never reached have no reason of their own, so use the error that stopped it. */
+function withCause(problem: DeliveryProblem, error: StopReason | undefined): DeliveryProblem {
+  return problem.why === '' && error !== undefined ? { ...problem, why: sentence(error.wrong) } : problem;
 }
 
 function concludeSuccess(

@@ -67,6 +67,14 @@ describe('metrics', () => {
     expect([...asked].filter((name) => !there.has(name))).toEqual([]);
   });
 
+  test('of each cluster and Vault are all on the dashboard', async () => {
+    const { types } = parseMetrics(await metrics.read(leader));
+    const names = [...types.keys()].filter((name) => /^chatelaine_(?:cluster|other_vault)_/.test(name));
+    const text = readFileSync(join(import.meta.dirname, '../manifests/chart/files/dashboard.json'), 'utf8');
+    expect(names.length).toBeGreaterThan(3);
+    expect(names.filter((name) => !text.includes(name))).toEqual([]);
+  });
+
   test('count an error that only another version knows as one of our own', async () => {
     metrics.countOperation({ kind: 'rotate', outcome: 'failure', code: 'media/jellyfin', tookMs: 1_500 });
     const text = await metrics.read(leader);

@@ -27,14 +27,14 @@ import { initialise } from './init/init.ts';
 import type { Prompt, PromptOptions } from './init/prompt.ts';
 import { openPrompt } from './init/prompt.ts';
 import { setUpVault } from './init/vault.ts';
-import { findVaultTarget } from './init/vault-target.ts';
+import { announceVault, findVaultTarget } from './init/vault-target.ts';
 import type { CheckOptions } from './install-checks.ts';
 import { createChecks } from './install-checks.ts';
 import type { Surveyor } from './integrations/survey.ts';
 import { openSurveyor } from './integrations/survey.ts';
 import { exitCodes } from './terminal/cli.ts';
 import { commandHelp } from './terminal/help-text.ts';
-import { initClusterSpec, initSpec } from './terminal/terminal-commands.ts';
+import { initClusterSpec, initSpec, initVaultSpec } from './terminal/terminal-commands.ts';
 
 export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -62,7 +62,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   const readSecret = (source: SecretSource): string => readSecretSource(source, options);
   const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
-  if (read.isVault) return runVaultSetup(options, { checkout, prompt, call });
+  if (read.isVault) return runVaultSetup(options, { checkout, prompt, call }, read.vault);
   if (read.cluster !== undefined) return runClusterSetup({ checkout, prompt, call }, read.cluster);
   const cluster = openCluster(options, read);
   const ports: InitPorts = {
@@ -90,7 +90,11 @@ function printHelp(
   reason: 'help' | 'wrong',
   words: readonly string[],
 ): number {
-  const spec = words.includes('cluster') ? initClusterSpec : initSpec;
+  const spec = words.includes('cluster')
+    ? initClusterSpec
+    : words.includes('vault')
+      ? initVaultSpec
+      : initSpec;
   if (reason === 'help') write(commandHelp(spec));
   else writeError(`chatelaine: invalid arguments for ${spec.name}\n\n${commandHelp(spec)}`);
   return reason === 'help' ? exitCodes.done : exitCodes.usage;
@@ -137,11 +141,12 @@ async function runClusterSetup({ checkout, prompt }: Session, cluster: ClusterSe
   }
 }
 
-async function runVaultSetup(options: InstallOptions, session: Session): Promise<number> {
+async function runVaultSetup(options: InstallOptions, session: Session, name?: string): Promise<number> {
   const { checkout, prompt, call } = session;
   let settings: ReturnType<typeof openVaultSettings>;
   try {
-    const target = await findVaultTarget(prompt, checkout);
+    const target = await findVaultTarget(prompt, checkout, name);
+    announceVault(prompt, target, cliAddress(options));
     settings = openVaultSettings(options, target.vaultNamespace);
     const isDone = await setUpVault({ prompt, settings, target, call });
     return isDone ? exitCodes.done : exitCodes.failed;
@@ -151,9 +156,13 @@ async function runVaultSetup(options: InstallOptions, session: Session): Promise
   }
 }
 
+function cliAddress({ env }: Pick<InstallOptions, 'env'>): string | undefined {
+  return env['BAO_ADDR'] ?? env['VAULT_ADDR'];
+}
+
 /** Connects with the address and token that the Vault CLI would use. Returns undefined if either is missing. */
 function openVaultSettings({ env, clock }: InstallOptions, namespace: string | undefined) {
-  const address = env['BAO_ADDR'] ?? env['VAULT_ADDR'];
+  const address = cliAddress({ env });
   const file = join(env['HOME'] ?? homedir(), '.vault-token');
   const kept = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
   const token = env['BAO_TOKEN'] ?? env['VAULT_TOKEN'] ?? kept;
@@ -163,6 +172,8 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
 
 interface InitArguments {
   readonly isVault: boolean;
+  /** The Vault that `init vault` sets up. */
+  readonly vault?: string | undefined;
   /** Set for `init cluster`. */
   readonly cluster?: ClusterSetup;
   readonly repository?: string | undefined;
@@ -190,15 +201,16 @@ function parseInitArguments(words: readonly string[]): InitArguments | 'help' | 
   try {
     const { values, positionals } = parseArgs({
       args: [...words],
-      options: { ...options, server: text, directory: text },
+      options: { ...options, server: text, directory: text, vault: text },
       allowPositionals: true,
     });
     if (values.help === true) return 'help';
+    const isVault = positionals[0] === 'vault';
+    if (!isVault && values.vault !== undefined) return 'wrong';
     if (positionals[0] === 'cluster')
       return { ...values, isVault: false, cluster: ClusterArguments.parse({ ...values, positionals }) };
     if (values.server !== undefined || values.directory !== undefined) return 'wrong';
-    const isVault = positionals[0] === 'vault';
-    return positionals.length > (isVault ? 1 : 0) ? 'wrong' : { ...values, isVault };
+    return positionals.length > Number(isVault) ? 'wrong' : { ...values, isVault };
   } catch {
     return 'wrong';
   }

@@ -83,10 +83,7 @@ export function watchAlerts(options: AlertOptions): Watcher {
         hasSealIncident: () => seals.get(mount.vaultName)?.explainsFailures() ?? true,
       }),
   );
-  const snapshots =
-    options.snapshots === undefined
-      ? []
-      : [new SnapshotWatch({ ...options, ...options.snapshots, home: fleet?.home })];
+  const snapshots = snapshotWatches(options);
   const overdue = options.countsOverdue === true ? mounts.map((mount) => new OverdueCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) =>
     each.nightly ? [{ ...each, ...each.nightly }] : [],
@@ -145,6 +142,13 @@ function sealWatchOf(options: AlertOptions, name: string, mounts: readonly Watch
     instance: fleet && otherVaultName(fleet, { vault: name }),
     shownName: shownVaultName(fleet, name),
   });
+}
+
+function snapshotWatches(options: AlertOptions): readonly SnapshotWatch[] {
+  const { snapshots, fleet } = options;
+  if (snapshots === undefined) return [];
+  const shownName = fleet && shownVaultName(fleet, fleet.main.vault);
+  return [new SnapshotWatch({ ...options, ...snapshots, home: fleet?.home, shownName })];
 }
 
 function clusterWatches(options: AlertOptions, mounts: readonly WatchedMount[]): readonly ClusterWatch[] {

@@ -14,6 +14,7 @@ import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { durationArgument } from '../../src/dispatcher/time-arguments.ts';
 import { start } from '../../src/engine/start.ts';
+import { shownVaultName } from '../../src/ports/fleet.ts';
 import type { AccessRole } from '../../src/ports/vault.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
@@ -37,6 +38,7 @@ export const lease = defineCommand({
   summary: 'Request temporary credentials from Vault',
   details: [
     'Asks for temporary credentials from a Vault role, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
+    'If several Vaults are configured, you can only request the roles of the main Vault.',
     'You can run this command during a freeze.',
   ],
   guide: 'access.md',
@@ -121,13 +123,14 @@ function roleOf(target: string): AccessRole | undefined {
 
 /** Checks the role's settings in Vault first, so that nobody is asked to approve a request that can't work. */
 async function assertPossible(
-  { vault, call }: CommandContext,
+  { vault, fleet, call }: CommandContext,
   role: AccessRole,
   person: RoleName,
   length: string,
 ): Promise<void> {
   const terms = await vault.accessTerms(role, person, call).catch((error: unknown) => {
-    if (isKnownError(error, 'vault-missing')) throw roleNotSetUpError(role, person);
+    if (isKnownError(error, 'vault-missing'))
+      throw roleNotSetUpError(role, person, fleet && shownVaultName(fleet, fleet.main.vault));
     throw error;
   });
   if (!terms.isOnce) {
@@ -163,10 +166,11 @@ function noApproverError(): ChatelaineError {
   );
 }
 
-function roleNotSetUpError(role: AccessRole, person: RoleName): ChatelaineError {
+function roleNotSetUpError(role: AccessRole, person: RoleName, vault: string | undefined): ChatelaineError {
+  const scope = vault === undefined ? '' : `This command only uses the main Vault, ${vault}. `;
   return refusal(
     `the role doesn’t exist, or the Vault user ${person} isn’t allowed to request it`,
-    `Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to give you permission to request it.`,
+    `${scope}Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to give you permission to request it.`,
   );
 }
 

@@ -1,8 +1,10 @@
 /** `vault readiness`: shows whether Vault could be restored after a disaster. */
 
 import { z } from 'zod';
+import type { Card } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { commandExample } from '../../src/core/message.ts';
+import { count } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
 import { readinessCard } from './readiness-cards.ts';
@@ -31,7 +33,7 @@ export const readiness = defineCommand({
         const isMain = recordName === undefined;
         const unwatched = isMain
           ? 'no snapshot CronJob is configured'
-          : 'the bot only checks the main Vault’s snapshots';
+          : 'Chatelaine only takes and checks snapshots of the main Vault, so back this Vault up separately';
         const [replicas, snapshots, confirmations] = await Promise.all([
           view.vault.replicas(call),
           orReason(view.snapshots?.status(call) ?? unwatched),
@@ -45,15 +47,24 @@ export const readiness = defineCommand({
       }),
     );
     const isUnchecked = results.some(({ confirmations }) => typeof confirmations === 'string');
+    const card = combineVaultCards(results, {
+      command: 'vault readiness',
+      allWell: 'Every Vault can be restored after a disaster',
+    });
+    const configured = new Set(context.fleet?.mounts.map(({ vault }) => vault)).size;
     return {
-      card: combineVaultCards(results, {
-        command: 'vault readiness',
-        allWell: 'Every Vault can be restored after a disaster',
-      }),
+      card: vaultName === undefined ? withHiddenVaults(card, configured - results.length) : card,
       facts: () => ({ unchecked: isUnchecked ? ['confirmations'] : [] }),
     };
   },
 });
+
+/** Keeps the card from reporting success if the user's grants hide some of the Vaults that they asked about. */
+function withHiddenVaults(card: Card, hidden: number): Card {
+  if (hidden <= 0) return card;
+  const line = `Didn’t check ${count(hidden, 'other Vault')} that your grants don’t cover.`;
+  return { ...card, state: 'warning', lines: [line, ...(card.lines ?? [])] };
+}
 
 /** Returns the result, or the reason why it can't be read. */
 async function orReason<Result>(result: Promise<Result> | string): Promise<Result | string> {

@@ -5,6 +5,7 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
+import { shownVaultName } from '../../src/ports/fleet.ts';
 import { takeSnapshot } from '../../src/recovery/snapshot.ts';
 
 /** Longer than the Job may run (activeDeadlineSeconds), so that the bot sees the Job end. */
@@ -17,6 +18,7 @@ export const snapshot = defineCommand({
   summary: 'Take a Raft snapshot of Vault',
   details: [
     'Creates a Job from the snapshot CronJob and waits for the Job to finish. Chatelaine has no access to the contents of the snapshot.',
+    'If several Vaults are configured, the snapshot covers only the main Vault.',
     'You can run this command during a freeze.',
   ],
   guide: 'snapshots.md',
@@ -28,9 +30,10 @@ export const snapshot = defineCommand({
   args: z.object({}),
   positional: [],
   async handler(context) {
-    const { snapshots } = context;
+    const { snapshots, fleet } = context;
     if (snapshots === undefined) throw notConfigured();
-    const state = { cronJob: formatObjectName(snapshots.cronJob), waitMs };
+    const vault = fleet && shownVaultName(fleet, fleet.main.vault);
+    const state = { cronJob: formatObjectName(snapshots.cronJob), waitMs, ...(vault && { vault }) };
     const lock = { key: 'snapshot', what: 'taking a Vault snapshot' };
     return { operationCard: await start(context, takeSnapshot, state, [lock]) };
   },

@@ -14,6 +14,7 @@ import type { Snapshots } from '../ports/snapshots.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import { timelineCard } from './cards.ts';
 import { IncidentStore, reconcileStored } from './incident-store.ts';
+import { aboutVault } from './named-vault.ts';
 import { duplicateSnapshotCard, snapshotCard } from './snapshot-cards.ts';
 import type { SnapshotRules } from './snapshot-incidents.ts';
 import { SnapshotState, snapshotRecord, updateSnapshots } from './snapshot-incidents.ts';
@@ -31,6 +32,8 @@ export interface WatchSnapshotsOptions {
   readonly pollMs: number;
   /** The bot's own cluster, where the CronJob runs. Undefined if there is only one cluster. */
   readonly home?: ClusterName | undefined;
+  /** The name of the main Vault, the only one that the snapshots cover. Undefined if there is only one Vault. */
+  readonly shownName?: string | undefined;
 }
 
 const checkTimeoutMs = 15_000;
@@ -55,7 +58,10 @@ export class SnapshotWatch {
       mustWait: options.isQuiet,
       cards: {
         incident: (_, incident) =>
-          cardWithContext(options.home, snapshotCard(incident, cronJob, options.rules)),
+          aboutVault(
+            options.shownName,
+            cardWithContext(options.home, snapshotCard(incident, cronJob, options.rules)),
+          ),
         entry: (entry, _, at) => timelineCard(entry, at),
         duplicate: duplicateSnapshotCard,
       },

@@ -21,6 +21,8 @@ export interface VaultSetupTarget {
   readonly otherMounts?: readonly string[];
   /** The mount path of the Kubernetes auth method. */
   readonly login: string;
+  /** The role that the bot logs in with. Default: chatelaine. */
+  readonly role?: string;
   readonly namespace: Namespace;
   /** The URL at which the bot reaches Vault. */
   readonly address: string;

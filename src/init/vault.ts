@@ -76,6 +76,7 @@ function requiredSettings({
   mount,
   otherMounts,
   login,
+  role: roleName = releaseName,
   namespace,
 }: VaultSetupTarget): readonly RequiredSetting[] {
   const policy = policyFor(mount, otherMounts);
@@ -101,9 +102,9 @@ function requiredSettings({
           : ['the existing rules differ, and will be replaced'],
     },
     {
-      what: `role chatelaine: only the bot’s ServiceAccount in ${namespace} can log in with it`,
-      command: `bao write auth/${login}/role/chatelaine ${fields.join(' ')}`,
-      path: `auth/${login}/role/chatelaine`,
+      what: `role ${roleName}: only the bot’s ServiceAccount in ${namespace} can log in with it`,
+      command: `bao write auth/${login}/role/${roleName} ${fields.join(' ')}`,
+      path: `auth/${login}/role/${roleName}`,
       body: role,
       differences: (found) =>
         Object.entries(role).flatMap(([key, wanted]) => {

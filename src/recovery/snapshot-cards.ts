@@ -10,6 +10,13 @@ import { TakeSnapshotState } from './snapshot-state.ts';
 const outcomeStepStates = { good: 'done', failed: 'failed', late: 'unsure', gone: 'unsure' } as const;
 
 export function takeSnapshotCard(state: TakeSnapshotState, status: OperationStatus): Card {
+  const card = progressCard(state, status);
+  if (state.vault === undefined) return card;
+  const scope = `Snapshots cover only the main Vault, ${state.vault}. Chatelaine doesn’t back up the other Vaults.`;
+  return { ...card, title: [`[${state.vault}] `, card.title].flat(), lines: [...(card.lines ?? []), scope] };
+}
+
+function progressCard(state: TakeSnapshotState, status: OperationStatus): Card {
   const steps = stepsOf(state, status);
   if (status.fault !== undefined) {
     return {

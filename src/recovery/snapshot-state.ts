@@ -6,6 +6,8 @@ export const TakeSnapshotState = z.strictObject({
   /** The namespace and name, such as `vault/vault-snapshots`. */
   cronJob: z.string().max(320),
   waitMs: z.number(),
+  /** The name of the main Vault. Only set if several Vaults are configured. */
+  vault: z.string().max(63).optional(),
   job: z.strictObject({ job: z.string(), uid: z.string() }).optional(),
   outcome: z
     .discriminatedUnion('state', [

@@ -99,6 +99,23 @@ export const initSpec: CommandSpec = {
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
 };
 
+export const initVaultSpec: CommandSpec = {
+  name: 'init vault',
+  summary: 'Create the bot’s Vault policy and role',
+  details: [
+    'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, Chatelaine can also set up Vault for you. It shows the planned changes and applies them after you confirm.',
+  ],
+  flags: [
+    {
+      name: 'vault',
+      value: 'NAME',
+      description: 'Vault to set up, if several are configured (default: the main Vault)',
+    },
+    ...initFlags,
+  ],
+  examples: ['chatelaine init vault', 'chatelaine init vault --vault staging'],
+};
+
 export const initClusterSpec: CommandSpec = {
   name: 'init cluster',
   summary: 'Generate the manifest that adds a remote cluster',
@@ -130,15 +147,7 @@ export const shells = ['bash', 'zsh', 'fish'] as const;
 export const terminalCommands: readonly CommandSpec[] = [
   playgroundSpec,
   initSpec,
-  {
-    name: 'init vault',
-    summary: 'Create the bot’s Vault policy and role',
-    details: [
-      'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, Chatelaine can also set up Vault for you. It shows the planned changes and applies them after you confirm.',
-    ],
-    flags: initFlags,
-    examples: ['chatelaine init vault'],
-  },
+  initVaultSpec,
   initClusterSpec,
   {
     name: 'doctor',

@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { people } from '../../playground/slack/seed.ts';
+import { confirmable } from '../../src/recovery/confirmations.ts';
 import { sealVault, startFleetWorld } from '../support/fleet-world.ts';
 import { until } from '../support/until.ts';
 import { ask, buttonsOf } from './ask.ts';
@@ -75,4 +76,29 @@ test('a suggested kubectl command selects its cluster', async () => {
   const world = await start();
   world.production.kubernetes.faults.jobsFail = true;
   expect((await ask(world, '/vault snapshot')).text).toContain('kubectl --context production logs');
+});
+
+test('snapshots, readiness and lease say that they cover only the main Vault', async () => {
+  const world = await start();
+  expect((await ask(world, '/vault snapshot')).text).toMatch(
+    /\[production\] Took a Vault snapshot[^]*doesn’t back up the other Vaults/,
+  );
+  expect((await ask(world, '/secret lease database/nope --reason test')).text).toContain(
+    'only uses the main Vault, production',
+  );
+  for (const item of confirmable) {
+    for (const vault of ['staging', 'production'])
+      await ask(world, `/vault confirm ${item} --vault ${vault}`);
+  }
+  expect((await ask(world, '/vault readiness --vault production')).state).toBe('success');
+  const all = await ask(world, '/vault readiness');
+  expect([all.state, all.text]).toEqual([
+    'warning',
+    expect.stringContaining('back this Vault up separately'),
+  ]);
+
+  const bot = await world.restart({ grants: [{ to: ['*'], may: ['read'], namespaces: ['*'] }] });
+  await until('the bot to be ready', () => bot.problems().length === 0);
+  const limited = await ask(world, '/vault readiness');
+  expect([limited.state, limited.text]).toEqual(['warning', expect.stringContaining('1 other Vault')]);
 });

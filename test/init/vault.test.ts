@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { stringify } from 'yaml';
 import { parsePolicy } from '../../playground/vault/policy.ts';
 import { startWorld, type World } from '../../playground/world.ts';
 import { policyFor } from '../../src/init/vault.ts';
@@ -95,4 +96,28 @@ test('the policy has the same rules for every configured mount', () => {
   const byPath = (policy: string) => Object.fromEntries(parsePolicy(policy).map((rule) => [rule.path, rule]));
   const separately = { ...byPath(policyFor('kv')), ...byPath(policyFor('team')) };
   expect(byPath(policyFor('kv', ['team']))).toEqual(separately);
+});
+
+test('--vault sets up another Vault with its own mounts and role, and never a different one', async () => {
+  const auth = { kubernetes: { mount: 'from-production', role: 'bot' } };
+  const config = {
+    vault: { name: 'production', address: world.vault.url },
+    vaults: [{ name: 'staging', address: 'http://127.0.0.1:1', auth, mount: 'apps', otherMounts: ['team'] }],
+  };
+  const own = await openLaptop(world, { files: { 'chatelaine-values.yaml': stringify({ config }) } });
+  onTestFinished(() => own.remove());
+  const forStaging = ['vault', '--vault', 'staging'];
+
+  const { text } = await own.init({}, { words: forStaging });
+  expect(text.match(/^path "\w+\/data/gm)).toEqual(['path "apps/data', 'path "team/data']);
+  expect(text).toContain('bao write auth/from-production/role/bot ');
+  expect((await own.init({}, { words })).text).toMatch(
+    /for the production Vault[^]*init vault --vault staging/,
+  );
+  expect((await own.init({}, { words: ['vault', '--vault', 'x'] })).text).toContain('production, staging');
+
+  const policy = await setting('sys/policies/acl/chatelaine');
+  const misdirected = await own.init({ 'Apply the changes': 'yes' }, { ...asRoot(), words: forStaging });
+  expect(misdirected.text).toContain('your Vault CLI points at the production Vault');
+  expect(await setting('sys/policies/acl/chatelaine')).toEqual(policy);
 });

@@ -89,10 +89,11 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   "bao policy write chatelaine - <<'END'\n${}\nEND": {
     fill: [['path "kv/data/*" {\n  capabilities = ["create", "patch"]\n}']],
   },
-  'bao write auth/${}/role/chatelaine ${}': {
+  'bao write auth/${}/role/${} ${}': {
     fill: [
       [
         'kubernetes',
+        'chatelaine',
         'bound_service_account_names=chatelaine bound_service_account_namespaces=chatelaine audience=vault',
       ],
     ],

@@ -4,10 +4,11 @@
  */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { isInside } from '../core/directories.ts';
 import type { DeployUnit } from '../ports/deployer.ts';
 import { toolOf } from '../proposals/manifests/build-tool.ts';
 import type { Built } from '../proposals/manifests/built-paths.ts';
-import { cleanPath, isInside, pathsBuilt } from '../proposals/manifests/built-paths.ts';
+import { cleanPath, pathsBuilt } from '../proposals/manifests/built-paths.ts';
 import { unescapeHelm } from '../proposals/manifests/helm-chart.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { kustomizationNames } from '../proposals/manifests/kustomization.ts';
@@ -16,6 +17,7 @@ import type { FoundObject } from '../proposals/manifests/survey.ts';
 import { objectsIn } from '../proposals/manifests/survey.ts';
 import { isRecord, textOf } from '../proposals/manifests/yaml.ts';
 import type { Checkout } from './checkout.ts';
+import { releaseName } from './release.ts';
 
 export type Files = Checkout['files'];
 
@@ -66,6 +68,11 @@ export function objectsInFile({ path, text }: TextFile): readonly BuiltObject[] 
 
 export function isWorkload({ kind }: FoundObject): boolean {
   return ['HelmRelease', 'Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
+}
+
+/** Whether this is the Flux Kustomization that installs the bot. */
+export function isBotFluxUnit(object: FoundObject): boolean {
+  return isFluxUnit(object) && object.name === releaseName;
 }
 
 export function isFluxUnit({ apiVersion }: FoundObject): boolean {

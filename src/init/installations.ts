@@ -10,7 +10,7 @@ import type { BuiltObject, Files } from './applied.ts';
 import {
   declaredPath,
   isApplication,
-  isFluxUnit,
+  isBotFluxUnit,
   isUnder,
   kustomizationsAbove,
   objectsInFile,
@@ -80,9 +80,7 @@ function settings(configuration: unknown, namespace: unknown) {
  * in order of precedence. The last resort is the name of the directory above `chatelaine/`.
  */
 function fluxNamespace(files: Files, release: BuiltObject, objects: readonly BuiltObject[]): unknown {
-  const own = objects.find(
-    (each) => isFluxUnit(each) && each.name === releaseName && isUnder(release.path, declaredPath(each)),
-  );
+  const own = objects.find((each) => isBotFluxUnit(each) && isUnder(release.path, declaredPath(each)));
   const candidates = [
     valueAt(release.plain, 'spec', 'targetNamespace'),
     valueAt(own?.plain, 'spec', 'targetNamespace'),

@@ -63,7 +63,7 @@ export interface SitePlan {
   readonly values: ValuesLocation;
   /** How to deploy the files once they are written. */
   readonly deploySteps: readonly string[];
-  /** What the user must fix before the bot can run. */
+  /** Problems that the user must fix before the bot can run. */
   readonly blockers?: readonly string[];
 }
 

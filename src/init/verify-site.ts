@@ -10,6 +10,7 @@ import type { BuiltObject, BuiltUnit, Files } from './applied.ts';
 import {
   buildUnits,
   declaredPath,
+  isBotFluxUnit,
   isFluxUnit,
   isUnder,
   kustomizationsAbove,
@@ -53,9 +54,7 @@ export async function buildWithDeclared(files: Files, unit: DeployUnit): Promise
   const built = await buildUnits(files, [unit]);
   const declared = built
     .flatMap(({ objects }) => objects)
-    .filter(
-      (object) => isFluxUnit(object) && object.name === releaseName && declaredPath(object) !== unit.path,
-    );
+    .filter((object) => isBotFluxUnit(object) && declaredPath(object) !== unit.path);
   return [
     ...built,
     ...(await buildUnits(

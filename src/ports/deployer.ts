@@ -221,7 +221,7 @@ export interface CommitToApply {
 }
 
 /**
- * What a commit does to one object. Argo CD reports a sync status for each object, so the bot checks this object's
+ * A commit's change to one object. Argo CD reports a sync status for each object, so the bot checks this object's
  * status to tell whether the commit has been applied.
  */
 export interface ObjectChange {

@@ -17,7 +17,7 @@ export interface ClusterSurvey {
   /** Set if the cluster has no External Secrets that the bot can use. */
   readonly unsupportedSync?: UnsupportedSync | undefined;
   readonly hasVaultSecretsOperator?: boolean;
-  /** What Flux deploys. Absent if Flux is not installed. */
+  /** The directories and objects that Flux deploys. Absent if Flux is not installed. */
   readonly deployments?: Deployments;
   /** Absent if Argo CD is not installed. */
   readonly argoCd?: ArgoCdSurvey | undefined;
@@ -98,7 +98,7 @@ export interface DirectoryGenerator {
   readonly deploysElsewhere: boolean;
 }
 
-/** What an AppProject allows, as glob patterns. A pattern that starts with `!` denies what it matches. */
+/** An AppProject's allow lists, as glob patterns. A pattern that starts with `!` denies what it matches. */
 export interface ArgoProject {
   readonly namespace: string;
   readonly name: string;

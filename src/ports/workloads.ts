@@ -66,7 +66,7 @@ export interface Reconciler {
    * 'on-change': the bot has read-only access, and the deployer upgrades the object only if its values have changed.
    */
   readonly updates: 'on-request' | 'on-change';
-  /** What people can do when the bot can't request an update. */
+  /** Manual ways to update the object if the bot can't request an update. */
   readonly manualUpdate?: {
     /** The command that updates the object now. */
     readonly command: (object: ObjectName) => string;
@@ -116,7 +116,7 @@ export interface Workload extends WorkloadName {
   readonly restartedBy:
     | { readonly who: 'reloader' | 'flux' | 'bot' }
     | { readonly who: 'no'; readonly why: string };
-  /** What a restart would disrupt, as a phrase for messages. */
+  /** A phrase for messages that describes the disruption that a restart would cause. */
   readonly restartWarning?: string;
   readonly replicas: number;
   /** The number of ready pods. */

@@ -4,6 +4,7 @@ import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
 import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { commitMatcher } from '../../core/commit-matcher.ts';
+import { isInside } from '../../core/directories.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
@@ -19,7 +20,7 @@ import type { ArgoReader } from './status.ts';
 import { readArgoObjects } from './status.ts';
 import type { SyncProgress } from './sync-progress.ts';
 import { nameApplication, syncProgress } from './sync-progress.ts';
-import { containsPath, tracksBranch } from './units.ts';
+import { tracksBranch } from './units.ts';
 
 export interface ArgoWatchOptions extends RefreshOptions, ArgoReader {
   /** How long a problem must last before it is reported. Argo CD updates its status in several steps. */
@@ -129,7 +130,7 @@ export class ArgoApplyWatch {
       ({ namespace, generatedBy, sources }) =>
         namespace === set.namespace &&
         generatedBy === set.name &&
-        sources.some(({ path }) => path !== undefined && containsPath(path, change.file.path)),
+        sources.some(({ path }) => path !== undefined && isInside(path, change.file.path)),
     );
     this.#name = generated && { namespace: generated.namespace, name: generated.name };
     if (generated !== undefined) return this.#checkApplication(generated);

@@ -1,7 +1,15 @@
 /** Answers the Deployer port's questions from Argo CD's Applications and ApplicationSets. */
 
+import { isInside } from '../../core/directories.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { isSameRepository } from '../../core/repository-url.ts';
+import {
+  appliedTwice,
+  buildsDirectory,
+  closestUnits,
+  isAppliedSecret,
+  isSameAppliedObject,
+} from '../../ports/deploy-matching.ts';
 import type {
   AppliedObject,
   Applier,
@@ -17,7 +25,7 @@ import type { LocalObjects } from './new-directories.ts';
 import { futureUnits } from './new-directories.ts';
 import type { Application } from './objects.ts';
 import type { ArgoObjects } from './status.ts';
-import { containsPath, tracksBranch, unitsOf } from './units.ts';
+import { tracksBranch, unitsOf } from './units.ts';
 
 /**
  * Keeps only the Applications that deploy to this cluster. Those for other clusters may list objects with the same
@@ -42,10 +50,7 @@ export function argoDeployments(argo: ArgoObjects): Deployments {
         state: 'uncovered',
         why: explainUncovered(argo, local, location),
       },
-    unitsBuilding: (location) =>
-      following(location).filter(
-        ({ path, components = [] }) => path === location.path || components.includes(location.path),
-      ),
+    unitsBuilding: (location) => following(location).filter((unit) => buildsDirectory(unit, location.path)),
     unitsFollowing: following,
     deployedElsewhere: (location) =>
       remote
@@ -58,7 +63,7 @@ export function argoDeployments(argo: ArgoObjects): Deployments {
     appliedSecrets: () =>
       applications.flatMap((each) =>
         each.resources
-          .filter(({ group, kind }) => group === '' && kind === 'Secret')
+          .filter(isAppliedSecret)
           .map(({ namespace, name }) => ({ namespace, name, unit: { id: unitName(each), decrypts: false } })),
       ),
   };
@@ -66,10 +71,6 @@ export function argoDeployments(argo: ArgoObjects): Deployments {
 
 function unitName({ namespace, name }: Application): UnitName {
   return { kind: 'Application', namespace, name };
-}
-
-export function isSameObject(one: AppliedObject, other: AppliedObject): boolean {
-  return (['name', 'namespace', 'kind', 'group'] as const).every((field) => one[field] === other[field]);
 }
 
 /**
@@ -83,7 +84,9 @@ function findApplier(
   branch: GitBranch | undefined,
 ): Applier | undefined {
   const lists = (isPruned: boolean) => (application: Application) =>
-    application.resources.some((each) => isSameObject(each, object) && each.requiresPruning === isPruned);
+    application.resources.some(
+      (each) => isSameAppliedObject(each, object) && each.requiresPruning === isPruned,
+    );
   // Prefer an Application that still has the object in Git. When an object moves to another Application, the old one
   // keeps listing it until it is pruned.
   const found = applications.find(lists(false)) ?? applications.find(lists(true));
@@ -106,23 +109,19 @@ function findApplier(
  * over one that an ApplicationSet is predicted to generate.
  */
 function findCoverage(units: readonly DeployUnit[], { path }: GitLocation): Coverage | undefined {
-  const containing = units.filter((unit) => containsPath(unit.path, path));
-  const longest = Math.max(...containing.map((unit) => unit.path.length));
-  const closest = containing.filter((unit) => unit.path.length === longest);
+  const closest = closestUnits(units, path);
   const [unit] = closest;
   if (unit === undefined) return undefined;
   const names = closest.filter(({ id }) => id.kind === unit.id.kind).map(({ id }) => formatObjectName(id));
-  const [first, second] = new Set(names);
-  return second === undefined
-    ? { state: 'covered', unit }
-    : { state: 'uncovered', why: `${first} and ${second} both apply ${unit.path || 'the root'}` };
+  const [first = '', second] = new Set(names);
+  return second === undefined ? { state: 'covered', unit } : appliedTwice(first, second, unit.path);
 }
 
 function explainUncovered(argo: ArgoObjects, { isLocal }: LocalObjects, location: GitLocation): string {
   const [near] = argo.applications
     .flatMap((application) => application.sources.map((source) => ({ application, source })))
     .filter(({ source: { url, path } }) => path !== undefined && isSameRepository(url, location.url))
-    .filter(({ source }) => containsPath(source.path ?? '', location.path))
+    .filter(({ source }) => isInside(source.path ?? '', location.path))
     .toSorted(
       (a, b) => Number(isLocal(b.application.destination)) - Number(isLocal(a.application.destination)),
     );

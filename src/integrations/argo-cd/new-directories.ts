@@ -1,9 +1,10 @@
 /** Predicts the Application that an ApplicationSet will generate for a new directory. */
 
+import { isInside } from '../../core/directories.ts';
 import { matchesSegments } from '../../core/directory-filter.ts';
 import type { DeployUnit, GitLocation } from '../../ports/deployer.ts';
 import type { Application, ApplicationSet, ApplicationSpec, Destination, GitGenerator } from './objects.ts';
-import { containsPath, tracksBranch, unitsOf } from './units.ts';
+import { tracksBranch, unitsOf } from './units.ts';
 
 export interface LocalObjects {
   /** Only the Applications that deploy to this cluster. */
@@ -26,7 +27,7 @@ export function futureUnits(objects: LocalObjects, location: GitLocation): reado
         const id = { kind: 'ApplicationSet', namespace: set.namespace, name: set.name } as const;
         return folders.flatMap((folder) => unitsOf(id, render(set.template, folder), location));
       })
-      .filter(({ path }) => !path.includes('{{') && containsPath(path, location.path)),
+      .filter(({ path }) => !path.includes('{{') && isInside(path, location.path)),
   );
 }
 

@@ -1,8 +1,8 @@
 /** Decides from an Application's status whether a change has been applied, and who has to act if it hasn't. */
 
 import { formatObjectName } from '../../core/names.ts';
+import { isSameAppliedObject } from '../../ports/deploy-matching.ts';
 import type { AppliedObject, ObjectChange } from '../../ports/deployer.ts';
-import { isSameObject } from './deployments.ts';
 import { explainArgoFailure } from './explain-failure.ts';
 import type { Application, LastSync, ManagedResource } from './objects.ts';
 
@@ -34,7 +34,8 @@ export interface ComparedApplication {
 export function syncProgress(compared: ComparedApplication, change: ObjectChange): SyncProgress {
   const { database } = change;
   const own = objectProgress(compared, change);
-  const entry = database && compared.application.resources.find((each) => isSameObject(each, database));
+  const entry =
+    database && compared.application.resources.find((each) => isSameAppliedObject(each, database));
   return own.state === 'applied' && entry !== undefined && entry.status !== 'Synced'
     ? outOfSync(compared, entry)
     : own;
@@ -42,7 +43,7 @@ export function syncProgress(compared: ComparedApplication, change: ObjectChange
 
 function objectProgress(compared: ComparedApplication, { object, isRemoved }: ObjectChange): SyncProgress {
   const { application } = compared;
-  const entry = application.resources.find((each) => isSameObject(each, object));
+  const entry = application.resources.find((each) => isSameAppliedObject(each, object));
   const isInGit = entry !== undefined && !entry.requiresPruning;
   if (isRemoved ? entry === undefined : isInGit && entry.status === 'Synced') return { state: 'applied' };
   if (entry !== undefined && isInGit !== isRemoved) return outOfSync(compared, entry);
@@ -59,7 +60,7 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
     return blocked(
       `${what} doesn’t delete ${nameObject(entry)} automatically. Sync it with pruning in Argo CD, or run \`${syncCommand(application)} --prune\``,
     );
-  if (sync?.applied.some((each) => isSameObject(each, entry)) === true) {
+  if (sync?.applied.some((each) => isSameAppliedObject(each, entry)) === true) {
     const diff = `argocd app diff ${formatObjectName(application)}`;
     return {
       state: 'unconfirmed',
@@ -108,7 +109,7 @@ function failedSync(application: Application, { message }: LastSync): SyncProgre
 function needsManualPrune({ application, sync }: ComparedApplication, entry: ManagedResource): boolean {
   return (
     !application.prunes ||
-    sync?.notPruned.some((each) => isSameObject(each, entry)) === true ||
+    sync?.notPruned.some((each) => isSameAppliedObject(each, entry)) === true ||
     application.conditions.some(
       ({ type, message }) => type === 'SyncError' && message.includes('wipe out all'),
     )

@@ -57,7 +57,3 @@ function valueFileIn(
   const isHere = sources.some((each) => each.ref === ref && tracksBranch(each, branch));
   return isHere ? repositoryPath(rest) : undefined;
 }
-
-export function containsPath(folder: string, path: string): boolean {
-  return folder === '' || path === folder || path.startsWith(`${folder}/`);
-}

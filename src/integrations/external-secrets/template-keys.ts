@@ -29,8 +29,8 @@ const TemplateFrom = z.object({ literal: z.string().optional(), target: z.string
 const maxCachedLength = 32_768;
 
 /**
- * Of a longer template, only the `{{…}}` actions are cached. Such a template is usually a configuration file, whose
- * literal text doesn't matter here.
+ * If a template is longer than this, only its `{{…}}` actions are cached. Such a template is usually a configuration
+ * file, whose literal text doesn't matter here.
  */
 const maxVerbatimLength = 512;
 

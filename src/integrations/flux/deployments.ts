@@ -1,8 +1,16 @@
 /** Answers the Deployer port's questions from Flux's Kustomizations and sources. */
 
+import { isInside } from '../../core/directories.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { isSameRepository } from '../../core/repository-url.ts';
+import {
+  appliedTwice,
+  buildsDirectory,
+  closestUnits,
+  isAppliedSecret,
+  isSameAppliedObject,
+} from '../../ports/deploy-matching.ts';
 import type {
   AppliedObject,
   Applier,
@@ -26,7 +34,7 @@ export function fluxDeployments(status: FluxStatus): Deployments {
       isInstalled ? findCoverage(flux, location) : uncovered('Flux is not installed in this cluster'),
     unitsBuilding: (location) =>
       following(location)
-        .filter(({ path, components }) => path === location.path || components.includes(location.path))
+        .filter((each) => buildsDirectory(each, location.path))
         .map((each) => toUnit(flux, each)),
     unitsFollowing: (branch) => following(branch).map((each) => toUnit(flux, each)),
     followedBranch(url) {
@@ -38,7 +46,7 @@ export function fluxDeployments(status: FluxStatus): Deployments {
     appliedSecrets: () =>
       flux.kustomizations.flatMap((each) =>
         each.inventory
-          .filter(({ group, kind }) => group === '' && kind === 'Secret')
+          .filter(isAppliedSecret)
           .map(({ namespace, name }) => ({ namespace, name, unit: toUnit(flux, each) })),
       ),
   };
@@ -64,15 +72,7 @@ export function findApplyingKustomization(
   { kustomizations }: FluxObjects,
   object: AppliedObject,
 ): Kustomization | undefined {
-  return kustomizations.find(({ inventory }) =>
-    inventory.some(
-      (each) =>
-        each.name === object.name &&
-        each.namespace === object.namespace &&
-        each.kind === object.kind &&
-        each.group === object.group,
-    ),
-  );
+  return kustomizations.find(({ inventory }) => inventory.some((each) => isSameAppliedObject(each, object)));
 }
 
 function findApplier(flux: FluxObjects, object: AppliedObject, branch?: GitBranch): Applier | undefined {
@@ -94,29 +94,20 @@ function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
   const sources = flux.sources.filter(({ url }) => isSameRepository(url, location.url));
   const following = sources.filter(({ branch }) => branch === location.branch);
   if (following.length === 0) return uncovered(explainMissingSource(flux, sources, location));
-  const [found, next] = flux.kustomizations
-    .flatMap((kustomization) => {
-      const source = following.find((each) => isSourceOf(each, kustomization));
-      return source !== undefined && isUnder(location.path, kustomization.path)
-        ? [{ kustomization, source }]
-        : [];
-    })
-    .toSorted((a, b) => b.kustomization.path.length - a.kustomization.path.length);
-  if (found === undefined) {
+  const sourceOf = (kustomization: Kustomization) =>
+    following.find((each) => isSourceOf(each, kustomization));
+  const [found, next] = closestUnits(flux.kustomizations.filter(sourceOf), location.path);
+  const source = found && sourceOf(found);
+  if (found === undefined || source === undefined) {
     return uncovered(
       `no Kustomization that uses ${following.map(formatObjectName).join(', ')} has a path that contains ${location.path || 'the root'}`,
     );
   }
-  if (next !== undefined && next.kustomization.path === found.kustomization.path) {
-    const both = [found, next].map(({ kustomization }) => formatObjectName(kustomization));
-    return uncovered(`${both.join(' and ')} both apply ${found.kustomization.path || 'the root'}`);
+  if (next !== undefined) return appliedTwice(formatObjectName(found), formatObjectName(next), found.path);
+  if (!isFetched(source, location.path)) {
+    return uncovered(`GitRepository ${formatObjectName(source)} excludes this directory (sparseCheckout)`);
   }
-  if (!isFetched(found.source, location.path)) {
-    return uncovered(
-      `GitRepository ${formatObjectName(found.source)} excludes this directory (sparseCheckout)`,
-    );
-  }
-  return { state: 'covered', unit: toUnit(flux, found.kustomization) };
+  return { state: 'covered', unit: toUnit(flux, found) };
 }
 
 function explainMissingSource(
@@ -172,11 +163,7 @@ function isSourceOf(source: GitSource, { source: named }: Kustomization): boolea
 }
 
 function isFetched({ folders }: GitSource, path: string): boolean {
-  return folders.length === 0 || folders.some((folder) => isUnder(path, folder));
-}
-
-function isUnder(path: string, folder: string): boolean {
-  return folder === '' || path === folder || path.startsWith(`${folder}/`);
+  return folders.length === 0 || folders.some((folder) => isInside(folder, path));
 }
 
 function uncovered(why: string): Coverage {

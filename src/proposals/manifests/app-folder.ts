@@ -4,12 +4,13 @@
  */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { isInside } from '../../core/directories.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { Applier, DeployUnit } from '../../ports/deployer.ts';
 import { isFluxUnit } from './build-tool.ts';
 import type { BuiltPath } from './built-paths.ts';
-import { cleanPath, isInside } from './built-paths.ts';
+import { cleanPath } from './built-paths.ts';
 import { isSameObject } from './find-object.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 import { kustomizationsReferencing } from './references.ts';

@@ -17,11 +17,6 @@ export function cleanPath(path: string): string {
   return clean === '.' ? '' : clean;
 }
 
-/** Whether a path is this directory, or is under it. */
-export function isInside(folder: string, path: string): boolean {
-  return folder === '' || `${path}/`.startsWith(`${folder}/`);
-}
-
 /** Finds the nearest kustomization file in a directory or its parents, up to `root`. */
 export async function nearestKustomization(
   repository: RepositoryView,

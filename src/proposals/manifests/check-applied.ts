@@ -1,12 +1,13 @@
 /** Checks that Flux or Argo CD will pick up a new file, and will apply it for the intended app only. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
+import { isInside } from '../../core/directories.ts';
 import { isSelectedFile, matchesSegments } from '../../core/directory-filter.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import { listSome } from '../../ports/doctor.ts';
 import { describeUnit, isFluxUnit } from './build-tool.ts';
-import { cleanPath, isInside, kustomizationIn } from './built-paths.ts';
+import { cleanPath, kustomizationIn } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import { sharedWith } from './find-object.ts';
 import type { RepositorySnapshot } from './manifests.ts';

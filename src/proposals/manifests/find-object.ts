@@ -1,11 +1,12 @@
 /** Looks up objects among the manifests that `surveyAround` has read. */
 
 import { dirname } from 'node:path/posix';
+import { isInside } from '../../core/directories.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { listInProse } from '../../core/text.ts';
 import { deployerName } from './build-tool.ts';
-import { cleanPath, isInside } from './built-paths.ts';
+import { cleanPath } from './built-paths.ts';
 import { HelmRefusal, planRefused } from './errors.ts';
 import { findFluxCharts, isFluxChart } from './flux-charts.ts';
 import { unescapeHelm } from './helm-chart.ts';

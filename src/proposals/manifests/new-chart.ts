@@ -1,7 +1,7 @@
 /** Starts a chart for a new app, if an ApplicationSet deploys one chart from each directory. */
 
 import { basename, dirname, join } from 'node:path/posix';
-import { isInside } from './built-paths.ts';
+import { isInside } from '../../core/directories.ts';
 import type { TextFile } from './kustomization.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 

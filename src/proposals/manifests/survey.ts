@@ -4,6 +4,7 @@
  */
 
 import { dirname, join } from 'node:path/posix';
+import { isInside } from '../../core/directories.ts';
 import type { Namespace, ObjectName } from '../../core/names.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import type { ResolvedTool } from './build-tool.ts';
@@ -11,7 +12,6 @@ import { toolOf } from './build-tool.ts';
 import type { Built, BuiltPath } from './built-paths.ts';
 import {
   cleanPath,
-  isInside,
   isManifestName,
   isYaml,
   kustomizationIn,

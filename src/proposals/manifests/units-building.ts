@@ -1,8 +1,9 @@
 /** Finds the deploy units that build a directory outside their own path, such as a Kustomize base. */
 
 import { dirname } from 'node:path/posix';
+import { isInside } from '../../core/directories.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
-import { cleanPath, isInside, nearestKustomization, pathsBuilt } from './built-paths.ts';
+import { cleanPath, nearestKustomization, pathsBuilt } from './built-paths.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 
 /** The maximum number of deploy units to search. It limits the number of requests to the Git host. */

@@ -63,7 +63,7 @@ describe('the bundle', () => {
   });
 
   test.each([[[]], [['secret', 'list']]])(
-    'says what is missing without a configuration: %j',
+    'reports what is missing when run without a configuration: %j',
     async (words) => {
       const { code, out, err } = await run(['chatelaine.js', ...words], alone);
       expect(code).toBe(1);
@@ -74,7 +74,7 @@ describe('the bundle', () => {
     },
   );
 
-  test('has nothing of the machine that built it, of the stand-ins or of the tests in it', () => {
+  test('contains no build machine details, mocks or tests', () => {
     const text = readFileSync(join(alone, 'main.js'), 'utf8');
     expect(text).not.toContain(`${root}/`);
     expect(text).not.toContain(tmpdir() === '/tmp' ? '/tmp/chatelaine' : tmpdir());
@@ -105,7 +105,7 @@ describe('the bundle', () => {
     expect((await run(['--input-type=module', '--eval', check], alone)).out).toBe('false\n');
   });
 
-  test('is ASCII, so that it is kept at one byte a character', () => {
+  test('is ASCII, so V8 stores one byte per character', () => {
     expect(readFileSync(join(alone, 'main.js')).every((byte) => byte < 0x80)).toBe(true);
   });
 });

@@ -8,7 +8,7 @@ import { openConnection } from '../../src/clients/kubernetes/connection.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { makeCertificate } from './vault/make-certificate.ts';
 
-test('the API server is spoken to by HTTP/1.1, though it would take HTTP/2', async () => {
+test('uses HTTP/1.1 for the API server, even if it offers HTTP/2', async () => {
   const tls = makeCertificate('localhost');
   const server = createSecureServer({ ...tls, allowHTTP1: true }, (received, response) =>
     response.end(received.httpVersion),

@@ -57,7 +57,7 @@ describe.each(releases)('after an upgrade from $name', (release) => {
       expect(result.errorCode).toBe('frozen');
     });
 
-    test('a confirmation counts', async () => {
+    test('a confirmation is still valid', async () => {
       const answer = await answerTo('/vault readiness');
       await expect.poll(answer).toContain('vault confirm shares');
       expect(answer()).not.toContain('vault confirm age-key');
@@ -128,7 +128,7 @@ describe.each(releases)('after an upgrade from $name', (release) => {
       expect(result.errorCode).toBe('not-rotatable');
     });
 
-    test('says that the idle login is unused, so that it can be rotated', async () => {
+    test('shows that the idle login is unused, so it can be rotated', async () => {
       await installation.run('/secret rotate home/wallabag');
       expect(installation.world.vault.custom('home/wallabag')['active']).toBe('a');
     });

@@ -34,7 +34,7 @@ async function problemsIn(changes: object): Promise<readonly string[]> {
     .map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`);
 }
 
-describe('the configuration’s inspector', () => {
+describe('the configuration inspector', () => {
   test('finds nothing wrong with a good configuration', async () => {
     expect(await problemsIn({})).toEqual([]);
     expect(
@@ -121,7 +121,7 @@ describe('the configuration’s inspector', () => {
     expect(wrong[0]).toContain(wanted);
   });
 
-  test('gives the paths to paste for a grant that names none, and reaches fewer than its namespaces read', async () => {
+  test('suggests paths for a grant that has none and doesn’t cover everything its namespaces read', async () => {
     const { configuration } = readConfiguration(stringify({ vault, grants }), 'c.yaml', environment);
     const shared = new FakeCluster();
     shared.add(
@@ -143,7 +143,7 @@ describe('the configuration’s inspector', () => {
     );
   });
 
-  test('says so if the namespaces can’t be read', async () => {
+  test('reports that the namespaces can’t be read', async () => {
     const { configuration } = readConfiguration(stringify({ vault, grants }), 'c.yaml', environment);
     const blind = createConfigurationDoctorCheck({
       configuration,

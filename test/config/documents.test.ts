@@ -20,11 +20,11 @@ function fileText(path: string): string {
   return readFileSync(join(root, path), 'utf8');
 }
 
-test.each(Object.keys(pages))('%s is up to date with its source: otherwise run `npm run docs`', (path) => {
+test.each(Object.keys(pages))('%s is up to date (run `npm run docs` if not)', (path) => {
   expect(fileText(path)).toBe(pages[path]);
 });
 
-test('the pages name files that there are', () => {
+test('every file that the docs mention exists', () => {
   const texts = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests'].flatMap(pagesBelow);
   expect(texts.length).toBeGreaterThan(20);
   const missing = texts.flatMap((page) => {
@@ -40,7 +40,7 @@ test('the pages name files that there are', () => {
   expect(missing).toEqual([]);
 });
 
-test('links to headings lead to headings that exist', () => {
+test('every heading link resolves', () => {
   const texts = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests'].flatMap(
     pagesBelow,
   );
@@ -81,7 +81,7 @@ function pagesBelow(path: string): readonly string[] {
   return names.filter((name) => name.endsWith('.md')).map((name) => join(path, name));
 }
 
-test('SECURITY.md says nothing of a stolen key that no test shows', () => {
+test('every SECURITY.md claim about a stolen key has a test', () => {
   const rows = fileText('SECURITY.md')
     .split('\n')
     .filter((line) => line.startsWith('| **'));
@@ -93,7 +93,7 @@ test('SECURITY.md says nothing of a stolen key that no test shows', () => {
   }
 });
 
-describe('the configuration’s reference page', () => {
+describe('the configuration reference', () => {
   const keys = configurationKeys();
 
   test('describes every key', () => {
@@ -129,7 +129,7 @@ describe('the JSON schema for editors', () => {
   });
 });
 
-test('the reference page of the commands has every command and every flag', () => {
+test('the command reference lists every command and flag', () => {
   const page = pages['docs/commands.md'] ?? '';
   for (const command of commands) {
     const section = page.split(`\n## ${command.name}\n`)[1]?.split('\n## ')[0] ?? '';
@@ -141,7 +141,7 @@ test('the reference page of the commands has every command and every flag', () =
   }
 });
 
-test('the limits page multiplies out a constant, and fails if it can’t find or evaluate one', () => {
+test('the limits page evaluates constants, and fails on one that it can’t find or evaluate', () => {
   const source = 'const waitMsLong = 1;\nexport const waitMs = 5 * 60_000;\nconst laterMs = 2 * dayMs;\n';
   expect(constantValue(source, 'waitMs')).toBe(300_000);
   expect(() => constantValue(source, 'laterMs')).toThrow('laterMs');

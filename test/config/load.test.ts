@@ -64,7 +64,7 @@ describe('a valid configuration', () => {
     expect(configuration.web).toBeUndefined();
   });
 
-  test('has its groups resolved to people in grants, which keep their key and their names', () => {
+  test('resolves groups to users in grants, which keep their key and names', () => {
     const { grants } = read(
       `${vault}groups:\n  admins: [U01, U02]\ngrants:\n  - { to: [admins, U03], may: [rotate], namespaces: ['media'] }\n  - { to: ['*'], may: [read], namespaces: ['*'], paths: ['media/**'] }\n`,
     );
@@ -76,7 +76,7 @@ describe('a valid configuration', () => {
     expect(permissions.allows(actor, 'rotate', { namespace: Namespace.parse('home') })).toBe(false);
   });
 
-  test('can name files and variables with secrets, which are trimmed and read each time', () => {
+  test('can read secrets from files and variables, trimmed and reloaded on each use', () => {
     let version = 1;
     const loaded = readConfiguration(
       `slack:\n  botToken: { env: BOT_TOKEN }\n  appToken: { file: /app }\n${vault}`,
@@ -123,7 +123,7 @@ test.each([
   ]);
 });
 
-test('two replicas of Vault can’t have the same name', () => {
+test('two Vault nodes can’t have the same name', () => {
   const twice = 'replicas: [{ name: a, address: http://a:8200 }, { name: a, address: http://b:8200 }]';
   expect(errorsIn(`vault: { address: http://vault:8200, auth: { kubernetes: {} }, ${twice} }\n`)).toEqual([
     'line 1: vault.replicas must not have two nodes with the same name',
@@ -166,7 +166,7 @@ surprise: 1
     ]);
   });
 
-  test('has unreadable secrets and unknown names reported at once, too', () => {
+  test('also has unreadable secrets and unknown names reported at once', () => {
     const text = `slack:
   botToken: { file: /missing }
   appToken: { env: EMPTY }
@@ -198,7 +198,7 @@ ${vault}grants:
     expect(errorsIn(`${text}${vault}`).join('\n')).toContain(fault);
   });
 
-  test('is refused for a name and password in an address', () => {
+  test('is refused if a URL contains credentials', () => {
     const faults = errorsIn(
       `vault:\n  address: http://root:${canary}@vault:8200\n  auth: { tokenFile: /t }\n`,
     );
@@ -217,7 +217,7 @@ ${vault}grants:
     expect(errorsIn(text).join('\n')).toContain(fault);
   });
 
-  test('is refused for aliases that expand without end', () => {
+  test('is refused if aliases expand endlessly', () => {
     const lines = Array.from({ length: 20 }, (_, index) => {
       const before = index === 0 ? 'x' : `*a${index - 1}`;
       return `k${index}: &a${index} [${Array.from({ length: 10 }, () => before).join(', ')}]`;
@@ -225,7 +225,7 @@ ${vault}grants:
     expect(errorsIn(lines.join('\n'))).toHaveLength(1);
   });
 
-  test('says how to name a file if there is none', () => {
+  test('explains how to specify a file if none is found', () => {
     expect(() => loadConfiguration('missing.yaml', environment)).toThrow(
       expect.objectContaining({
         code: 'config-invalid',
@@ -275,7 +275,7 @@ describe('a secret in the wrong place is never quoted', () => {
   });
 });
 
-test('a terminal command doesn’t need Slack’s tokens', () => {
+test('a terminal command doesn’t need Slack tokens', () => {
   const text = `
 slack: { botToken: { env: NO_BOT }, appToken: { env: NO_APP } }
 vault: { address: http://127.0.0.1:8200, auth: { tokenFile: /token } }

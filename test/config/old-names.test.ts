@@ -20,7 +20,7 @@ test('the attest permission grants confirm', () => {
   expect(load('attest').grants[0]?.may).toEqual(new Set(['confirm']));
 });
 
-test('an unknown permission is answered with the current names only', () => {
+test('the error for an unknown permission lists only the current names', () => {
   expect(() => load('everything')).toThrow(/^(?![^]*attest)[^]*confirm/);
 });
 

@@ -20,7 +20,7 @@ const mounted = '/var/run/secrets/signing/bot';
 const withTerminal = 'signing: { terminalKeys: { file: /terminal } }\n';
 
 describe('signing keys', () => {
-  test('are one a line, and a terminal never has the bot’s', () => {
+  test('are read one per line, and a terminal never gets the bot’s keys', () => {
     const files = { [mounted]: `${next}\n${old}\n`, '/terminal': `${typed}\n` };
     const none = { bot: [], terminal: [], agent: [] };
     expect(keysOf('bot', files)).toEqual({ ...none, bot: [next, old] });
@@ -28,7 +28,7 @@ describe('signing keys', () => {
     expect(keysOf('terminal', files, withTerminal)).toEqual({ ...none, terminal: [typed] });
   });
 
-  test('of an agent are known to those whom it can’t speak for, and it knows none of theirs', () => {
+  test('of an agent are known to the components it can’t impersonate, but it knows none of theirs', () => {
     const files = { [mounted]: next, '/terminal': typed, '/agent': ofAgents };
     const signing = 'signing: { terminalKeys: { file: /terminal }, agentKeys: { file: /agent } }\n';
     expect(keysOf('bot', files, signing)).toEqual({ bot: [next], terminal: [typed], agent: [ofAgents] });
@@ -50,13 +50,16 @@ describe('signing keys', () => {
     ['of a terminal are missing', 'terminal', { [mounted]: next }, withTerminal],
     ['of a terminal are not configured', 'terminal', { [mounted]: next }, ''],
     ['of an agent are not configured', 'agent', { [mounted]: next, '/terminal': typed }, withTerminal],
-  ] as const)('that %s keep it from starting, with how to make them', (_, reader, files, signing) => {
-    expect(() => keysOf(reader, files, signing)).toThrow(
-      expect.objectContaining({
-        code: 'config-invalid',
-        state: 'Chatelaine did not start.',
-        next: expect.stringContaining('openssl rand -hex 32'),
-      }),
-    );
-  });
+  ] as const)(
+    'that %s prevent startup, and the error explains how to generate them',
+    (_, reader, files, signing) => {
+      expect(() => keysOf(reader, files, signing)).toThrow(
+        expect.objectContaining({
+          code: 'config-invalid',
+          state: 'Chatelaine did not start.',
+          next: expect.stringContaining('openssl rand -hex 32'),
+        }),
+      );
+    },
+  );
 });

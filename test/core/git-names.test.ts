@@ -4,7 +4,7 @@ import { BranchName, GitLogin, isSameLogin, RepoPath, RepositoryName } from '../
 import { CommitId } from '../../src/core/names.ts';
 import { withTrailers } from '../../src/proposals/manifests/trailers.ts';
 
-describe('names of a repository', () => {
+describe('Git names', () => {
   test.each([
     ['.sops.yaml', true],
     ['kubernetes/apps/media/jellyfin/app/externalsecret.yaml', true],
@@ -54,7 +54,7 @@ describe('names of a repository', () => {
     ['owner/a?b', false],
   ])('repository %j: %j', (text, well) => expect(RepositoryName.safeParse(text).success).toBe(well));
 
-  test("commits need their whole hash, and the case of accounts doesn't matter", () => {
+  test('commits need a full hash, and account names are case-insensitive', () => {
     expect(CommitId.safeParse('a'.repeat(40)).success).toBe(true);
     expect(CommitId.safeParse('abc1234').success).toBe(false);
     expect(GitLogin.safeParse('chatelaine[bot]').success).toBe(true);
@@ -63,7 +63,7 @@ describe('names of a repository', () => {
   });
 });
 
-describe('a commit’s message', () => {
+describe('a commit message', () => {
   test('ends with its trailers', () => {
     const message = withTrailers(
       { subject: 'Add home/paperless', body: 'Why:\nit needs one.' },
@@ -76,7 +76,7 @@ describe('a commit’s message', () => {
 
   const words = fc.string({ unit: fc.constantFrom('a', 'B', ':', '-', ' ', '\n', '\r', '\u2028', '\u0085') });
 
-  test('takes no trailer out of anybody’s text', () => {
+  test('can’t have trailers injected through user text', () => {
     fc.assert(
       fc.property(words, words, (subject, reason) => {
         const forged = `${reason}\n\nRequested-by: somebody else`;

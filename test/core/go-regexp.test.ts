@@ -3,7 +3,7 @@ import { replaceAllAsGo } from '../../src/core/go-regexp.ts';
 import { rewrites } from '../contract/external-secrets/rewrites.ts';
 
 // The contract with External Secrets has the real one do the same.
-test.each(rewrites)('replaces as Go does: $steps makes $makes', ({ steps, makes }) => {
+test.each(rewrites)('replaces like Go: $steps gives $makes', ({ steps, makes }) => {
   const made = steps.reduce<string | undefined>(
     (name, [source, target]) => replaceAllAsGo(name ?? 'refused', source, target),
     'API_KEY',
@@ -11,7 +11,7 @@ test.each(rewrites)('replaces as Go does: $steps makes $makes', ({ steps, makes 
   expect(made).toBe(makes);
 });
 
-test('refuses what Go doesn’t compile, and patterns that nobody writes', () => {
+test('refuses patterns that Go doesn’t compile, and obscure syntax', () => {
   expect(replaceAllAsGo('a', '(?<!x)a', 'b')).toBeUndefined();
   expect(replaceAllAsGo('a', 'a'.repeat(1_001), 'b')).toBeUndefined();
 });

@@ -102,11 +102,11 @@ const readers: typeof cached = {
 
 describe.each(Object.entries(readers))('%s', (_name, read) => {
   // Otherwise a fixture that is refused at once would pass all the others.
-  test('is accepted with an ordinary text', () => {
+  test('accepts ordinary text', () => {
     expect(read('a')).toBeDefined();
   });
 
-  test.each(runs)('is read at once when it is a long run of %j', (_part, text) => {
+  test.each(runs)('parses a long run of %j quickly', (_part, text) => {
     const start = process.cpuUsage();
     try {
       read(text);
@@ -119,12 +119,12 @@ describe.each(Object.entries(readers))('%s', (_name, read) => {
   });
 });
 
-test.each(Object.entries(cached))('no long text of %s is kept', (_name, read) => {
+test.each(Object.entries(cached))('does not retain long text from %s', (_name, read) => {
   const kept = inspect(read('a'.repeat(length)), { depth: null, maxStringLength: null });
   expect(kept.length).toBeLessThan(length / 2);
 });
 
-test('a workload is read at once, however many volumes it mounts', () => {
+test('parses a workload quickly, however many volumes it mounts', () => {
   const volumes = Array.from({ length: 20_000 }, (_, index) => ({ name: `v${index}` }));
   const spec = { template: { spec: { containers: [{ volumeMounts: volumes }], volumes } } };
   const start = process.cpuUsage();
@@ -132,7 +132,7 @@ test('a workload is read at once, however many volumes it mounts', () => {
   expect(process.cpuUsage(start).user / 1_000).toBeLessThan(2_000);
 });
 
-test('zeros are no duration, however they are written', () => {
+test('rejects a zero duration in any notation', () => {
   const none = ['0', '0s', '0h0m0s', '0.0s', '.0s', '+0', '-5m', ' 0s '];
   expect(none.filter((each) => !(parseDuration(each) <= 0))).toEqual([]);
   const some = ['1h', '0h5m', '', 's', '10s', '0x', '0.01s'];

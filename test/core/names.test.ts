@@ -29,7 +29,7 @@ const anyText = fc.oneof(
 );
 
 describe('VaultPath', () => {
-  test("an accepted path can't traverse, can't end a URL's path, and is unchanged by decoding", () => {
+  test("an accepted path allows no traversal, can't terminate a URL path, and is unchanged by decoding", () => {
     let accepted = 0;
     fc.assert(
       fc.property(anyText, (text) => {
@@ -69,7 +69,7 @@ describe('VaultPath', () => {
   });
 });
 
-describe("Kubernetes' names", () => {
+describe('Kubernetes names', () => {
   test("follow the API server's rules for labels and subdomains", () => {
     fc.assert(
       fc.property(anyText, (text) => {
@@ -82,11 +82,14 @@ describe("Kubernetes' names", () => {
     );
   });
 
-  test.each(['Media', '-a', 'a-', 'a.b', 'a/b', 'а', 'a'.repeat(64)])('%j is no namespace', (text) => {
-    expect(Namespace.safeParse(text).success).toBe(false);
-  });
+  test.each(['Media', '-a', 'a-', 'a.b', 'a/b', 'а', 'a'.repeat(64)])(
+    '%j is not a valid namespace',
+    (text) => {
+      expect(Namespace.safeParse(text).success).toBe(false);
+    },
+  );
 
-  test.each(['a..b', '.a', 'a.', 'A', 'a_b', 'a'.repeat(254)])('%j is no name of an object', (text) => {
+  test.each(['a..b', '.a', 'a.', 'A', 'a_b', 'a'.repeat(254)])('%j is not a valid object name', (text) => {
     expect(ResourceName.safeParse(text).success).toBe(false);
   });
 

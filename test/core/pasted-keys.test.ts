@@ -56,7 +56,7 @@ const inText = share.chain((text) =>
     .map(([before, after]) => before + text + after),
 );
 
-describe('text that looks like a share', () => {
+describe('text that looks like an unseal key', () => {
   test('is recognised in every form, whatever surrounds it', () => {
     fc.assert(
       fc.property(inText, (text) => {
@@ -76,7 +76,7 @@ describe('text that looks like a share', () => {
     );
   });
 
-  test('is refused as any word of any command, and never shown', () => {
+  test('is refused as an argument of any command, and never shown', () => {
     const house = openHouse();
     fc.assert(
       fc.property(share, fc.constantFrom(...commands), fc.nat(4), (text, command, at) => {
@@ -135,13 +135,13 @@ describe('text that looks like a share', () => {
     );
   });
 
-  test('and whoever typed one is asked to treat it as exposed', () => {
+  test('prompts the user to treat the key as exposed', () => {
     const { title, lines = [] } = shareRefusal();
     expect([title, ...lines].map(plainText).join('\n')).toContain('Treat the key as exposed');
   });
 });
 
-describe('the private half of an age key', () => {
+describe('an age private key', () => {
   /** As age-keygen prints it; the newer kind has more bytes. */
   const identity = fc
     .tuple(
@@ -179,7 +179,7 @@ describe('the private half of an age key', () => {
     );
   });
 
-  test('is refused as any word of any command and in any field, and never shown', () => {
+  test('is refused in any command argument or form field, and never shown', () => {
     const house = openHouse();
     const fields = commands.flatMap(fieldsOf).map(({ key }) => key);
     const actor = { id: 'U0ADMIN', name: 'robin', surface: 'slack' } as const;
@@ -207,11 +207,11 @@ describe('the private half of an age key', () => {
     'new media/jellyseerr sops --category bootstrap --kind age',
     'sops.agekey of flux-system/sops-age',
     'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg',
-  ])('is not in %s', (text) => {
+  ])('is not detected in %s', (text) => {
     expect(pastedKeyRefusal(text)).toBeUndefined();
   });
 
-  test('is refused calmly, with what it decrypts and what to do', () => {
+  test('is refused with a calm explanation of what it decrypts and what to do', () => {
     const { title, lines = [] } = ageKeyRefusal();
     expect(plainText(title)).toContain('didn’t use, store or log it');
     expect(lines.map(plainText).join(' ')).toMatch(/Treat the key as exposed.*sops updatekeys/);

@@ -3,7 +3,7 @@ import { isSameRepository } from '../../src/core/repository-url.ts';
 
 const url = 'https://github.com/robin/home-ops';
 
-describe('addresses of the same repository', () => {
+describe('URLs of the same repository', () => {
   test.each([
     ['ssh://git@github.com/robin/home-ops.git', true],
     ['git@github.com:robin/home-ops.git', true],

@@ -48,7 +48,7 @@ const roads: Record<string, () => unknown> = {
 };
 
 describe('SecretValue', () => {
-  test.each(Object.entries(roads))('%s never gives the value', (_road, walk) => {
+  test.each(Object.entries(roads))('%s never reveals the value', (_road, walk) => {
     const seen = String(walk());
     expect(seen).not.toContain('CANARY');
     expect(seen).not.toContain('hunter2');

@@ -17,6 +17,6 @@ test.each([
   }
 });
 
-test('a time zone is one that the machine knows', () => {
+test('accepts only time zones that the runtime knows', () => {
   expect(['UTC', 'Europe/Berlin', 'Mars/Olympus', ''].map(isTimeZone)).toEqual([true, true, false, false]);
 });

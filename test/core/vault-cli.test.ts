@@ -24,7 +24,7 @@ it.for([
   expect([commandFor('openbao', command), commandFor(undefined, command)]).toEqual([command, command]);
 });
 
-it('translates code in a card, but not prose, quotations or a secret named bao', () => {
+it('translates code in a message, but not prose, quotations or a secret named bao', () => {
   const card = (cli: string): Card => ({
     state: 'info',
     title: 'bao is sealed',

@@ -29,7 +29,7 @@ test.each([
     'PostgreSQL accepts only the new password. Deployment home/paperless may now be locked out',
   ],
   ['waiting', 'waiting', 'Deployment home/paperless can log in until PostgreSQL gets the new password'],
-])('database %s and rollout %s: says who can log in', (database, rollout, text) => {
+])('database %s and rollout %s: reports which apps can log in', (database, rollout, text) => {
   expect(describeLockOut(delivery(database, rollout))).toContain(text);
 });
 
@@ -37,7 +37,7 @@ test('warns after Vault changed the password itself', () => {
   expect(describeLockOut(delivery(undefined, 'late'), true)).toContain('may now be locked out');
 });
 
-test('says nothing without a database, or once the app has restarted', () => {
+test('adds nothing without a database, or once the app has restarted', () => {
   expect(describeLockOut(delivery(undefined, 'late'))).toBeUndefined();
   expect(describeLockOut(delivery('set', 'ready'))).toBeUndefined();
 });

@@ -93,7 +93,7 @@ describe('a command whose sync would replace a generated value', () => {
     expectNoChange(house);
   });
 
-  test('a reader that won’t be synced is no obstacle', async () => {
+  test('an ExternalSecret that won’t be synced doesn’t block the command', async () => {
     const house = addGenerator(openHouse(), 'home/homarr');
     house.cluster.add({ ...house.cluster.external.get('home/homarr'), unsyncable: 'it is being deleted' });
     await house.ask('secret rotate media/jellyfin api-key');
@@ -121,7 +121,7 @@ describe('dynamic database credentials', () => {
     },
   );
 
-  test('are not replaced unasked by the rotation of a key beside them', async () => {
+  test('are not replaced without confirmation when another key is rotated', async () => {
     const house = addGenerator(openHouse(), 'media/jellyfin', [credentials]);
     expect(wordsOf(await house.ask('secret rotate media/jellyfin api-key'))).toContain(
       'new database credentials',

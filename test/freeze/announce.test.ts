@@ -51,7 +51,7 @@ function openChannel() {
   return { leases, messages, slack, replica, freezes, freeze, says, start, stop: () => stop.abort() };
 }
 
-describe('the channel of alerts', () => {
+describe('the alerts channel', () => {
   test('gets one message for a freeze, and the current leader edits it after the thaw', async () => {
     const channel = openChannel();
     const loops = [channel.start('first'), channel.start('second')];
@@ -72,7 +72,7 @@ describe('the channel of alerts', () => {
     await Promise.all(loops);
   });
 
-  test('gets its messages late after an outage of Slack, and is warned of a Lease that can’t be read', async () => {
+  test('gets its messages after a Slack outage, and a warning about an unreadable Lease', async () => {
     const channel = openChannel();
     channel.slack.down = true;
     const loop = channel.start('first');

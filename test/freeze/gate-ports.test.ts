@@ -39,7 +39,7 @@ test.each([
   await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
 });
 
-test('a freeze doesn’t block the question whether an ExternalSecret was reviewed', async () => {
+test('a freeze doesn’t block checking whether an ExternalSecret was reviewed', async () => {
   const house = openHouse();
   await house.ask('secret freeze --reason moving');
   const ports = { ...house, ...clusterPorts(house.cluster), deployer: house.flux };

@@ -90,7 +90,7 @@ describe('a freeze in the middle of a rotation', () => {
   });
 
   it.concurrent.each(calls.map((call, index) => ({ call, at: index + 1 })))(
-    'at call $at, $call: nothing more is done, and the card says how far it came',
+    'at call $at, $call: stops the rotation, and reports its progress',
     async ({ call, at }) => {
       const world = new World();
       let askedSince = 0;
@@ -177,7 +177,7 @@ describe('a freeze in the middle of a step', () => {
     return [a.calls.filter((call) => call.startsWith(word)).length, card];
   }
 
-  it('leaves readers alone that were not synced yet', async () => {
+  it('skips the ExternalSecrets that were not synced yet', async () => {
     const readers = Array.from({ length: 60 }, (_, index) => ({
       namespace: media,
       name: name('reader', index),
@@ -189,7 +189,7 @@ describe('a freeze in the middle of a step', () => {
     expect(wordsOf(card)).toContain('media/reader-59');
   });
 
-  it('leaves workloads alone that were not restarted yet', async () => {
+  it('skips the workloads that were not restarted yet', async () => {
     const consumers = Array.from({ length: 30 }, (_, index) => ({
       kind: 'Deployment' as const,
       namespace: media,
@@ -207,7 +207,7 @@ describe('a freeze in the middle of a step', () => {
 });
 
 describe('an existing freeze', () => {
-  it('lets no operation start, and the card says why', async () => {
+  it('prevents any operation from starting, and the message explains why', async () => {
     const world = new World();
     freezeWorld(world);
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30 }));
@@ -240,7 +240,7 @@ describe('an existing freeze', () => {
   });
 
   it.each(['before', 'after'] as const)(
-    'is respected by the replica that goes on with what another left %s its write',
+    'is respected by a pod that resumes another pod’s operation %s its write',
     async (moment) => {
       const world = new World();
       const a: Replica = new Replica(world, 'a', {
@@ -264,8 +264,8 @@ describe('an existing freeze', () => {
   );
 });
 
-describe('a replica that read the freezes a moment ago', () => {
-  it('stops within a second of its own clock, at the latest', async () => {
+describe('a pod that has just read the freezes', () => {
+  it('stops within one second by its own clock', async () => {
     const world = new World();
     let now = 10_000;
     const clock: Clock = { ...systemClock, monotonic: () => now };
@@ -302,7 +302,7 @@ describe('a replica that read the freezes a moment ago', () => {
     expect(a.calls.slice(from).filter((call) => /^(vault|watch-rollout)/.test(call))).toEqual([]);
   });
 
-  it('reads the freezes again with each save, so that no older answer lets the write pass', async () => {
+  it('reads the freezes again with each save, so a stale result can’t allow the write', async () => {
     const world = new World();
     const clock: Clock = { ...systemClock, monotonic: () => 10_000 };
     const card = await startRotation(
@@ -322,8 +322,8 @@ describe('a replica that read the freezes a moment ago', () => {
   });
 });
 
-describe('an API server that can’t be reached', () => {
-  it('is waited for, and nothing is written meanwhile', async () => {
+describe('an unreachable API server', () => {
+  it('makes the operation wait without writing', async () => {
     const world = new World();
     let refused = 0;
     const a = replica(world, 'a', {
@@ -342,7 +342,7 @@ describe('an API server that can’t be reached', () => {
     expect(refused).toBe(3);
   });
 
-  it('for longer than a sync may take leaves the reader as it is, and the card says why', async () => {
+  it('leaves the ExternalSecret unchanged after the sync timeout, and the message explains why', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       leaseSeconds: 30,
@@ -365,7 +365,7 @@ describe('an API server that can’t be reached', () => {
 describe('an operation that nobody started', () => {
   const anHourAgo = (minutes: number): string => new Date(Date.now() - minutes * 60_000).toISOString();
 
-  it('for more than an hour expires, and the card says so', async () => {
+  it('expires after an hour, and the message reports it', async () => {
     const world = new World();
     leaveJournal(world, { startedAt: anHourAgo(61) });
     replica(world, 'a');
@@ -397,7 +397,7 @@ describe('an operation that nobody started', () => {
   });
 });
 
-describe('two replicas', () => {
+describe('two pods', () => {
   it('a freeze in one stops operations in the other', async () => {
     const world = new World();
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -39,7 +39,7 @@ describe('an unsigned freeze', () => {
   });
 });
 
-test('a signed freeze that can’t be read survives a thaw, and the answer gives a way out', async () => {
+test('an unreadable signed freeze survives a thaw, and the response explains how to remove it', async () => {
   const house = openHouse();
   const lease = putSigned(house.leases, 'freeze', 'freeze', { freezes: 'another form' });
   expect(shownText(await house.ask('secret thaw'))).toMatch(/Nothing was thawed[^]*Upgrade Chatelaine/);

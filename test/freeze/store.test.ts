@@ -30,7 +30,7 @@ function asked(): { readonly leases: FakeLeases; readonly gets: string[] } {
 }
 
 describe('freezes', () => {
-  test('of several scopes apply in all replicas until each is thawed', async () => {
+  test('of several scopes apply in all pods until each is thawed', async () => {
     const leases = new FakeLeases();
     const [a, b] = [1, 2].map(() => new Freezes({ records: recordsIn(leases), clock: systemClock })) as [
       Freezes,
@@ -55,7 +55,7 @@ describe('freezes', () => {
     expect(findBlockingFreeze(await b.read(), () => undefined)).toMatchObject({ scope: 'home/**' });
   });
 
-  test('that two replicas write at the same moment are both kept', async () => {
+  test('that two pods write concurrently are both kept', async () => {
     const leases = new FakeLeases();
     const all = ['a', 'b', 'c', 'd'].map((each) =>
       new Freezes({ records: recordsIn(leases), clock: systemClock }).freeze(freezeOf(each), call),
@@ -79,7 +79,7 @@ describe('freezes', () => {
       { freezes: [{ ...freezeOf('a'), by: { ...admin, surface: 'web' } }], thawed: [] },
     ],
     ['too many', { freezes: Array(60).fill(freezeOf('a')), thawed: [] }],
-  ])('whose Lease holds %s count as a freeze of everything, which no thaw erases', async (_what, state) => {
+  ])('whose Lease contains %s count as a global freeze that no thaw removes', async (_what, state) => {
     const leases = new FakeLeases();
     const freezes = new Freezes({ records: recordsIn(leases), clock: systemClock });
     await freezes.freeze(freezeOf('media'), call);
@@ -94,7 +94,7 @@ describe('freezes', () => {
     expect(leases.stored.get('freeze')).toEqual(before);
   });
 
-  test('that can’t be read are an error for people, and are read again the next time', async () => {
+  test('that can’t be read cause an error for the user, and are read again next time', async () => {
     const leases = new FakeLeases();
     const freezes = new Freezes({ records: recordsIn(leases), clock: systemClock });
     const { get } = leases;
@@ -108,7 +108,7 @@ describe('freezes', () => {
     expect(await freezes.readRecent()).toMatchObject({ freezes: [] });
   });
 
-  test('are read at most once a second, however many need them', async () => {
+  test('are read at most once a second, however many callers need them', async () => {
     let now = 5_000;
     const clock: Clock = { ...systemClock, monotonic: () => now };
     const { leases, gets } = asked();

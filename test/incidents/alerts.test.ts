@@ -55,7 +55,7 @@ test('a seal is reported in one message, with a thread and the ExternalSecrets t
   expect(alerts()).toHaveLength(1);
 });
 
-test('failed ExternalSecrets are healed after the unseal, and the message has the proof', async () => {
+test('failed ExternalSecrets are resynced after the unseal, and the message shows the result', async () => {
   for (const name of ['vault-0', 'vault-1', 'vault-2']) world.vault.seal(name);
   await alerting('Vault is sealed and can’t serve secrets');
   const ready = (kind: string, namespace: string | undefined, name: string): boolean =>
@@ -74,7 +74,7 @@ test('failed ExternalSecrets are healed after the unseal, and the message has th
   await alerting('Ready so far');
 });
 
-test('a share is refused wherever it is typed, and stored nowhere', async () => {
+test('an unseal key is refused wherever it is typed, and never stored', async () => {
   world.vault.seal('vault-1');
   const [share = ''] = world.vault.unsealKeys;
   const hex = Buffer.from(share, 'base64').toString('hex');
@@ -110,7 +110,7 @@ async function answered(line: string, words: string): Promise<string> {
   return text;
 }
 
-test('/vault unseal shows the command and the progress of each sealed replica', async () => {
+test('/vault unseal shows the command and the progress of each sealed node', async () => {
   world.vault.seal('vault-2');
   const [, , third] = world.vault.replicas;
   const text = await answered('/vault unseal vault-2', 'vault-2 needs to be unsealed');
@@ -122,7 +122,7 @@ test('/vault unseal shows the command and the progress of each sealed replica', 
   await answered('/vault unseal', 'Vault is unsealed');
 });
 
-test('an alert during an outage of Slack and the API server is posted once Slack is back, in one message', async () => {
+test('an alert raised while Slack and the API server are down is posted once, when Slack recovers', async () => {
   world.kubernetes.faults.down = true;
   world.slack.faults.down = true;
   world.vault.seal('vault-1');

@@ -75,7 +75,7 @@ function shown(state: FailureState, minutes: number): string {
 
 const many = Array.from({ length: 14 }, (_, index) => `media/app-${index} denied`);
 
-describe('what people are shown of failures', () => {
+describe('failure messages', () => {
   test.each<[string, FailureState, number]>([
     ['failing-one', after([[2, ['media/jellyfin']]]), 3],
     [
@@ -112,7 +112,7 @@ describe('what people are shown of failures', () => {
 });
 
 describe('a failure', () => {
-  test('that is fresh, or recovers soon, is not told', () => {
+  test('is not reported if it is recent or recovers quickly', () => {
     expect(after([[0.9, ['media/jellyfin']]]).incidents).toEqual([]);
     expect(
       after([
@@ -122,7 +122,7 @@ describe('a failure', () => {
     ).toEqual([]);
   });
 
-  test('is told once a cause, whoever comes and goes', () => {
+  test('is reported once per cause, even as the affected ExternalSecrets change', () => {
     const state = after([
       [2, ['media/jellyfin', 'home/homarr denied', 'home/mealie']],
       [3, ['media/jellyfin', 'home/homarr denied', 'home/mealie']],
@@ -187,7 +187,7 @@ describe('a failure', () => {
     ).not.toContain('✓');
   });
 
-  test('of the way to Vault belongs to the incident of seals, and is told when that ended without it', () => {
+  test('to reach Vault is part of the seal incident, and is reported if it outlasts that incident', () => {
     expect(after([[2, ['media/jellyfin store'], true]]).incidents).toEqual([]);
     expect(after([[2, ['media/jellyfin denied'], true]]).incidents).toHaveLength(1);
     const looks: readonly Look[] = [
@@ -197,7 +197,7 @@ describe('a failure', () => {
     expect(after(looks).incidents).toHaveLength(1);
   });
 
-  test('of the way to Vault that was told before a seal stays as it was told until that has ended', () => {
+  test('to reach Vault that was reported before a seal keeps its message until the seal ends', () => {
     const told: Look = [2, ['media/jellyfin store', 'home/homarr store']];
     const before = after([told]);
     const all = ['media/jellyfin store', 'home/homarr store', 'home/mealie store'];
@@ -211,7 +211,7 @@ describe('a failure', () => {
     ]);
   });
 
-  test('that comes back while its end is waited for is the same incident', () => {
+  test('that recurs during the recovery period is the same incident', () => {
     const state = after([
       [2, ['media/jellyfin']],
       [3, []],
@@ -228,7 +228,7 @@ describe('a failure', () => {
     expect(later.incidents.map(({ number }) => number)).toEqual([1, 2]);
   });
 
-  test('of 1,000 flaps is one incident, with a thread that can be read', () => {
+  test('that flaps 1,000 times is one incident with a readable thread', () => {
     let state = initialFailureState;
     let entries = 0;
     for (let flap = 0; flap < 1_000; flap += 1) {
@@ -250,7 +250,7 @@ describe('a failure', () => {
     expect(FailureState.parse(JSON.parse(JSON.stringify(state)))).toEqual(state);
   });
 
-  test('of ten thousand is kept small enough for a Lease', () => {
+  test('of ten thousand ExternalSecrets fits in a Lease', () => {
     const all = Array.from({ length: 10_000 }, (_, index) => `media/a-very-long-name-of-an-app-${index}`);
     const state = after([
       [2, all],

@@ -75,7 +75,7 @@ test('only the leader reports that it can’t check ExternalSecrets', async () =
   await waitFor(() => !unseen(), 'the problem to be gone', 5_000);
 });
 
-test('a lost answer to a save causes no second message', async () => {
+test('a lost response to a save causes no duplicate message', async () => {
   // Use a long leader Lease, so that a stall on a busy machine doesn't add a change of leader to this test.
   await world.close();
   world = await startWatchWorld({ calmMs: 300, leaseSeconds: 60 });
@@ -96,7 +96,7 @@ test('a lost answer to a save causes no second message', async () => {
   expect(world.messages).toHaveLength(1);
 });
 
-test('a new leader goes on with the same message', async () => {
+test('a new leader continues with the same message', async () => {
   const first = world.startReplica('first');
   await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
   world.startReplica('second');

@@ -23,7 +23,7 @@ class FlappingVault {
   }
 }
 
-test('a replica that flaps a thousand times gets one message, whose thread stays short', {
+test('a node that flaps a thousand times gets one message with a short thread', {
   timeout: 100_000,
 }, async () => {
   const watched = new FlappingVault();

@@ -7,7 +7,7 @@ import {
   type PublishableIncident,
 } from '../../src/incidents/incident.ts';
 
-test('says once that it keeps changing, also if people were mentioned just before', () => {
+test('reports flapping once, even if people were just mentioned', () => {
   const at = Date.parse('2026-11-24T02:14:00Z');
   let incident: PublishableIncident = newIncident(1, at);
   for (let change = 1; change <= 12; change += 1) {
@@ -28,7 +28,7 @@ test('says once that it keeps changing, also if people were mentioned just befor
   expect(incident).toMatchObject({ changes: 12, suppressed: 3 });
 });
 
-test('people are not called a second time for what the first message says already', () => {
+test('does not mention people again for something that the first message already reports', () => {
   const at = Date.parse('2026-11-24T02:14:00Z');
   const worse = (minutes: number) =>
     ({ at: isoTime(at + minutes * 60_000), words: 'worse', state: 'failure', mention: true }) as const;

@@ -52,7 +52,7 @@ function openPublisher() {
   return { edits, world, whilePosting, publisher };
 }
 
-test('if another replica posted first, our message refers to the other one', async () => {
+test('if another pod posted first, our message refers to that pod’s message', async () => {
   const { edits, world, whilePosting, publisher } = openPublisher();
   whilePosting.run = () => {
     world.state = markPublished(world.state, 1, { message: 'theirs' }, since);
@@ -63,7 +63,7 @@ test('if another replica posted first, our message refers to the other one', asy
   expect(plainText(duplicate?.card.title ?? '')).toContain('Duplicate alert');
 });
 
-test('a waiting edit is dropped when another replica leads, and repeated when this one leads again', async () => {
+test('a pending edit is dropped when another pod leads, and retried when this pod leads again', async () => {
   const { edits, world, publisher } = openPublisher();
   await publisher.publish(signal);
   const [incident] = world.state.incidents;

@@ -19,7 +19,7 @@ let watch: Watch | undefined;
 
 afterEach(() => watch?.close());
 
-test('in quiet hours a sealed Vault is told, and what can wait comes when they end', async () => {
+test('reports a sealed Vault during quiet hours, and defers non-urgent alerts until they end', async () => {
   let now = Date.parse('2026-11-20T12:00:00Z');
   let looks = 0;
   const clock: Clock = {

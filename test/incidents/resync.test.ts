@@ -109,7 +109,7 @@ const unsealAll = (): void => {
 };
 
 describe('after an unseal', () => {
-  test('the store is revalidated, failed ExternalSecrets are synced, and the last entry is the proof', async () => {
+  test('the store is revalidated, failed ExternalSecrets are synced, and the last entry reports the result', async () => {
     await start(200);
     world.startReplica('first');
     await sealAll();
@@ -143,7 +143,7 @@ describe('after an unseal', () => {
     expect(cluster.marks).toEqual(['media/plain']);
   });
 
-  test('the card shows the progress, and 16 are synced at a time', async () => {
+  test('the message shows the progress, and 16 are synced at a time', async () => {
     await start();
     world.startReplica('first');
     const many = Array.from({ length: 60 }, (_, index) => `media/app-${index}`);
@@ -203,7 +203,7 @@ describe('after an unseal', () => {
     expect(cluster.asked.some((each) => each.startsWith('media/app-0 '))).toBe(false);
   });
 
-  test('earlier failures are healed too if Vault was sealed when the bot started', async () => {
+  test('earlier failures are also resynced if Vault was sealed when the bot started', async () => {
     await start();
     for (const name of replicas) world.vault.seal(name);
     cluster.fail(names, new Date(Date.now() - 600_000));
@@ -227,7 +227,7 @@ describe('after an unseal', () => {
     await saying('13 of 13 ExternalSecrets Ready,');
   });
 
-  test('a store that can’t be asked is named, and asked again', async () => {
+  test('a store that can’t be revalidated is named and retried', async () => {
     await start();
     world.startReplica('first');
     await sealAll();
@@ -239,7 +239,7 @@ describe('after an unseal', () => {
     await saying('14 of 14 ExternalSecrets Ready,');
   });
 
-  test('healing needs no Slack', async () => {
+  test('the resync works without Slack', async () => {
     await start();
     world.startReplica('first');
     await sealAll();
@@ -250,7 +250,7 @@ describe('after an unseal', () => {
     await saying('14 of 14 ExternalSecrets Ready,');
   });
 
-  test('a freeze does not stop the healing, which writes no secret', async () => {
+  test('a freeze does not stop the resync, which writes no secret', async () => {
     await start();
     world.startReplica('first');
     const by = { id: 'U0ADA0001', name: 'ada', surface: 'slack' } as const;
@@ -272,7 +272,7 @@ describe('after an unseal', () => {
     expect([...cluster.looked, ...cluster.asked]).toEqual([]);
   });
 
-  test('the message says nothing about healing if Vault was available all the time', async () => {
+  test('the message doesn’t mention a resync if Vault was always available', async () => {
     await start(200);
     world.startReplica('first');
     world.vault.seal('vault-1');
@@ -283,7 +283,7 @@ describe('after an unseal', () => {
   });
 });
 
-describe('healing', () => {
+describe('a resync', () => {
   test('stops when Vault is sealed again, and starts again after the next unseal', async () => {
     await start();
     world.startReplica('first');

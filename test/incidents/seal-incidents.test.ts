@@ -125,7 +125,7 @@ const due: SecretsDue = {
   past: 2,
 };
 
-describe('what people are shown', () => {
+describe('the incident message', () => {
   test.each<[string, SealState, number]>([
     [
       'one-sealed',
@@ -243,7 +243,7 @@ describe('what people are shown', () => {
     expect(shown(state, 60)).toContain('▲ Vault has recovered, but the resync didn’t finish');
   });
 
-  test('in a message that goes on elsewhere', async () => {
+  test('refers to the message that continues the incident', async () => {
     const [incident] = night([[0, 'AES']]).incidents;
     if (incident === undefined) throw new Error('there is no incident');
     await expect(text(duplicateSealCard(incident))).toMatchFileSnapshot('goldens/elsewhere.txt');
@@ -251,7 +251,7 @@ describe('what people are shown', () => {
 });
 
 describe('an incident', () => {
-  test('is none while all is well', () => {
+  test('is not opened while Vault is healthy', () => {
     expect(
       night([
         [0, 'ASS'],
@@ -260,7 +260,7 @@ describe('an incident', () => {
     ).toEqual([]);
   });
 
-  test('is one for a night of 1,000 flaps, with a thread that can be read', () => {
+  test('covers 1,000 flaps in one night, with a readable thread', () => {
     let state = initialSealState;
     let entries = 0;
     const numbers = new Set<number>();
@@ -282,7 +282,7 @@ describe('an incident', () => {
     expect(findOpenIncident(state)).toBeUndefined();
   });
 
-  test('calls for people once when it becomes an emergency, and not at every flap', () => {
+  test('mentions people once when it becomes an emergency, not at every flap', () => {
     const state = night([
       [0, 'ASS'],
       [1, 'EEE'],
@@ -301,7 +301,7 @@ describe('an incident', () => {
     expect(later.incidents[0]?.entries.filter(({ mention }) => mention)).toHaveLength(1);
   });
 
-  test('is none of a leader’s leaving until it is seen twice, and an emergency after ten seconds', () => {
+  test('opens only when a missing leader is seen twice, and becomes an emergency after ten seconds', () => {
     const at = (seconds: number, letters: string, state: SealState): SealState =>
       updateSeals(state, { at: start + seconds * 1000, replicas: three(letters) }, { calmMs });
     let state = at(1.5, 'SSS', at(0, 'ASS', initialSealState));
@@ -312,7 +312,7 @@ describe('an incident', () => {
     expect(findOpenIncident(state)).toMatchObject({ severity: 'emergency', number: 1 });
   });
 
-  test('goes on by the clock that there is when that was put back, or another machine’s is behind', () => {
+  test('follows the current clock if it was set back, or if another machine’s clock is behind', () => {
     const back = -60;
     const at = (minutes: number, letters: string, state: SealState): SealState =>
       updateSeals(state, { at: start + minutes * minute, replicas: three(letters) }, { calmMs });
@@ -325,7 +325,7 @@ describe('an incident', () => {
     expect(findOpenIncident(at(back + 5, 'SAS', at(back, 'SAS', calm)))).toBeUndefined();
   });
 
-  test('heals once Vault serves again, gives that up when it is sealed again, and begins anew after it', () => {
+  test('starts a resync when Vault recovers, aborts it at the next seal, and restarts it afterwards', () => {
     const at = (minutes: number, letters: string, state: SealState): SealState =>
       updateSeals(state, { at: start + minutes * minute, replicas: three(letters) }, { calmMs });
     const sealed = at(1, 'EEE', at(0, 'ASS', initialSealState));
@@ -342,7 +342,7 @@ describe('an incident', () => {
     expect(applyResync(last, 1, { ...late, total: 7 })).toEqual(last);
   });
 
-  test('stays open until its healing has ended, and not for ever', () => {
+  test('stays open until its resync ends, but not forever', () => {
     const at = (minutes: number, state: SealState): SealState =>
       updateSeals(state, { at: start + minutes * minute, replicas: three('ASS') }, { calmMs });
     expect(findOpenIncident(at(10, unsealed))).toBeDefined();
@@ -350,7 +350,7 @@ describe('an incident', () => {
     expect(findOpenIncident(at(30, unsealed))).toBeUndefined();
   });
 
-  test('is kept as plain data, whatever happens', () => {
+  test('is always stored as plain data', () => {
     const letters = fc.stringMatching(/^[ASEUN]{3}$/);
     const steps = fc.array(fc.tuple(fc.integer({ min: 0, max: 3_600_000 }), letters), { maxLength: 60 });
     fc.assert(
@@ -374,7 +374,7 @@ describe('an incident', () => {
   });
 });
 
-describe('a sighting', () => {
+describe('an observation', () => {
   const look = (polls: readonly string[]): string => {
     let history = emptyPollHistory;
     let last = '';
@@ -399,12 +399,12 @@ describe('a sighting', () => {
     expect(look(polls)).toBe(expected);
   });
 
-  test('of a sealed one takes effect immediately', () => {
+  test('of a sealed node takes effect immediately', () => {
     const { history } = debounceReplicas(emptyPollHistory, three('ASS'));
     expect(debounceReplicas(history, three('AES')).replicas[1]?.state).toBe('sealed');
   });
 
-  test('that was doubtful when another leader takes over changes nothing', () => {
+  test('that is unconfirmed when another leader takes over changes nothing', () => {
     const before = night([
       [0, 'ASU'],
       [1, 'ASU'],
@@ -415,18 +415,18 @@ describe('a sighting', () => {
   });
 });
 
-test('an interval that is longer than time itself is no reason to tell nothing', () => {
+test('still reports a seal if the interval is extremely long', () => {
   const secret = externalSecret('media/a', ['media/a#key'], { refreshInterval: '9999999999h' });
   expect(nextRefreshes([secret], start)).toEqual({ next: [], more: 0, past: 0 });
 });
 
-test('a state with a replica of a long name is read back as it was kept', () => {
+test('a state with a long node name survives a round trip', () => {
   const long = replica(`vault.${'a'.repeat(60)}.example.org`, 'sealed');
   const state = updateSeals(initialSealState, { at: start, replicas: [long] }, { calmMs });
   expect(SealState.parse(JSON.parse(JSON.stringify(state)))).toEqual(state);
 });
 
-test('the next to be due are found by when they were refreshed', () => {
+test('finds the ExternalSecrets that are due next by their refresh time', () => {
   const at = (name: string, refreshInterval: string, minutesAgo: number) =>
     externalSecret(name, [`${name}#key`], {
       refreshInterval,

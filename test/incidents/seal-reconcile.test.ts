@@ -15,7 +15,7 @@ const posted = (message: string): SealState => markPublished(sealed, 1, { messag
 
 describe('the same incident', () => {
   test.each(['leader', 'follower'] as const)(
-    'that two replicas posted goes on with the stored message, for a %s',
+    'that two pods posted continues in the stored message, for a %s',
     (role) => {
       const { state, duplicates } = reconcileSeals(posted('mine'), posted('stored'), role);
       expect(state.incidents.map(({ messageRef: shown }) => shown)).toEqual([{ message: 'stored' }]);
@@ -27,14 +27,14 @@ describe('the same incident', () => {
     ['mine', posted('one'), sealed],
     ['stored', sealed, posted('one')],
     ['both', posted('one'), posted('one')],
-  ])('goes on with the only message: %s', (_, mine, stored) => {
+  ])('continues in the only message: %s', (_, mine, stored) => {
     const { state, duplicates } = reconcileSeals(mine, stored, 'leader');
     expect(state.incidents.map(({ messageRef: shown }) => shown)).toEqual([{ message: 'one' }]);
     expect(duplicates).toEqual([]);
   });
 });
 
-test('a new leader that keeps its own incident still publishes the end of those that are stored', () => {
+test('a new leader that keeps its own incident still publishes the end of stored incidents', () => {
   const [open] = posted('stored').incidents;
   const stored = { ...sealed, incidents: [{ ...open!, since: isoTime(at - 1), endedAt: isoTime(at) }] };
   const { state, duplicates } = reconcileSeals(posted('mine'), stored, 'leader');

@@ -19,8 +19,8 @@ const saying = (text: string, message = 0) =>
 const inThread = (text: string) =>
   waitFor(() => thread(world.messages[0]).some((each) => each.includes(text)), `an entry of ${text}`, 10_000);
 
-describe('an alert about seals', () => {
-  test('stays one message while one replica is sealed, then all, and each is unsealed', async () => {
+describe('a seal alert', () => {
+  test('stays one message while one node is sealed, then all, and each is unsealed', async () => {
     world.startReplica('first');
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
@@ -76,7 +76,7 @@ describe('an alert about seals', () => {
     expect(JSON.stringify(world.messages)).not.toContain(key);
   });
 
-  test('reports replicas that can’t be reached', async () => {
+  test('reports unreachable nodes', async () => {
     world.startReplica('first');
     await waitFor(() => world.leases.real.stored.has('leader'), 'a leader', 5_000);
     world.vault.faults.down = true;
@@ -86,7 +86,7 @@ describe('an alert about seals', () => {
     expect(world.messages).toHaveLength(1);
   });
 
-  test('stays one message while a replica flaps', async () => {
+  test('stays one message while a node flaps', async () => {
     world.startReplica('first');
     for (let flap = 0; flap < 15; flap += 1) {
       world.vault.seal('vault-1');
@@ -99,7 +99,7 @@ describe('an alert about seals', () => {
     expect(thread(world.messages[0]).at(-1)).toContain('The status keeps changing');
   });
 
-  test('ends when all replicas have been well for a while, and the next seal is a new incident', async () => {
+  test('ends once all nodes have stayed healthy, and the next seal opens a new incident', async () => {
     await world.close();
     world = await startWatchWorld({ calmMs: 100 });
     world.startReplica('first');
@@ -113,8 +113,8 @@ describe('an alert about seals', () => {
   });
 });
 
-describe('several replicas of the bot', () => {
-  test('post one message, and go on with it when the leader is killed during the incident', async () => {
+describe('several bot pods', () => {
+  test('post one message, and keep updating it if the leader is killed during the incident', async () => {
     const first = world.startReplica('first');
     await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
     world.startReplica('second');
@@ -134,7 +134,7 @@ describe('several replicas of the bot', () => {
     expect(world.messages).toHaveLength(1);
   });
 
-  test('post no second message if Slack answers while the leader shuts down', async () => {
+  test('post no duplicate message if Slack responds while the leader shuts down', async () => {
     const first = world.startReplica('first');
     const leader = () => world.leases.real.stored.get('leader');
     await waitFor(() => leader()?.holder === 'first', 'first to lead', 5_000);
@@ -156,7 +156,7 @@ describe('several replicas of the bot', () => {
     expect(world.messages).toHaveLength(1);
   });
 
-  test('have a new leader at once when the old one shuts down', async () => {
+  test('elect a new leader immediately when the old one shuts down', async () => {
     const first = world.startReplica('first');
     await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
     await first.close();
@@ -166,8 +166,8 @@ describe('several replicas of the bot', () => {
   });
 });
 
-describe('an alert does not depend on what it alerts about', () => {
-  test('without the API server, the last leader goes on, and saves the incident later', async () => {
+describe('alerting during outages', () => {
+  test('without the API server, the last leader continues, and saves the incident later', async () => {
     const watch = world.startReplica('first');
     await waitFor(() => world.leases.real.stored.has('leader'), 'a leader', 5_000);
     world.leases.away = true;
@@ -182,7 +182,7 @@ describe('an alert does not depend on what it alerts about', () => {
     await waitFor(() => watch.problems().length === 0, 'no problem', 5_000);
   });
 
-  test('a replica that never reached the API server starts to watch after a while', async () => {
+  test('a pod that never reached the API server starts monitoring after a delay', async () => {
     world.leases.away = true;
     world.vault.seal('vault-1');
     const watch = world.startReplica('first', { graceMs: 300 });
@@ -191,7 +191,7 @@ describe('an alert does not depend on what it alerts about', () => {
     expect(watch.problems().join()).toContain('this pod runs the background tasks anyway');
   });
 
-  test('two messages that replicas posted without knowing of each other become one', async () => {
+  test('duplicate messages that two pods posted independently are merged', async () => {
     world.leases.away = true;
     world.vault.seal('vault-1');
     world.startReplica('first', { graceMs: 200 });
@@ -213,7 +213,7 @@ describe('an alert does not depend on what it alerts about', () => {
     expect(world.messages).toHaveLength(2);
   });
 
-  test('after an outage of Slack, the alert is posted late with its real times', async () => {
+  test('after a Slack outage, the alert is posted with its original times', async () => {
     const watch = world.startReplica('first');
     world.slackDown = true;
     const sealedAt = Date.now();

@@ -136,7 +136,7 @@ describe('snapshot monitoring', () => {
     await expect.poll(recent).toMatchObject([{ endedAt: expect.any(String) }]);
   });
 
-  test('posts one message when they have stopped, and closes it after the next good one', async () => {
+  test('posts one message when snapshots stop, and resolves it after the next successful one', async () => {
     await stopped();
     expect(world.messages).toHaveLength(1);
     expect(title(world.messages[0]?.cards[0])).toBe('Vault snapshots have stopped');
@@ -151,7 +151,7 @@ describe('snapshot monitoring', () => {
     expect(world.messages).toHaveLength(1);
   });
 
-  test('closes it when the CronJob was resumed and has taken one', async () => {
+  test('resolves the incident once the resumed CronJob has taken a snapshot', async () => {
     const suspended = { ...cronJob, suspended: true };
     world.snapshots.sight = { ...good(-1), cronJob: suspended };
     world.watch();
@@ -171,7 +171,7 @@ describe('snapshot monitoring', () => {
     expect(world.messages[0]?.cards.at(-1)?.state).toBe('success');
   });
 
-  test('goes on with the message of the previous leader', async () => {
+  test('continues with the previous leader’s message', async () => {
     await stopped();
     world.snapshots.sight = good(7);
     world.watch();
@@ -202,7 +202,7 @@ describe('snapshot monitoring', () => {
       'Vault snapshots are suspended',
     ],
     ['none yet', { cronJob, runs: [] }, 'No Vault snapshot has been taken yet'],
-  ])('tells of %s', async (_what, sight, words) => {
+  ])('reports %s', async (_what, sight, words) => {
     world.snapshots.sight = sight;
     world.watch();
     await world.at(0);
@@ -211,7 +211,7 @@ describe('snapshot monitoring', () => {
     expect(title(world.messages[0]?.cards[0])).toContain(words);
   });
 
-  test('posts one message with the real time after an outage of Slack', async () => {
+  test('posts one message with the original time after a Slack outage', async () => {
     world.snapshots.sight = { runs: [] };
     world.slackDown = true;
     const watch = world.watch();
@@ -230,7 +230,7 @@ describe('snapshot monitoring', () => {
     expect(details.map(plainText).join('\n')).toMatch(/wasn’t posted until 2026-11-24T14:0\d/);
   });
 
-  test('posts nothing while the API server is unreachable or another replica leads', async () => {
+  test('posts nothing while the API server is unreachable or another pod leads', async () => {
     world.snapshots.sight = fault('kubernetes-unreachable');
     world.watch();
     for (const hours of [0, 100]) await world.at(hours);

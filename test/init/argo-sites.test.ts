@@ -79,7 +79,7 @@ describe('an app of apps', () => {
   };
   const objects = [parent('argocd', ['sonarr']), sonarr];
 
-  test('with Kustomize gets an Application next to the others, which the list names', async () => {
+  test('with Kustomize gets an Application next to the others, listed in the kustomization', async () => {
     const { changed, read, site, blockers } = await plan(objects, { files, answers: { namespace: 'keys' } });
     expect(changed).toEqual(['argocd/chatelaine.yaml', 'argocd/kustomization.yaml']);
     expect(read('argocd/kustomization.yaml').resources).toEqual(['chatelaine.yaml', 'sonarr.yaml']);

@@ -79,8 +79,8 @@ function configurationIn(release: string | undefined) {
     .configuration;
 }
 
-describe('in a repository where each app has its folder', () => {
-  test('writes what Flux applies, with all that the cluster says, and nothing else', async () => {
+describe('in a repository with a directory per app', () => {
+  test('writes only the Flux manifests, filled in with the detected cluster settings', async () => {
     const laptop = await open();
     const before = await laptop.files();
     const { code, text } = await laptop.init(replies());
@@ -142,7 +142,7 @@ describe('in a repository where each app has its folder', () => {
     expect(configuration.grants.map(reachesEveryPath)).toEqual([true]);
   });
 
-  test('encrypts the tokens by .sops.yaml, and shows them nowhere', async () => {
+  test('encrypts the tokens according to .sops.yaml, and never shows them', async () => {
     const laptop = await open();
     const { text } = await laptop.init(replies());
     const files = await laptop.files();
@@ -161,7 +161,7 @@ describe('in a repository where each app has its folder', () => {
   });
 });
 
-test('the doctor finds nothing wrong with what was written', async () => {
+test('the doctor finds nothing wrong with the generated files', async () => {
   const laptop = await open();
   await laptop.init(replies());
   const written = parse((await laptop.files()).get(`${folder}/app/helmrelease.yaml`) ?? '') as Release;
@@ -197,8 +197,8 @@ test('the doctor finds nothing wrong with what was written', async () => {
   expect(text).toMatch(/^✓ No problems found in this installation/);
 });
 
-describe('run again', () => {
-  test('finds nothing to do, and keeps what people have changed', async () => {
+describe('a second run', () => {
+  test('finds nothing to do, and keeps manual changes', async () => {
     const laptop = await open();
     await laptop.init(replies());
     const release = `${folder}/app/helmrelease.yaml`;
@@ -214,7 +214,7 @@ describe('run again', () => {
     expect(await laptop.files()).toEqual(before);
   });
 
-  test('lists no step that the running bot shows to be done', async () => {
+  test('omits steps that the running bot shows are complete', async () => {
     const laptop = await open();
     await laptop.init(replies());
     const steps = /Create the bot’s Vault policy|Commit and push/;
@@ -228,7 +228,7 @@ describe('run again', () => {
     expect(text).not.toMatch(steps);
   });
 
-  test('adds what it lacks, after it has shown that', async () => {
+  test('previews and then adds missing files', async () => {
     const laptop = await open();
     await laptop.init({ ...replies(), 'Slack channel': '' });
     const release = `${folder}/app/helmrelease.yaml`;
@@ -245,8 +245,8 @@ describe('run again', () => {
   });
 });
 
-describe('without questions', () => {
-  test('a file answers them, and names where the tokens are', async () => {
+describe('non-interactive mode', () => {
+  test('reads the answers and the token locations from a file', async () => {
     const laptop = await open();
     const answers = {
       botToken: { env: 'BOT' },
@@ -278,7 +278,7 @@ describe('without questions', () => {
     );
   });
 
-  test('what the plan of the Git host lacks is told to those who approve for each other', async () => {
+  test('warns teams that use approvals about features missing from their Git host plan', async () => {
     const tokens = { botToken: { env: 'BOT' }, appToken: { env: 'APP' }, gitToken: { env: 'GIT' } };
     const env = { BOT: app.botToken, APP: app.appToken, GIT: world.gitHost.botToken };
     const answer = async (administrators: readonly string[]): Promise<string> => {
@@ -301,7 +301,7 @@ describe('without questions', () => {
       { botToken: { env: 'BOT' }, appToken: { env: 'APP' }, administrators: 'kim' },
       'administrators',
     ],
-  ])('and %s is named', async (_what, answers, key) => {
+  ])('reports %s', async (_what, answers, key) => {
     const laptop = await open();
     const before = await laptop.files();
     const { code, text } = await laptop.answer(answers, { env: { BOT: app.botToken, APP: app.appToken } });
@@ -313,7 +313,7 @@ describe('without questions', () => {
   });
 });
 
-test('whoever stops at any question finds the repository as it was', async () => {
+test('aborting at any question leaves the repository unchanged', async () => {
   const laptop = await open();
   const before = await laptop.files();
   const all = (await (await open()).init(replies())).asked;
@@ -326,7 +326,7 @@ test('whoever stops at any question finds the repository as it was', async () =>
   }
 });
 
-describe('what can’t be seen is told in one line, and the rest goes on', () => {
+describe('reports a failed detection in one line, and continues', () => {
   test('no kubeconfig', async () => {
     const laptop = await open();
     const { code, text } = await laptop.init(replies(), { env: { KUBECONFIG: '/nowhere' } });
@@ -340,7 +340,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(true);
   });
 
-  test('no rights in the cluster', async () => {
+  test('no permissions in the cluster', async () => {
     const laptop = await open();
     const token = world.kubernetes.issueToken('default', 'default');
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig(token));
@@ -352,7 +352,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(code).toBe(1);
   });
 
-  test('no pod of Vault: what to write, and where', async () => {
+  test('no Vault pod: explains what to configure and where', async () => {
     const laptop = await open();
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig('ended'));
     const { text } = await laptop.init({ ...replies(), 'URL of Vault': 'http://vault.example.org:8200' });
@@ -362,14 +362,14 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
 `);
   });
 
-  test('credentials that have ended', async () => {
+  test('expired credentials', async () => {
     const laptop = await open();
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig('ended'));
     const { text } = await laptop.init(replies());
     expect(text).toContain('the API server rejected the credentials in this kubeconfig. Log in again');
   });
 
-  test('a sealed replica', async () => {
+  test('a sealed node', async () => {
     const laptop = await open();
     world.vault.seal('vault-2');
     const { code, text } = await laptop.init(replies());
@@ -378,7 +378,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(code).toBe(0);
   });
 
-  test('a wrong token is asked for again, and Slack may be left for later', async () => {
+  test('prompts again after a wrong token, and allows Slack setup to be skipped', async () => {
     const laptop = await open();
     const { code, text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
     expect(code).toBe(1);
@@ -389,7 +389,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
   });
 });
 
-test('a channel is named by its link or its id', async () => {
+test('accepts a channel link or ID', async () => {
   const laptop = await open();
   const { text } = await laptop.init({ ...replies(), 'Slack channel': '#alerts|C0PLATFORM' });
   expect(text).toContain('✗ the answer must be a Slack channel ID (C…) or link');
@@ -398,7 +398,7 @@ test('a channel is named by its link or its id', async () => {
 test.each([
   ['/home/ada/home-ops', undefined, 'npm --prefix ~/chatelaine start -- init'],
   ['/home/ada/chatelaine', '../home ops', "npm start -- init --repository '../home ops'"],
-])('in %s it is run again as it was', (from, repository, line) => {
+])('suggests rerunning the same command in %s', (from, repository, line) => {
   const env = { HOME: '/home/ada', npm_package_json: '/home/ada/chatelaine/package.json' };
   expect(commandLine({ env, folder: from, script: '' }, { repository })).toBe(line);
   expect(commandLine({ env: {}, folder: from, script: '/app/chatelaine.js' }, {})).toBe(
@@ -406,7 +406,7 @@ test.each([
   );
 });
 
-test('two stores: the person says which', async () => {
+test('asks the user to choose between two stores', async () => {
   const laptop = await open();
   const spec = {
     provider: { vault: { server: 'https://vault.example.org', path: 'team', version: 'v2', auth: {} } },

@@ -65,7 +65,7 @@ async function plan(
   return { ...planned, build };
 }
 
-describe('where all apps of a namespace share a folder', () => {
+describe('if all apps in a namespace share a directory', () => {
   const files = {
     'apps/kustomization.yaml': list(['media']),
     'apps/media/kustomization.yaml': list(
@@ -77,7 +77,7 @@ describe('where all apps of a namespace share a folder', () => {
     'apps/media/sonarr.yaml': release('sonarr'),
   };
 
-  test('a new namespace gets a folder like the others, and the list above names it', async () => {
+  test('a new namespace gets a directory like the others, listed in the parent kustomization', async () => {
     const { changed, build, after } = await plan(files, fluxOf(['apps']));
     expect(changed).toEqual([
       'apps/chatelaine/helmrelease.yaml',
@@ -91,7 +91,7 @@ describe('where all apps of a namespace share a folder', () => {
     expect(after.get('apps/chatelaine/helmrelease.yaml')).toContain('interval: 30m');
   });
 
-  test('in one that is there it has a folder below, so that no name is taken twice', async () => {
+  test('an existing namespace gets a subdirectory, so file names don’t collide', async () => {
     const { changed, build } = await plan(files, fluxOf(['apps']), 'media');
     expect(changed).toEqual([
       'apps/media/chatelaine/helmrelease.yaml',
@@ -102,13 +102,13 @@ describe('where all apps of a namespace share a folder', () => {
     expect(build('apps')).toEqual(['HelmRelease media', 'OCIRepository media']);
   });
 
-  test('without the age key nothing encrypted may go there', async () => {
+  test('encrypted files are not allowed without the age key', async () => {
     expect((await plan(files, fluxOf(['apps'], false))).site.sopsFolder).toBeUndefined();
     expect((await plan(files, fluxOf(['apps']))).site.sopsFolder).toBe('apps/chatelaine');
   });
 });
 
-describe('where several clusters share a repository', () => {
+describe('if several clusters share a repository', () => {
   const app = (cluster: string, at: string, name: string): Record<string, string> => {
     const folder = `clusters/${cluster}/apps/${at}/${name}`;
     return {
@@ -129,7 +129,7 @@ describe('where several clusters share a repository', () => {
     'components/namespace/namespace.yaml': namespace('replaced'),
   };
 
-  test('the files go to this one, and are written as its others are', async () => {
+  test('the files go in this cluster’s directory, and follow its conventions', async () => {
     const { changed, after, site } = await plan(files, fluxOf(['clusters/home/apps']));
     expect(site.appDirectory).toBe('clusters/home/apps/{namespace}/{app}/deploy');
     expect(changed).toEqual([
@@ -148,7 +148,7 @@ describe('where several clusters share a repository', () => {
   });
 });
 
-describe('where each cluster refers to a base that they share', () => {
+describe('if each cluster refers to a shared base', () => {
   const base = {
     'apps/base/media/kustomization.yaml': list(['namespace.yaml', 'jellyfin.yaml'], 'namespace: media\n'),
     'apps/base/media/namespace.yaml': namespace('media'),
@@ -177,13 +177,13 @@ describe('where each cluster refers to a base that they share', () => {
     expect(after.get('apps/home/chatelaine/helmrelease.yaml')).toContain('interval: 30m');
   });
 
-  test('a namespace that the base makes isn’t made again', async () => {
+  test('a namespace that the base creates isn’t created again', async () => {
     const { changed, build } = await plan(files, fluxOf(['clusters/home', 'apps/home']), 'media');
     expect(changed).not.toContain('apps/home/media/namespace.yaml');
     expect(build('apps/home')).toEqual(['HelmRelease media', 'OCIRepository media']);
   });
 
-  test('a base that has a folder for each app is followed, too', async () => {
+  test('a base with a directory per app is also supported', async () => {
     const deep = {
       ...files,
       'apps/base/kustomization.yaml': list(['media/jellyfin']),
@@ -214,7 +214,7 @@ test.each([
   expect([spec.url, spec.ref]).toEqual([url, ref]);
 });
 
-test('in a new repository it follows the usual layout of Flux’ bootstrap', async () => {
+test('follows the Flux bootstrap layout in a new repository', async () => {
   const { changed, build } = await plan(
     { 'clusters/home/flux-system/kustomization.yaml': list([]) },
     fluxOf(['clusters/home']),
@@ -235,7 +235,7 @@ const withOverlays = (app: string, at: string): Record<string, string> => ({
   [`clusters/home/${app}.yaml`]: fluxKustomization(app, `apps/${app}/overlays/home`, at),
 });
 
-describe('where each app has a base and an overlay for each cluster', () => {
+describe('if each app has a base and an overlay per cluster', () => {
   const files = {
     ...withOverlays('sonarr', 'media'),
     ...withOverlays('wiki', 'docs'),
@@ -284,7 +284,7 @@ describe('where each app has a base and an overlay for each cluster', () => {
   });
 });
 
-describe('where the repository has clusters, infrastructure and apps', () => {
+describe('if the repository has clusters, infrastructure and apps', () => {
   const files = {
     'clusters/home/apps.yaml': fluxKustomization('apps', 'apps/home', 'media'),
     'clusters/home/infrastructure.yaml': fluxKustomization(
@@ -339,7 +339,7 @@ describe('where the repository has clusters, infrastructure and apps', () => {
   });
 });
 
-test('the parts of one app aren’t taken for a pattern', async () => {
+test('the parts of one app aren’t mistaken for a pattern', async () => {
   const parts = ['operator', 'issuers'];
   const files = {
     'apps/cert-manager/operator/release.yaml': release('cert-manager'),

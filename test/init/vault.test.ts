@@ -33,21 +33,21 @@ async function setting(path: string, body?: object): Promise<unknown> {
   return answer.ok && text !== '' ? (JSON.parse(text) as { data: unknown }).data : answer.status;
 }
 
-test('the policy is the one of the manifests, for any mount', async () => {
+test('generates the same policy as the manifests, for any mount', async () => {
   const file = join(import.meta.dirname, '../../manifests/vault/chatelaine.hcl');
   const manifest = await readFile(file, 'utf8');
   expect(parsePolicy(policyFor('kv'))).toEqual(parsePolicy(manifest));
   expect(parsePolicy(policyFor('team/kv'))).toEqual(parsePolicy(manifest.replaceAll('"kv/', '"team/kv/')));
 });
 
-test('without a token the commands are shown, and nothing is asked', async () => {
+test('prints the commands without prompting if there is no token', async () => {
   const { code, text, asked } = await laptop.init({}, { words });
   expect({ code, asked }).toEqual({ code: 0, asked: [] });
   expect(text).toContain('bao policy write chatelaine - <<\'END\'\npath "kv/data/*"');
   expect(text).toContain('bao write auth/kubernetes/role/chatelaine bound_service_account_names=chatelaine');
 });
 
-test('with one it says what would change, changes it for a yes, and nothing else', async () => {
+test('previews the changes if there is a token, and applies only those after confirmation', async () => {
   const role = 'auth/kubernetes/role/chatelaine';
   const body = { bound_service_account_names: 'chatelaine', bound_service_account_namespaces: 'default' };
   await setting(role, { ...body, token_policies: 'admin', audience: 'vault', token_ttl: '15m' });
@@ -77,7 +77,7 @@ test('with one it says what would change, changes it for a yes, and nothing else
   expect(again.text).toContain('✓ Vault is already set up for Chatelaine.');
 });
 
-test('who may not is told so, and a sealed Vault too', async () => {
+test('reports missing permissions and a sealed Vault', async () => {
   const weak = {
     words,
     env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.tokenFor(['default']) },

@@ -54,7 +54,7 @@ async function inspect(
   return found.filter(({ state }) => all || state !== 'ok').map(({ state, what }) => `${state}: ${what}`);
 }
 
-describe('the Git host’s inspector', () => {
+describe('the Git host inspector', () => {
   test('finds nothing wrong with a good setup, and changes nothing', async () => {
     const before = await gitHost.tree('main');
     expect(await inspect({}, true)).toEqual([
@@ -218,7 +218,7 @@ describe('the Git host’s inspector', () => {
     expect(await inspect(breakIt())).toEqual(wanted);
   });
 
-  test('finds nothing wrong with a plan that has no protection of branches', async () => {
+  test('accepts a billing plan without branch protection', async () => {
     gitHost.faults.freePlan = true;
     expect(await inspect()).toEqual([]);
     expect(await inspect({}, true)).toContain(
@@ -226,7 +226,7 @@ describe('the Git host’s inspector', () => {
     );
   });
 
-  test('takes a limit for no missing right', async () => {
+  test('does not mistake a rate limit for a missing permission', async () => {
     const adapter = connectGit(defaults());
     await adapter.gitHost.info(call);
     gitHost.faults.tooFast = true;
@@ -240,7 +240,7 @@ describe('the Git host’s inspector', () => {
   });
 });
 
-describe('the webhook’s inspection', () => {
+describe('the webhook inspection', () => {
   const hook: Webhook = {
     url: 'https://hooks.example.org/webhook',
     active: true,
@@ -281,7 +281,7 @@ describe('the webhook’s inspection', () => {
     expect((await inspect(owner(), true)).filter((each) => /hook/.test(each))).toEqual([]);
   });
 
-  test('says what the bot’s own token can’t see', async () => {
+  test('reports what the bot token can’t see', async () => {
     const found = await inspect({}, true, served);
     expect(found.filter((each) => /hook/.test(each))).toEqual([
       ...well.slice(0, 2),
@@ -289,7 +289,7 @@ describe('the webhook’s inspection', () => {
     ]);
   });
 
-  test('never shows the address of another hook, which may be a secret', async () => {
+  test('never shows the URL of another webhook, which may be secret', async () => {
     gitHost.hooks.splice(0, gitHost.hooks.length, {
       ...hook,
       url: 'https://chat.example.org/services/CANARY',

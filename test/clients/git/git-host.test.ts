@@ -47,8 +47,8 @@ function connect(auth: GitAuth = { kind: 'token', read: () => standIn.botToken }
   return adapter.gitHost;
 }
 
-describe('a commit that another replica has already requested', () => {
-  test('is recognised if it arrives in between', async () => {
+describe('a commit that another pod has already requested', () => {
+  test('is recognised if it lands between two requests', async () => {
     const [before, after] = [connect(), connect()];
     const branch = BranchName.parse('chatelaine/between');
     const parent = (await before.head(base, call)) ?? expect.fail('no base');
@@ -64,7 +64,7 @@ describe('a commit that another replica has already requested', () => {
     expect(await after.head(branch, call)).toBe(answer.commit);
   });
 
-  test('is refused if somebody else was faster with another one', async () => {
+  test('is refused if someone else pushed a different commit first', async () => {
     const [theirs, ours] = [connect(), connect()];
     const branch = BranchName.parse('chatelaine/faster');
     const parent = (await ours.head(base, call)) ?? expect.fail('no base');
@@ -99,8 +99,8 @@ test.each(['main', 'somebody/theirs', 'chatelaine'])('the branch %s is never cha
 });
 
 /** Every write on a proposal's way. The answer to each is lost once. */
-describe('a lost answer', () => {
-  test('does nothing twice', async () => {
+describe('a lost response', () => {
+  test('does not cause a duplicate write', async () => {
     const gitHost = connect();
     const branch = BranchName.parse('chatelaine/lost');
     const parent = (await gitHost.head(base, call)) ?? expect.fail('no base');
@@ -131,7 +131,7 @@ describe('a lost answer', () => {
   });
 });
 
-test('the error of a rate limit says when it ends', async () => {
+test('a rate limit error includes the reset time', async () => {
   standIn.faults.limitedUntil = now + 120_000;
   await expect(connect().head(base, call)).rejects.toMatchObject({
     code: 'forge-rate-limited',
@@ -193,7 +193,7 @@ describe('a GitHub app', () => {
     connect({ kind: 'app', appId: standIn.app.id, installationId: standIn.app.installation, privateKey });
   const tokensGiven = (): number => asked.filter(({ url }) => url.endsWith('/access_tokens')).length;
 
-  test('works with a token of its installation, which it renews in time and after a refusal', async () => {
+  test('uses an installation token, and renews it before expiry and after a rejection', async () => {
     const gitHost = app();
     expect(await gitHost.info(call)).toMatchObject({
       bot: 'chatelaine[bot]',
@@ -209,7 +209,7 @@ describe('a GitHub app', () => {
     expect(tokensGiven()).toBe(3);
   });
 
-  test('gets a token for all who wait for it, though the first of them gives up', async () => {
+  test('gets a token for all waiting callers, even if the first one aborts', async () => {
     const gitHost = app();
     const giving = new AbortController();
     const first = gitHost.head(base, { ...call, signal: giving.signal });
@@ -233,7 +233,7 @@ describe('a GitHub app', () => {
   });
 });
 
-test('the stand-in provides the homelab’s tree to whoever runs the cluster', async () => {
+test('the mock serves the homelab tree to the test that runs the cluster', async () => {
   const { revision, files } = await standIn.tree('main');
   expect(revision).toMatch(/^[0-9a-f]{40}$/);
   expect(files.get('kubernetes/apps/media/kustomization.yaml')).toMatch(/^---\n# yaml-language-server/);
@@ -241,7 +241,7 @@ test('the stand-in provides the homelab’s tree to whoever runs the cluster', a
   await expect(standIn.tree('nowhere')).rejects.toThrow('the Git host has no nowhere');
 });
 
-test('a review is requested of everybody who can give one, and nothing fails over the others', async () => {
+test('requests a review from every eligible reviewer, and ignores the others', async () => {
   const gitHost = connect();
   const branch = BranchName.parse('chatelaine/reviewed');
   const parent = (await gitHost.head(base, call)) ?? expect.fail('no base');

@@ -72,7 +72,7 @@ describe('the Git host', () => {
     });
   });
 
-  test('gets reads again after a failure, but no write twice', async () => {
+  test('has failed reads retried, but never writes', async () => {
     let failures = 2;
     const { gitHost, asked } = await world(({ method, url }) => {
       if (method === 'POST') return { take: (response) => response.socket?.destroy() };
@@ -100,7 +100,7 @@ describe('the Git host', () => {
     expect(await faultOf(waiting)).toMatchObject({ code: 'stopping' });
   });
 
-  test('may refuse a label, and the proposal is open all the same', async () => {
+  test('can reject a label without preventing the pull request', async () => {
     const pull = {
       number: 7,
       html_url: 'https://host/7',
@@ -147,7 +147,7 @@ describe('the Git host', () => {
     ['another shape', { status: 200, body: { object: { sha: 'canary' } } }, { code: 'forge-unexpected' }],
     ['a status of its own', { status: 418, body: token }, { code: 'forge-unexpected', status: 418 }],
     ['an answer of 17 MB', { status: 200, body: 'x'.repeat(17 * 1024 * 1024) }, { code: 'forge-unexpected' }],
-  ])('answers %s', async (_what, reply, fault) => {
+  ])('responds with %s', async (_what, reply, fault) => {
     const { gitHost } = await world(() => reply);
     expect(await faultOf(gitHost.head(main, call))).toMatchObject(fault);
   });
@@ -161,7 +161,7 @@ describe('the Git host', () => {
       90_000,
     ],
     ['without a word', 429, {}, 60_000],
-  ])('says when its rate limit ends, %s', async (_what, code, headers, after) => {
+  ])('reports when its rate limit resets, %s', async (_what, code, headers, after) => {
     const now = Date.parse('2026-01-01T00:00:00Z');
     const reset = String((now + after) / 1000);
     const { gitHost } = await world(
@@ -179,7 +179,7 @@ describe('the Git host', () => {
     });
   });
 
-  test('is asked with an ETag for what it answered before', async () => {
+  test('receives the ETag of its previous response', async () => {
     const { gitHost, asked } = await world(({ headers }) =>
       headers['if-none-match'] === '"1"'
         ? { status: 304, headers: { etag: '"1"' } }
@@ -189,7 +189,7 @@ describe('the Git host', () => {
     expect(asked.map(({ headers }) => headers['if-none-match'])).toEqual([undefined, '"1"']);
   });
 
-  test('gets the token in the header only, read again each time', async () => {
+  test('receives the token only in the header, reloaded for each request', async () => {
     let read = 0;
     const { gitHost, asked } = await world(() => ref, {
       auth: { kind: 'token', read: () => `token-${(read += 1)}` },
@@ -210,7 +210,7 @@ test.each([
   ['Add a secret', 'no'],
   ['WIP: Add a secret', 'unknown'],
 ])(
-  'whether “%s” has conflicts on Gitea, which says that it is not mergeable: %s',
+  'decides whether “%s” has conflicts when Gitea reports it as not mergeable: %s',
   async (title, mergeable) => {
     const pull = {
       number: 1,
@@ -228,7 +228,7 @@ test.each([
   },
 );
 
-test('a proposal that is merged while Gitea answers is merged, not closed', async () => {
+test('reports a pull request that is merged during a Gitea request as merged, not closed', async () => {
   const pull = {
     number: 1,
     html_url: 'https://git.example.org/owner/cluster/pulls/1',

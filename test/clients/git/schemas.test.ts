@@ -62,7 +62,7 @@ const events = require('@octokit/webhooks-examples') as readonly {
   readonly examples: readonly Delivered[];
 }[];
 
-describe('examples that GitHub gives', () => {
+describe('GitHub example payloads', () => {
   const examplesOf = (event: string) => events.find(({ name }) => name === event)?.examples ?? [];
 
   test.each<readonly [string, z.ZodType, readonly unknown[]]>([
@@ -70,12 +70,12 @@ describe('examples that GitHub gives', () => {
     ['a review', schemas.Review, examplesOf('pull_request_review').map((each) => each.review)],
     ['a comment', schemas.Comment, examplesOf('issue_comment').map((each) => each.comment)],
     ['a repository', schemas.Repository, examplesOf('pull_request').map((each) => each.repository)],
-  ])('of %s are read', (_what, parser, answers) => {
+  ])('for %s are parsed', (_what, parser, answers) => {
     expect(answers.length).toBeGreaterThan(3);
     for (const answer of answers) expect(parser.safeParse(answer).error).toBeUndefined();
   });
 
-  test('of deliveries are taken, and those about a pull request have it looked at', () => {
+  test('for webhook deliveries are accepted, and pull request events trigger a check', () => {
     const secret = 'a webhook secret of the test';
     const repository = RepositoryName.parse('Codertocat/Hello-World');
     const looked: number[] = [];

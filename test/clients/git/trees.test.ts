@@ -64,7 +64,7 @@ describe('the tree of a commit', () => {
     expect(asked).toHaveLength(1);
   });
 
-  test('is cached for a few commits, and not a second time by its ETag', async () => {
+  test('is cached for a few commits, and not cached again by ETag', async () => {
     const { gitHost, trees } = await world(() => ({ ...whole(blob('a.yaml')), headers: { etag: '"1"' } }));
     for (const digit of ['a', '1', '2', '3', '4', 'a']) {
       expect(await names(gitHost, '', CommitId.parse(digit.repeat(40)))).toEqual(['a.yaml']);
@@ -105,7 +105,7 @@ describe('the tree of a commit', () => {
       };
     };
 
-  test('is put together from its pages', async () => {
+  test('is assembled from multiple pages', async () => {
     const { gitHost, asked } = await world(paged(3));
     expect(await names(gitHost, '')).toEqual(paths.map(({ path }) => path));
     expect(asked).toHaveLength(3);
@@ -115,24 +115,21 @@ describe('the tree of a commit', () => {
     ['says that it was cut', () => ({ status: 200, body: { tree: paths, truncated: true } }), 1],
     ['has it in too many pages', paged(3, 31), 1],
     ['has not all of it in its pages', paged(3, 12), 4],
-  ] as const)(
-    'is not gone by where the host %s: folders are asked for one by one',
-    async (_, answers, most) => {
-      const { gitHost, trees } = await world(answers);
-      expect(await gitHost.listFolder(apps, commit, call)).toEqual(withoutTree);
-      expect(await gitHost.listFolder('', commit, call)).toEqual(withoutTree);
-      expect(trees()).toHaveLength(most);
-    },
-  );
+  ] as const)('falls back to listing each directory if the host %s', async (_, answers, most) => {
+    const { gitHost, trees } = await world(answers);
+    expect(await gitHost.listFolder(apps, commit, call)).toEqual(withoutTree);
+    expect(await gitHost.listFolder('', commit, call)).toEqual(withoutTree);
+    expect(trees()).toHaveLength(most);
+  });
 
-  test.each([400, 404, 409])('is requested again after the answer %i', async (status) => {
+  test.each([400, 404, 409])('is requested again after status %i', async (status) => {
     const { gitHost, trees } = await world(() => ({ status, body: { message: 'sha not found' } }));
     expect(await gitHost.listFolder(apps, commit, call)).toEqual(withoutTree);
     expect(await gitHost.listFolder(apps, commit, call)).toEqual(withoutTree);
     expect(trees()).toHaveLength(2);
   });
 
-  test('fails for all who wait if it can’t be read, and is requested again', async () => {
+  test('fails for all waiting callers if it can’t be read, and is requested again', async () => {
     let isDown = true;
     const { gitHost, trees } = await world(() => (isDown ? { status: 500 } : whole(blob('a.yaml'))));
     const outcomes = await Promise.allSettled([names(gitHost, ''), names(gitHost, apps)]);
@@ -144,7 +141,7 @@ describe('the tree of a commit', () => {
     expect(await names(gitHost, '')).toEqual(['a.yaml']);
   });
 
-  test('is requested again if the first caller gives up, and others can give up alone', async () => {
+  test('is requested again if the first caller aborts, and other callers can abort independently', async () => {
     const [first, second] = [Promise.withResolvers<Reply>(), Promise.withResolvers<Reply>()];
     const arrived = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const { gitHost, trees } = await world(() => {

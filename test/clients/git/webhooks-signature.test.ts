@@ -17,7 +17,7 @@ function signed(host: Delivery['host'], more: Delivery['headers'] = {}): Deliver
   return { host, body, headers: { ...headers, ...more } };
 }
 
-describe.each(['github', 'gitea'] as const)('a delivery of %s', (host) => {
+describe.each(['github', 'gitea'] as const)('a webhook delivery from %s', (host) => {
   const [header, prefix] = host === 'github' ? ['x-hub-signature-256', 'sha256='] : ['x-gitea-signature', ''];
 
   test('is accepted once', () => {

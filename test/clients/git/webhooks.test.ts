@@ -46,14 +46,14 @@ function start(host: 'github' | 'gitea'): {
   };
 }
 
-describe.each(['github', 'gitea'] as const)('deliveries of %s', (host) => {
-  test('report their proposal, once each', () => {
+describe.each(['github', 'gitea'] as const)('webhook deliveries from %s', (host) => {
+  test('report their pull request once each', () => {
     const { send, reported } = start(host);
     expect([send(), send(), send({ id: 'another-one' })]).toEqual(['taken', 'again', 'taken']);
     expect(reported).toEqual([42, 42]);
   });
 
-  test('signed with another secret are refused, and logged now and then', () => {
+  test('are refused if signed with another secret, with rate-limited logging', () => {
     const { send, reported, warned } = start(host);
     for (let times = 0; times < 5; times += 1) {
       expect(send({ signedWith: 'somebody else’s secret' })).toBe('refused');
@@ -64,7 +64,7 @@ describe.each(['github', 'gitea'] as const)('deliveries of %s', (host) => {
     expect(send()).toBe('taken');
   });
 
-  test('are ignored if they are of another repository, of no proposal, or not JSON', () => {
+  test('are ignored if they concern another repository or no pull request, or aren’t JSON', () => {
     const { send, reported } = start(host);
     const other = { repository: { full_name: 'home/other' }, pull_request: { number: 42 } };
     expect(send({ id: 'other-repository', body: other })).toBe('taken');

@@ -45,7 +45,7 @@ describe('the cache', () => {
         cluster.standIn.dropConnections();
       },
     ],
-  ])('goes on after %s', async (_words, breakIt) => {
+  ])('recovers after %s', async (_words, breakIt) => {
     const cluster = await startCluster({ objects: [manifest('media/jellyfin')] });
     breakIt(cluster);
     cluster.standIn.put(
@@ -90,7 +90,7 @@ describe('the cache', () => {
     expect(readers(late.secretSync)).toEqual(['media/jellyfin']);
   });
 
-  test('names no readers of a database’s password before it knows the generators that read it', async () => {
+  test('reports no readers of a database password until the generators are loaded', async () => {
     const release = Promise.withResolvers<void>();
     const gate = (_moment: string, { url }: { url: string }) =>
       url.includes('vaultdynamicsecrets') ? release.promise : undefined;
@@ -103,7 +103,7 @@ describe('the cache', () => {
     await until(() => isAnswered(() => secretSync.readersOfRole(role)), 'the generators');
   });
 
-  test('reports which right is missing', async () => {
+  test('reports which permission is missing', async () => {
     const { standIn, connect } = await startCluster();
     standIn.faults.denied = true;
     const { cluster } = await connect();
@@ -113,7 +113,7 @@ describe('the cache', () => {
     expect(cluster.health().ready).toBe(false);
   });
 
-  test('works without the right to list CronJobs and ServiceAccounts, and reports it', async () => {
+  test('works without permission to list CronJobs and ServiceAccounts, and reports it', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chatelaine-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const own = readFileSync(join(import.meta.dirname, '../../../manifests/chatelaine.yaml'), 'utf8');

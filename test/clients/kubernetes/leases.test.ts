@@ -42,7 +42,7 @@ describe.each([
     expect(await codeOf(leases.replace(newer, call()))).toBe('kubernetes-missing');
   });
 
-  test('that was recreated under the same name is another one', async () => {
+  test('is treated as a different lease if it was recreated under the same name', async () => {
     const leases = await open();
     const old = await leases.create(journal, call());
     await leases.remove(old, call());
@@ -68,7 +68,7 @@ describe.each([
   });
 });
 
-test('a failed write of a Lease is an error', async () => {
+test('a failed Lease write is an error', async () => {
   const { adapter, standIn, received } = await startCluster({ impatient: true });
   standIn.faults.leaseWritesFail = true;
   expect(await codeOf(adapter.leases.create(journal, call()))).toBe('kubernetes-unreachable');

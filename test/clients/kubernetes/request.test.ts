@@ -79,7 +79,7 @@ describe('an unsuccessful response', () => {
     [500, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 500)'],
     [503, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 503)'],
   ])(
-    '%i becomes %s with an explanation, and a write is only repeated if it was not done',
+    '%i becomes %s with an explanation, and a write is retried only if it had no effect',
     async (status, code, wrong) => {
       const { adapter, asked, lines } = await startOdd(() => ({
         status,
@@ -96,7 +96,7 @@ describe('an unsuccessful response', () => {
   test.each([
     [422, 'Invalid'],
     [403, 'Forbidden'],
-  ])('of an admission policy (%i) is distinguished from a missing right', async (status, reason) => {
+  ])('from an admission policy (%i) is distinguished from a missing permission', async (status, reason) => {
     const message = "ValidatingAdmissionPolicy 'some-policy' with binding 'some-binding' denied request: no";
     const { adapter } = await startOdd(() => ({
       status,
@@ -109,7 +109,7 @@ describe('an unsuccessful response', () => {
     });
   });
 
-  test('that asks to wait is obeyed, even by a write: the server has not done it', async () => {
+  test('with a short Retry-After is retried, even for a write, which had no effect', async () => {
     let times = 0;
     const { adapter } = await startOdd(() => {
       times += 1;
@@ -122,7 +122,7 @@ describe('an unsuccessful response', () => {
     expect(performance.now() - began).toBeGreaterThan(390);
   });
 
-  test('that asks to wait for longer says until when', async () => {
+  test('with a long Retry-After reports when to try again', async () => {
     const { adapter, asked } = await startOdd(() => ({
       status: 429,
       body: {},
@@ -143,7 +143,7 @@ describe('an unsuccessful response', () => {
     expect(times).toBe(3);
   });
 
-  test('that is too long is asked for in smaller pages', async () => {
+  test('that is too large is requested again in smaller pages', async () => {
     const { adapter, asked } = await startOdd(({ url }) => ({
       status: 200,
       body: url.includes('limit=500') ? 'x'.repeat(17 * 1024 * 1024) : { metadata: {}, items: [stored] },
@@ -191,7 +191,7 @@ describe('a connection', () => {
     expect((error as ChatelaineError).wrong).toBe('the API server refused the connection');
   });
 
-  test('to a name that can’t be looked up changes nothing', async () => {
+  test('to a name that doesn’t resolve changes nothing', async () => {
     const access = { how: 'server', server: 'https://kubernetes.invalid' } as const;
     const adapter = await connectKubernetes({ access, ...options });
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
@@ -241,7 +241,7 @@ describe('the token', () => {
     expect(asked.at(-1)?.headers['authorization']).toBe('Bearer the-next-token');
   });
 
-  test('is read again for a write, too, which had no effect when it was refused', async () => {
+  test('is also read again for a rejected write, which had no effect', async () => {
     const accepted = 'the-next-token';
     const { adapter, tokenFile, asked } = await startOdd(({ headers }) =>
       headers['authorization'] === `Bearer ${accepted}`
@@ -254,7 +254,7 @@ describe('the token', () => {
     expect(asked.filter(({ method }) => method === 'POST')).toHaveLength(2);
   });
 
-  test('that can not be read is reported without its path', async () => {
+  test('is not identified by its path in a read error', async () => {
     const { adapter, tokenFile, server } = await startOdd(() => ({ status: 401, body: {} }));
     rmSync(tokenFile);
     const error: unknown = await adapter.leases.get('op-1', call()).catch((thrown: unknown) => thrown);
@@ -267,7 +267,7 @@ describe('the token', () => {
   });
 });
 
-describe('the access to the cluster', () => {
+describe('cluster access', () => {
   const connect = (access: ClusterAccess) => connectKubernetes({ access, ...options });
 
   test('is read from a kubeconfig', async () => {

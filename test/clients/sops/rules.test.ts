@@ -51,7 +51,7 @@ stores:
     expect(rule.text).not.toContain(bob);
   });
 
-  test('matches anywhere in the path, relative to the folder of the rules', () => {
+  test('matches anywhere in the path, relative to the directory of the rules file', () => {
     expect(choose(`creation_rules: [{path_regex: media, age: ${alice}}]`).recipients).toEqual([alice]);
     const text = `creation_rules: [{path_regex: ^media/, age: ${alice}}]`;
     expect(faultOf(text).code).toBe('sops-no-rule');
@@ -102,7 +102,7 @@ stores:
     [3, 3],
     [9, 9],
     [10, 2],
-  ])('has the indent of the store: %i makes %i', (given, indent) => {
+  ])('uses the indent configured for the store: %i gives %i', (given, indent) => {
     expect(choose(`creation_rules: [{age: ${alice}}]\nstores: {yaml: {indent: ${given}}}`).indent).toBe(
       indent,
     );
@@ -176,7 +176,7 @@ describe('without a usable rule', () => {
       'sops-rules-unreadable',
       'indent',
     ],
-  ])('%s: says so, with the rule', (_, text, code, word) => {
+  ])('%s: reports the problem and the rule', (_, text, code, word) => {
     const fault = faultOf(
       text.replaceAll(': A', `: ${alice}`).replaceAll('[A]', `[${alice}]`).replaceAll('[B]', `[${bob}]`),
     );
@@ -191,7 +191,7 @@ describe('without a usable rule', () => {
     ['in a comment', `x\n# ${identity}`],
     ['with what can not be seen within', identity.replace('SECRET', 'SE\u200bCRET')],
     ['of the post-quantum kind', 'AGE-SECRET-KEY-PQ-1QQQ'],
-  ])('a private key in the file, %s, is refused and not repeated', (_, key) => {
+  ])('a private key in the file, %s, is refused without being echoed', (_, key) => {
     const fault = faultOf(`creation_rules: [{age: ${alice}}]\nkeys: ${key}`);
     expect(fault.code).toBe('age-key-exposed');
     expect([fault.message, fault.doing, fault.wrong, fault.next].join(' ')).not.toMatch(/age-secret-key-1/i);

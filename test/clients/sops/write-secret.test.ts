@@ -131,7 +131,7 @@ describe('an encrypted Secret', () => {
     expect(new Set(vectors).size).toBe(12);
   });
 
-  test('does not decrypt a value that was moved to another property', async () => {
+  test('does not decrypt a value that was moved to another key', async () => {
     const file = await encrypter.encryptSecret(secret, rule);
     await expect(readSops(file.replace('    "9": ', '    "8": '), key.identity)).rejects.toThrow(/auth/);
   });
@@ -163,7 +163,7 @@ describe('a Secret that would be exposed', () => {
       'an encrypted_comment_regex, where there are no comments',
       { by: 'encrypted_comment_regex', pattern: '.' },
     ],
-  ] as const)('is refused by %s, with the name of the property', async (_, selection) => {
+  ] as const)('is refused under %s, and the key is named', async (_, selection) => {
     const fault = await faultOf({}, { ...rule, selection });
     expect(isKnownError(fault, 'sops-left-clear')).toBe(true);
     expect(String(fault)).toContain('stringData.identity');

@@ -19,6 +19,6 @@ it.for([
   ['https://vault.example.com', 'https://vault-standby.example.com'],
   ['https://vault.lan', 'https://vault-standby.lan'],
   ['not a URL', 'not a URL'],
-] as const)('tells %s from %s', ([one, other]) => {
+] as const)('distinguishes %s from %s', ([one, other]) => {
   expect([isSameVault(one, other), isSameVault(other, one)]).toEqual([false, false]);
 });

@@ -52,7 +52,7 @@ path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }
 path "auth/token/revoke-self" { capabilities = ["update"] }
 `;
 
-test('finds nothing wrong under the policy of the manifests, and leaves nothing behind', async () => {
+test('finds nothing wrong with the shipped policy, and leaves nothing behind', async () => {
   expect(problemsIn(await inspect())).toEqual([]);
   expect(world.count('POST', '/auth/kubernetes/login')).toBe(1);
   expect(world.count('POST', '/auth/token/revoke-self')).toBe(1);
@@ -67,7 +67,7 @@ test('finds nothing wrong under the policy of the manifests, and leaves nothing 
   ]);
 });
 
-test('sends the name of the person who asks', async () => {
+test('sends the name of the requester', async () => {
   await world.adapter
     .inspector(async () => ({ paths: [], staticRoles: [] }))
     .inspect({ ...call, actor: { id: 'U0ADMIN', name: 'robin', surface: 'slack' } });
@@ -199,7 +199,7 @@ test('checks an example path if no paths are known', async () => {
 });
 
 describe('the login', () => {
-  test('that is refused names the token’s subject and audience, and nothing else of it', async () => {
+  test('reports only the token’s subject and audience if it is refused', async () => {
     const claims = { aud: ['https://kubernetes.default.svc'], sub: 'system:serviceaccount:x:y', exp: 1 };
     const payload = Buffer.from(JSON.stringify(claims)).toString('base64url');
     await writeFile(world.tokenFile, `head.${payload}.signature-CANARY`);
@@ -259,7 +259,7 @@ describe('the login', () => {
   });
 });
 
-describe('the replicas', () => {
+describe('the Vault nodes', () => {
   test('are a warning if one is sealed, and an error if all are', async () => {
     const [first, ...others] = world.standIn.replicas.map(({ name }) => name);
     world.standIn.seal(first ?? '');

@@ -31,7 +31,7 @@ test('finds a duplicate that was sealed at the start', async () => {
   await expect(check()).rejects.toThrow('second and main point to the same Vault');
 });
 
-test('asks an unreachable Vault again only after a while', async () => {
+test('waits before retrying an unreachable Vault', async () => {
   const ids = { second: 'a' };
   const { check, asked, advance } = setUp(ids);
   await check();

@@ -30,7 +30,7 @@ describe('a Vault that is', () => {
     expect(world.count('PATCH', '/data/media/jellyfin')).toBe(10);
   });
 
-  test('without an active replica: no redirect is followed', async () => {
+  test('without an active node: no redirect is followed', async () => {
     world = await openWorld();
     await read();
     world.standIn.seal('vault-0');
@@ -58,15 +58,15 @@ describe('a Vault that is', () => {
     }
   });
 
-  test('unknown by name', async () => {
+  test('at a name that doesn’t resolve', async () => {
     world = await openWorld({ vault: { address: 'http://vault.invalid:8200' } });
     const fault = await faultOf(read(), 'vault-unreachable');
     expect(fault.wrong).toMatch(/^Vault couldn’t be (?:found|looked up) in DNS, so the request wasn’t sent$/);
   });
 });
 
-describe('a lost answer', () => {
-  test('of a write leaves open whether it was done, and the write is not repeated', async () => {
+describe('a lost response', () => {
+  test('to a write leaves the outcome unknown, and the write is not retried', async () => {
     world = await openWorld();
     world.standIn.faults.loseAnswer = 1;
     expect((await faultOf(patch(), 'vault-no-answer')).state).toBe(unknownOutcome);
@@ -74,7 +74,7 @@ describe('a lost answer', () => {
     expect(world.count('PATCH', 'jellyfin')).toBe(1);
   });
 
-  test('of a read makes it repeat the read, twice', async () => {
+  test('to a read causes two retries', async () => {
     let cuts = 2;
     world = await openWorld({
       standIn: {
@@ -93,7 +93,7 @@ describe('a lost answer', () => {
   test.each([
     ['a read', () => read(), 'vault-unreachable', unchanged],
     ['a write', () => patch(), 'vault-no-answer', unknownOutcome],
-  ] as const)('of %s is waited for ten seconds', async (_what, ask, code, state) => {
+  ] as const)('to %s times out after ten seconds', async (_what, ask, code, state) => {
     const clock = new FakeClock();
     world = await openWorld({ vault: { clock } });
     await read();
@@ -126,7 +126,7 @@ describe('a lost answer', () => {
   });
 });
 
-describe('an answer from a proxy in between', () => {
+describe('a response from a proxy', () => {
   let proxy: HttpStandIn;
   afterEach(() => proxy.close());
 
@@ -180,7 +180,7 @@ describe('an answer from a proxy in between', () => {
     expect(JSON.stringify(faults) + faults.map(({ stack }) => stack).join()).not.toMatch(/canary|s\.behind/);
   });
 
-  test('500 to a login, which passes by itself', async () => {
+  test('a transient 500 during login', async () => {
     proxy = await startHttpStandIn('proxy', () => ({ status: 500, body: { errors: [canary] } }));
     world = await openWorld({ vault: { address: proxy.url } });
     const fault = await faultOf(patch(), 'vault-unreachable');
@@ -200,7 +200,7 @@ describe('an answer from a proxy in between', () => {
     await thief.close();
   });
 
-  test('an endless answer', async () => {
+  test('an endless response', async () => {
     await openBehind({
       take: (response) => {
         const more = (): void => {
@@ -214,7 +214,7 @@ describe('an answer from a proxy in between', () => {
     await faultOf(read(), 'vault-unexpected');
   });
 
-  test('a 400 that is no conflict', async () => {
+  test('a 400 that is not a conflict', async () => {
     const facts = { created_time: 'then', deletion_time: '', destroyed: false };
     const data = {
       current_version: 7,

@@ -21,8 +21,8 @@ const server = (more: object = {}) => ({
   ...more,
 });
 
-describe('the state of Raft', () => {
-  test('has the role, lag and silence of each peer', async () => {
+describe('the Raft state', () => {
+  test('includes the role, lag and last contact of each peer', async () => {
     const servers = {
       'vault-10': server({ id: 'vault-10', status: 'non-voter', last_index: 1210 }),
       'vault-0': server(),
@@ -54,7 +54,7 @@ describe('the state of Raft', () => {
     ],
     [200, { data: { servers: 'none' } }, 'Vault returned an unrecognised response'],
     [503, { errors: ['Vault is sealed'] }, 'Vault is sealed'],
-  ])('is not seen after %i, and why is said', async (status, body, why) => {
+  ])('is unknown after status %i, and the reason is reported', async (status, body, why) => {
     expect(await read(status, body)).toEqual({ state: 'unknown', why });
   });
 });

@@ -41,7 +41,7 @@ describe('reading', () => {
     });
   });
 
-  test('names of properties, sorted and without invalid ones', async () => {
+  test('key names, sorted and without invalid ones', async () => {
     const path = VaultPath.parse('media/odd');
     world.standIn.write(
       path,
@@ -51,7 +51,7 @@ describe('reading', () => {
     expect(await world.adapter.vault.properties(path, call())).toEqual(['Alpha', 'nested', 'zeta']);
   });
 
-  test('names below a prefix and at the root', async () => {
+  test('names under a prefix and at the root', async () => {
     world.standIn.write('media/sub/deep', { a: 'b' }, 'somebody');
     world.standIn.write('media/\u202eforged', { a: 'b' }, 'somebody');
     const { vault } = world.adapter;
@@ -73,7 +73,7 @@ describe('reading', () => {
 });
 
 describe('writing', () => {
-  test('changes one property and returns the version', async () => {
+  test('changes one key and returns the version', async () => {
     const path = VaultPath.parse('home/paperless');
     const before = world.standIn.read(path);
     const change = new Map([[PropertyName.parse('secret-key'), new SecretValue(canary)]]);
@@ -83,7 +83,7 @@ describe('writing', () => {
     expect(world.standIn.read(path)?.data).toEqual({ ...before?.data, 'secret-key': canary });
   });
 
-  test('sends who asked, and the id of the request', async () => {
+  test('sends the requester and the request ID', async () => {
     await world.adapter.vault.patch(jellyfin, values(), 7, call());
     const patch = world.received.find(({ method }) => method === 'PATCH');
     expect(patch?.headers).toMatchObject({
@@ -94,7 +94,7 @@ describe('writing', () => {
     expect(world.standIn.versions(jellyfin)[0]?.who).toBe('U0ROBIN01');
   });
 
-  test('keeps a name with a line break from adding a header', async () => {
+  test('prevents header injection through a name with a line break', async () => {
     const hostile = {
       ...call(),
       requestId: 'r\r\nX-Vault-Token: root',

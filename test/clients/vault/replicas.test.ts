@@ -10,7 +10,7 @@ afterEach(() => world.close());
 const states = async (): Promise<readonly string[]> =>
   (await world.adapter.vault.replicas(call())).map(({ name, state }) => `${name} ${state}`);
 
-test('each replica reports its own state', async () => {
+test('each node reports its own state', async () => {
   world = await openWorld();
   expect(await states()).toEqual(['vault-0 active', 'vault-1 standby', 'vault-2 standby']);
   world.standIn.seal('vault-0');
@@ -20,7 +20,7 @@ test('each replica reports its own state', async () => {
   expect(world.count('POST', '/login')).toBe(0);
 });
 
-test('a replica that is being unsealed reports its progress', async () => {
+test('a node that is being unsealed reports its progress', async () => {
   world = await openWorld();
   world.standIn.seal('vault-1');
   const [first = '', second = '', third = ''] = world.standIn.unsealKeys;
@@ -38,7 +38,7 @@ test('a replica that is being unsealed reports its progress', async () => {
   expect(await states()).toEqual(['vault-0 active', 'vault-1 standby', 'vault-2 standby']);
 });
 
-test('a replica that a key unseals asks for no shares', async () => {
+test('an auto-unsealed node needs no unseal keys', async () => {
   // As OpenBao 2.4.0 and Vault 1.19.0 answer; with an old one the type is that of the recovery shares.
   const sealed = { initialized: true, sealed: true, t: 3, n: 5, progress: 1, recovery_seal: true };
   const types = ['transit', 'shamir', 'ocikms'];
@@ -57,7 +57,7 @@ test('a replica that a key unseals asks for no shares', async () => {
   await Promise.all(servers.map((server) => server.close()));
 });
 
-test('no request is left behind at a replica that cuts one connection and holds the other', async () => {
+test('leaves no request pending on a node that drops one connection and stalls the other', async () => {
   const left = Promise.withResolvers<void>();
   const half = await startHttpStandIn('half', ({ url }) => ({
     take: (response) => {
@@ -73,7 +73,7 @@ test('no request is left behind at a replica that cuts one connection and holds 
   await half.close();
 });
 
-test('replicas that hang, are unreachable or aren’t Vault don’t delay the others', async () => {
+test('nodes that hang, are unreachable or aren’t Vault don’t delay the others', async () => {
   const clock = new FakeClock();
   const held = Promise.withResolvers<void>();
   const hanging = await startHttpStandIn('hanging', async () => {
@@ -111,12 +111,12 @@ test('replicas that hang, are unreachable or aren’t Vault don’t delay the ot
   await Promise.all([hanging.close(), page.close(), fresh.close()]);
 });
 
-test('without addresses of replicas, the one address is used', async () => {
+test('uses the main URL if no node URLs are configured', async () => {
   world = await openWorld({ vault: { replicas: [] } });
   expect(await states()).toEqual(['127.0.0.1 active']);
 });
 
-test('leaves a replica that was sealed, although its connection is kept alive', async () => {
+test('stops using a node that was sealed, even if its connection is kept alive', async () => {
   // A Service chooses the replica when a connection is opened: here, the one that is active then.
   const chosen = new Map<number, string>();
   const sealed = { status: 503, body: { errors: ['Vault is sealed'] } };

@@ -64,7 +64,7 @@ test('logs in on the first request, once for all callers', async () => {
   });
 });
 
-test('renews at about two thirds of its life', async () => {
+test('renews the token after about two thirds of its TTL', async () => {
   await open();
   world.adapter.start();
   await isLoggedIn();
@@ -77,7 +77,7 @@ test('renews at about two thirds of its life', async () => {
   expect(logins()).toBe(1);
 });
 
-test('always has a valid token for a day, beyond the maximum life of each', async () => {
+test('keeps a valid token for a day, beyond the maximum TTL of each token', async () => {
   await open();
   world.adapter.start();
   await isLoggedIn();
@@ -97,7 +97,7 @@ test('always has a valid token for a day, beyond the maximum life of each', asyn
   expect(logins()).toBeLessThan(10);
 });
 
-test('never sleeps longer than a timer can, however long a token is valid', async () => {
+test('never exceeds the maximum timer delay, however long a token is valid', async () => {
   await openWithTokenFile(1000 * 3600);
   world.adapter.start();
   await isLoggedIn();
@@ -143,7 +143,7 @@ test.each<[string, (on: boolean) => void, RegExp]>([
     },
     /^Vault closed the connection/,
   ],
-])('goes on trying while Vault is %s, and recovers by itself', async (_what, toggle, why) => {
+])('keeps retrying while Vault is %s, and recovers automatically', async (_what, toggle, why) => {
   await open();
   toggle(true);
   world.adapter.start();
@@ -169,7 +169,7 @@ test('waits at most about a minute between two attempts', async () => {
   }
 });
 
-test('keeps a token whose renewal failed, and says why', async () => {
+test('keeps a token whose renewal failed, and reports why', async () => {
   await open();
   world.adapter.start();
   await isLoggedIn();
@@ -197,7 +197,7 @@ test('logs in again when the token was revoked, and repeats the request', async 
   expect(world.count('PATCH', 'jellyfin')).toBe(2);
 });
 
-test('accepts a refusal by the policy without another login', async () => {
+test('does not log in again after a policy denial', async () => {
   await open();
   world.standIn.faults.denied = true;
   const fault = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-denied');
@@ -228,7 +228,7 @@ test('repeats the error of a failed login to all callers within a second', async
   expect(logins()).toBe(1);
 });
 
-test('a login that fails after its only caller has given up does no harm', async () => {
+test('handles a login that fails after its only caller has aborted', async () => {
   await open();
   await writeFile(world.tokenFile, 'jwt-of-another');
   const unheard: unknown[] = [];
@@ -257,7 +257,7 @@ test.each([
     /role doesn’t exist \(auth\/kubernetes, role nobody\)/,
   ],
   ['names a mount that is not there', { mount: 'elsewhere' }, /auth\/elsewhere, role chatelaine/],
-] as const)('says what is wrong with a login that %s', async (_what, given, words) => {
+] as const)('explains a login that %s', async (_what, given, words) => {
   await open();
   const { tokenFile, standIn } = world;
   const auth =
@@ -280,7 +280,7 @@ test('notices a replaced token file', async () => {
   expect(world.received.at(-1)?.headers['x-vault-token']).toBe(next);
 });
 
-test('does not quote a token that is no valid header', async () => {
+test('does not quote a token that is not a valid header value', async () => {
   const file = await openWithTokenFile(0);
   await writeFile(file, 'canary-token\nwith a second line');
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-login');

@@ -60,7 +60,7 @@ async function forward(
   return { status: answer.status, text: await answer.text() };
 }
 
-test('trusts the configured authority, and reuses connections', async () => {
+test('trusts the configured CA, and reuses connections', async () => {
   world = await openWorld({ vault: { address, caFile } });
   for (let calls = 0; calls < 30; calls += 1) await world.adapter.vault.metadata(jellyfin, call());
   expect(handshakes).toBeLessThanOrEqual(8);
@@ -82,7 +82,7 @@ test('refuses a certificate for another name', async () => {
   expect(world.received).toEqual([]);
 });
 
-test('says which CA file can’t be read', async () => {
+test('reports which CA file can’t be read', async () => {
   world = undefined;
   await expect(openWorld({ vault: { address, caFile: '/nowhere/ca.crt' } })).rejects.toMatchObject({
     code: 'config-invalid',

@@ -81,7 +81,7 @@ export function runCertificateContract(title: string, getApi: () => Api): void {
       expect(metadata.annotations).toMatchObject({ 'cert-manager.io/certificate-name': 'jellyfin' });
     });
 
-    test('is renewed by the condition that `cmctl renew` sets, and the next revision proves it', async () => {
+    test('is renewed by the condition that `cmctl renew` sets, and gets a new revision', async () => {
       const api = getApi();
       const before = await issued(1);
       const old = await secret();
@@ -120,7 +120,7 @@ export function runCertificateContract(title: string, getApi: () => Api): void {
       expect(renewed.data['tls.key']).not.toBe(old.data['tls.key']);
     });
 
-    test('one whose issuer is not there stays not Ready, and its request says why', async () => {
+    test('a Certificate with a missing issuer is not Ready, and its request shows why', async () => {
       const api = getApi();
       await api.need('POST', certificates, certificate('lost', 'nowhere'));
       const request = await until(

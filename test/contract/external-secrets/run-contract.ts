@@ -226,12 +226,12 @@ export function runSyncContract(title: string, getServer: () => SyncServer): voi
       await begin(name, { ready: synced });
     });
 
-    describe('while all is well', () => {
+    describe('while Vault is healthy', () => {
       test.concurrent.each(cases)('$what', async (each) => {
         await play(each);
       });
 
-      test('keeps an ExternalSecret that is deleted until its finalizer is gone', async () => {
+      test('keeps a deleted ExternalSecret until its finalizer is removed', async () => {
         const name = await play({ what: '', begins: { ready: synced } });
         const { api } = getServer();
         const { metadata } = await api.need('DELETE', `${externalSecrets}/${name}`);
@@ -242,7 +242,7 @@ export function runSyncContract(title: string, getServer: () => SyncServer): voi
       });
     });
 
-    describe('when Vault refuses', () => {
+    describe('when Vault denies access', () => {
       test.each(denials)('$what', async ({ acts = [], ...rest }) => {
         const name = await play({ ...rest });
         await getServer().deny(true);
@@ -257,7 +257,7 @@ export function runSyncContract(title: string, getServer: () => SyncServer): voi
     });
 
     describe('when Vault is sealed', () => {
-      test('fails, then its store does; an annotation on the store heals both after the unseal', async () => {
+      test('the ExternalSecret fails, then its store; annotating the store recovers both after the unseal', async () => {
         const server = getServer();
         const name = await play({ what: '', begins: { ready: synced } });
         await server.seal();

@@ -51,7 +51,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       });
     });
 
-    test('applies what is there, says which commit, and lists it by namespace, name, group and kind', async () => {
+    test('applies the manifests, and reports the commit and an inventory by namespace, name, group and kind', async () => {
       const object = await folder.applied(head);
       expect(readyOf(object)).toMatchObject({
         status: 'True',
@@ -68,7 +68,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       });
     });
 
-    test('applies nothing new before the source was asked', async () => {
+    test('applies nothing new until the source is reconciled', async () => {
       const before = head;
       await commit('Change', { 'apps/one.yaml': configMap('one', 'hello ${NAME}') });
       const { status } = await folder.ask(folder.kustomization);
@@ -76,7 +76,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(await wordOf('one')).toBe('first');
     });
 
-    test('takes a new commit when the source was asked, and replaces what it substitutes', async () => {
+    test('applies a new commit once the source is reconciled, and substitutes variables', async () => {
       const source = await folder.ask(folder.source);
       expect(source.status.artifact.revision).toBe(`main@sha1:${head}`);
       expect(readyOf(source)).toMatchObject({
@@ -89,7 +89,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(await wordOf('one')).toBe('hello world');
     });
 
-    test('suspended, it answers a request with Ready=True and applies nothing', async () => {
+    test('responds to a request with Ready=True while suspended, but applies nothing', async () => {
       const { api } = getServer();
       const before = head;
       await api.patch('merge', folder.kustomization, { spec: { suspend: true } });
@@ -104,7 +104,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(await wordOf('one')).toBe('third');
     });
 
-    test("leaves another's annotations where they are", async () => {
+    test('preserves annotations that others added', async () => {
       const patch = { metadata: { annotations: { 'chatelaine.dev/mine': 'kept' } } };
       const path = `${configMaps}/one?fieldManager=chatelaine`;
       expect((await getServer().api.patch('merge', path, patch)).status).toBe(200);
@@ -116,7 +116,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(metadata.annotations).toMatchObject({ 'chatelaine.dev/mine': 'kept' });
     });
 
-    test('says which revision it failed on, and keeps the last that it applied', async () => {
+    test('reports the failed revision, and keeps the last applied revision', async () => {
       const before = head;
       const broken = await commit('Break', { 'apps/broken.yaml': 'kind: ConfigMap\n' });
       await folder.ask(folder.source);
@@ -137,14 +137,14 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(await wordOf('two')).toBe('x');
     });
 
-    test('removes what was removed from the repository', async () => {
+    test('prunes objects that were removed from the repository', async () => {
       const sha = await commit('Prune', { 'apps/two.yaml': null });
       await folder.ask(folder.source);
       await folder.applied(sha);
       expect((await getServer().api.call('GET', `${configMaps}/two`)).status).toBe(404);
     });
 
-    test('where a folder says nothing of itself, takes what folders below it say of themselves', async () => {
+    test('uses the kustomizations of subdirectories if a directory has none', async () => {
       const kustomization = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization' };
       const sha = await commit('Deepen', {
         'apps/below/kustomization.yaml': stringify({ ...kustomization, resources: ['./deeper/three.yaml'] }),
@@ -158,7 +158,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       expect(ids.toSorted()).toEqual(['five', 'one', 'three'].map((name) => `contract_${name}__ConfigMap`));
     });
 
-    test('fills in what a Secret has, and a new value when it is asked', async () => {
+    test('substitutes values from a Secret, and picks up a new value on request', async () => {
       const { api } = getServer();
       const secrets = '/api/v1/namespaces/contract/secrets';
       const put = (word: string, labels: object = {}) =>
@@ -191,7 +191,7 @@ export function runFluxContract(title: string, getServer: () => FluxServer): voi
       await until(filled('third of world'), { what: 'Flux to notice a Secret with its label' });
     });
 
-    test('waits for what it depends on', async () => {
+    test('waits for its dependencies', async () => {
       const { api } = getServer();
       await api.patch('merge', folder.kustomization, { spec: { dependsOn: [{ name: 'nobody' }] } });
       const waiting = await folder.seen('it to wait', (object) => readyOf(object)?.status === 'False');

@@ -71,7 +71,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     const statusOf = (commit: string, context: string) => getForge().reviewer.statusOf(commit, context);
     const refused = (code: string) => expect.objectContaining({ code });
 
-    test('says what the repository is, and who the bot is', async () => {
+    test('describes the repository and the bot account', async () => {
       expect(await forge.info(call)).toMatchObject({
         archived: false,
         isPrivate: true,
@@ -84,7 +84,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       await reader.close();
     });
 
-    test('tells of its hooks to who administers it, and to nobody else', async () => {
+    test('lists webhooks only for repository admins', async () => {
       const webhook: WebhookDoctorOptions = {
         path: '/webhook',
         port: 8082,
@@ -115,7 +115,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await said('reader')).toEqual(untold);
     });
 
-    test('reads files and folders at a commit, and nothing where there is none', async () => {
+    test('reads files and directories at a commit, and returns nothing for a missing path', async () => {
       const at = await baseHead();
       expect(await forge.readFile(RepoPath.parse('apps/a.yaml'), at, call)).toBe('a: 1\n');
       expect(await forge.readFile(RepoPath.parse('apps/none.yaml'), at, call)).toBeUndefined();
@@ -137,7 +137,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.head(branchOf('none'), call)).toBeUndefined();
     });
 
-    test('lists the folders of a tree, however deep, and as they are at each commit', async () => {
+    test('lists nested directories as of each commit', async () => {
       const some = (path: string): FileChange => put(path, 'x: 1\n');
       const wanted = await change('nested', [
         some('nested/b.yaml'),
@@ -196,7 +196,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.isDescendant({ ancestor: nowhere, of: made.commit }, call)).toBe(false);
     });
 
-    test('overwrites nothing that is on the branch already', async () => {
+    test('never overwrites existing commits on the branch', async () => {
       const wanted = await change('taken', [put('apps/taken.yaml', 'x: 1\n')]);
       const made = await forge.commit(wanted, call);
       const other = { ...wanted, files: [put('apps/taken.yaml', 'x: 2\n')] };
@@ -213,7 +213,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       ).toBe(true);
     });
 
-    test('goes on where only the branch was made', async () => {
+    test('resumes if only the branch was created', async () => {
       const wanted = await change('half', [put('apps/half.yaml', 'x: 1\n')]);
       const first = await forge.commit({ ...wanted, branch: branchOf('half-0') }, call);
       // On the branch as it is: its newest commit is the parent.
@@ -228,13 +228,13 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.isDescendant({ ancestor: first.commit, of: second.commit }, call)).toBe(true);
     });
 
-    test('commits nothing where nothing would change', async () => {
+    test('creates no commit if nothing would change', async () => {
       const wanted = await change('same', [put('apps/a.yaml', 'a: 1\n')]);
       await expect(forge.commit(wanted, call)).rejects.toEqual(refused('forge-conflict'));
       expect(await forge.head(wanted.branch, call)).toBeUndefined();
     });
 
-    test('opens a proposal once, and finds it by its branch', async () => {
+    test('opens a pull request once, and finds it by its branch', async () => {
       const opened = await propose('once', [put('apps/once.yaml', 'x: 1\n')]);
       expect(opened).toMatchObject({
         title: 'Add once',
@@ -259,7 +259,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.findProposals(branchOf('onc'), call)).toEqual([]);
     });
 
-    test('opens a proposal whose label can’t be created, and finds it again', async () => {
+    test('opens a pull request whose label can’t be created, and finds it again', async () => {
       await forge.commit(await change('unlabelled', [put('apps/unlabelled.yaml', 'x: 1\n')]), call);
       const branch = branchOf('unlabelled');
       const { gitHost, close } = getForge().connect('unlabelled');
@@ -272,7 +272,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       await close();
     });
 
-    test('finds a proposal that a person opened of a branch of theirs, in any state', async () => {
+    test('finds a pull request that a person opened from their own branch, in any state', async () => {
       const branch = branchOf('theirs');
       expect(await forge.newestProposal(branch, call)).toBeUndefined();
       await forge.commit(await change('theirs', [put('apps/theirs.yaml', 'x: 1\n')]), call);
@@ -285,7 +285,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.newestProposal(branch, call)).toMatchObject({ ...found, state: 'closed' });
     });
 
-    test('opens none without a branch, or without a difference', async () => {
+    test('opens no pull request without a branch or without changes', async () => {
       const wanted = { branch: branchOf('nothing'), title: 'x', body: '' };
       await expect(forge.openProposal(wanted, call)).rejects.toEqual(refused('forge-missing'));
       const done = await propose('done', [put('apps/done.yaml', 'x: 1\n')]);
@@ -304,7 +304,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect((await forge.proposal(number, call)).body).toBe(before.body);
     });
 
-    test('takes an approval by a comment after the merge, unless somebody has edited it', async () => {
+    test('accepts an approval comment after the merge, unless it was edited', async () => {
       const { reviewer } = getForge();
       const { number, head } = await propose('late', [put('apps/late.yaml', 'x: 1\n')]);
       await merge(number, 'squash');
@@ -323,7 +323,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       });
     });
 
-    test('closes, deletes the branch, and tells of both afterwards', async () => {
+    test('closes the pull request and deletes the branch, and reports both afterwards', async () => {
       const { number, branch, head } = await propose('closed', [put('apps/closed.yaml', 'x: 1\n')]);
       for (const _ of [1, 2]) {
         const closed = await forge.closeProposal(number, call);
@@ -341,7 +341,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     });
 
     test.each(['merge', 'squash', 'rebase'] as const)(
-      'says which commit holds it after a %s',
+      'reports the resulting commit after a %s',
       async (method) => {
         const { number, head, branch } = await propose(`by-${method}`, [
           put(`apps/${method}.yaml`, 'x: 1\n'),
@@ -373,7 +373,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       },
     );
 
-    test('tells a conflict with the base from none', async () => {
+    test('detects whether there is a conflict with the base', async () => {
       const clean = await propose('clean', [put('apps/clean.yaml', 'x: 1\n')]);
       const torn = await propose('torn', [put('apps/a.yaml', 'a: ours\n')]);
       await getForge().reviewer.push(forge.base, { 'apps/a.yaml': 'a: theirs\n' });
@@ -389,7 +389,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.proposal(torn.number, call)).toMatchObject({ state: 'open' });
     });
 
-    test('tells reviews by who, what and of which commit; and the second person follows them', async () => {
+    test('reports the author, verdict and commit of each review, and derives the approver', async () => {
       const { reviewer } = getForge();
       const { number, branch, head } = await propose('reviewed', [put('apps/reviewed.yaml', 'x: 1\n')]);
       const people = new Map([
@@ -440,7 +440,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       });
     });
 
-    test('sets a status once, and again where somebody else has set it', async () => {
+    test('sets a status once, and again if someone else has set it', async () => {
       const { commit } = await forge.commit(
         await change('status', [put('apps/status.yaml', 'x: 1\n')]),
         call,
@@ -473,7 +473,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await statusOf(commit, context)).toMatchObject({ state: 'pending', by: bot });
     });
 
-    test('says which right a token lacks, and that a token is unknown', async () => {
+    test('reports a missing permission and an unknown token', async () => {
       const wanted = await change('denied', [put('apps/denied.yaml', 'x: 1\n')]);
       const { number, head, branch } = await propose('denied-2', [put('apps/denied-2.yaml', 'x: 1\n')]);
       const reader = getForge().connect('reader');
@@ -499,7 +499,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       await stranger.close();
     });
 
-    test('says that the repository is archived, and reads on', async () => {
+    test('reports that the repository is archived, and can still read it', async () => {
       const wanted = await change('archived', [put('apps/archived.yaml', 'x: 1\n')]);
       const { number, branch, head } = await propose('archived-2', [put('apps/archived-2.yaml', 'x: 1\n')]);
       await getForge().setArchived(true);

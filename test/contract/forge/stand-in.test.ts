@@ -79,7 +79,7 @@ runForgeContract('the stand-in of GitHub', (): ContractForge => {
  * What only GitHub answers, and no server here can prove: as people have met it, and as its documentation says. Each row is a
  * request, and what comes back.
  */
-describe('the stand-in answers as GitHub does', () => {
+describe('the mock responds like GitHub', () => {
   interface Asked {
     readonly faults?: Partial<GitHostStandIn['faults']>;
     readonly token?: () => string;
@@ -141,7 +141,7 @@ describe('the stand-in answers as GitHub does', () => {
     expect(await ask(asked)).toMatchObject(answer);
   });
 
-  test('a new label, which takes a right of its own', async () => {
+  test('requires a separate permission to create a label', async () => {
     const head = 'chatelaine/labels';
     await standIn.as('ada').push(head, { 'apps/labels.yaml': 'x: 1\n' });
     const number = await standIn.as('ada').open(head, 'Labels');
@@ -156,14 +156,14 @@ describe('the stand-in answers as GitHub does', () => {
     expect(await add('new')).toMatchObject({ status: 200, body: [{ name: 'new' }] });
   });
 
-  test('thirty rules a page, whatever else a query asks for', async () => {
+  test('returns thirty rules per page, regardless of other query parameters', async () => {
     standIn.rules.push(...Array.from({ length: 31 }, () => ({ type: 'deletion' })));
     const path = `${repository}/rules/branches/main`;
     expect((await ask({ path: `${path}?limit=100` })).body).toHaveLength(30);
     expect((await ask({ path: `${path}?per_page=100` })).body).toHaveLength(31);
   });
 
-  test('a merge by the queue, in its own name', async () => {
+  test('attributes a queued merge to the merge queue', async () => {
     standIn.rules.push({ type: 'merge_queue' });
     const ada = standIn.as('ada');
     await ada.push('queued', { 'apps/queued.yaml': 'x: 1\n' });
@@ -175,9 +175,7 @@ describe('the stand-in answers as GitHub does', () => {
   });
 });
 
-test('GitHub’s own description has all that the bot asks, and all that the stand-in answers', async ({
-  skip,
-}) => {
+test('GitHub’s API description covers every bot request and every mock response', async ({ skip }) => {
   skip(exchanges.length === 0, 'no test has asked anything');
   const { id: appId, installation: installationId, privateKey } = standIn.app;
   const app = connect({ kind: 'app', appId, installationId, privateKey });

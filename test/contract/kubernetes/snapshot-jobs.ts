@@ -217,7 +217,7 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
     });
     afterAll(() => agent.destroy());
 
-    test('the bot may make a copy of the CronJob’s Job, and sees it', async () => {
+    test('the bot can create a Job from the CronJob, and read it', async () => {
       const cronJob = await readCronJob();
       const job = copyOf(cronJob);
       expect((await send('bot', `POST ${jobs}?dryRun=All`, job)).status).toBe(201);
@@ -232,14 +232,14 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
       expect(listed.body.items.map((each: Job) => each.metadata.name)).toContain(job.metadata.name);
     });
 
-    test.each(changes)('the bot may make no Job with %s', async (_what, change) => {
+    test.each(changes)('the bot can’t create a Job with %s', async (_what, change) => {
       const cronJob = await readCronJob();
       const job = copyOf(cronJob);
       change(job, cronJob);
       await refused(job);
     });
 
-    test('what the CronJob says now counts, and the policy follows it', async () => {
+    test('the policy follows the current CronJob spec', async () => {
       const before = copyOf(await readCronJob());
       const patch = { spec: { jobTemplate: { spec: { activeDeadlineSeconds: 901 } } } };
       await send('admin', `PATCH ${cronJobs}/vault-snapshots`, patch, 'application/merge-patch+json');
@@ -269,12 +269,12 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
         `POST /api/v1${namespace}/serviceaccounts/vault-snapshots/token`,
         { spec: {} },
       ],
-    ])('the bot may not %s', async (_what, ask, body) => {
+    ])('the bot can’t %s', async (_what, ask, body) => {
       const type = ask.startsWith('PATCH') ? 'application/merge-patch+json' : 'application/json';
       expect((await send('bot', ask, body, type)).status).toBe(403);
     });
 
-    test('without the CronJob the bot may make no Job at all', async () => {
+    test('the bot can’t create any Job without the CronJob', async () => {
       const cronJob = await readCronJob();
       const { status } = await send('admin', `DELETE ${cronJobs}/vault-snapshots`);
       expect(status).toBe(200);

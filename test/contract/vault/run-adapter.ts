@@ -42,7 +42,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       await rm(folder, { recursive: true });
     });
 
-    test('writes a new path and changes a property of it', async () => {
+    test('writes a new path and changes one of its keys', async () => {
       expect(await vault.create(path, values({ password: 'one', user: 'two' }), call)).toMatchObject({
         version: 1,
       });
@@ -51,7 +51,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       expect(vault.session()).toMatchObject({ state: 'logged-in', policies: ['chatelaine'] });
     });
 
-    test('says which version was in the way', async () => {
+    test('reports the conflicting version', async () => {
       await expect(vault.patch(path, values({ password: 'x' }), 1, call)).rejects.toMatchObject({
         code: 'vault-conflict',
         wrong: expect.stringMatching(
@@ -63,7 +63,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       });
     });
 
-    test('reads and notes facts', async () => {
+    test('reads and writes custom metadata', async () => {
       await vault.annotate(path, { 'chatelaine-proven': 'v2', other: 'x' }, call);
       await vault.annotate(path, { other: null }, call);
       const metadata = await vault.metadata(path, call);
@@ -76,7 +76,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       expect(await vault.list(VaultPath.parse('adapter'), call)).toEqual(['secret']);
     });
 
-    test('deletes versions so that they can be brought back', async () => {
+    test('deletes versions so that they can be undeleted', async () => {
       await vault.deleteVersions(path, [1], call);
       await vault.deleteVersions(path, [1], call);
       await vault.deleteVersions(never, [1], call);
@@ -126,7 +126,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       await expect(vault.versionKeys(nested, 1, call)).rejects.toMatchObject({ code: 'vault-deleted' });
     });
 
-    test('tells missing, deleted and refused apart', async () => {
+    test('distinguishes missing, deleted and forbidden paths', async () => {
       const missing = [
         () => vault.metadata(never, call),
         () => vault.properties(never, call),
@@ -159,7 +159,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       await elsewhere.close();
     });
 
-    test('sees the one replica as active', async () => {
+    test('reports a single node as active', async () => {
       expect(await vault.replicas(call)).toMatchObject([{ state: 'active', version: expect.any(String) }]);
     });
   });

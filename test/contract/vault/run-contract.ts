@@ -76,7 +76,7 @@ export function runVaultContract(name: string, getServer: () => ContractServer):
       expect(JSON.parse(got.text)).toMatchObject(answer as object);
     });
 
-    test('ends a token at the end of its life', async () => {
+    test('expires a token at the end of its TTL', async () => {
       const body = { policies: ['chatelaine'], no_default_policy: true, ttl: '1s' };
       const made = await send('POST', 'auth/token/create', getServer().rootToken, { body });
       const token = (JSON.parse(made.text) as { auth: { client_token: string } }).auth.client_token;

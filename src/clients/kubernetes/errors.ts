@@ -98,7 +98,7 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
     return {
       code: 'kubernetes-missing',
       wrong: missingReason(request),
-      next: say`Run ${suggest('/secret list')} to see the available secrets.`,
+      next: missingAdvice(request),
     };
   }
   if (status === 409) {
@@ -135,6 +135,12 @@ function missingReason({ where }: RequestSummary): string {
   if (where === 'version') return 'the API server doesn’t serve that endpoint';
   if (where.name !== undefined) return `there is no ${where.kind} with that name`;
   return `the cluster doesn’t have the resource type ${resources[where.kind].plural}${installHint(where.kind)}`;
+}
+
+function missingAdvice({ where }: RequestSummary): Wording {
+  return where !== 'version' && where.kind === 'ExternalSecret' && where.name !== undefined
+    ? say`Run ${suggest('/secret list')} to see the available secrets.`
+    : say`Run ${suggest('/vault doctor')} to check the installation.`;
 }
 
 const installers: readonly (readonly [group: string, maker: string])[] = [

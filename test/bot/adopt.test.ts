@@ -4,7 +4,9 @@ import type { Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { ask, pressAndSee } from './ask.ts';
 
-/* A password that only half reaches its database: adopted by a pull request, and then changed on both sides. */
+/*
+ * Tests `adopt`: a pull request connects a password to its database, so that a rotation changes both sides.
+ */
 
 let world: BotWorld;
 beforeAll(async () => {
@@ -35,7 +37,7 @@ async function until(title: string): Promise<void> {
   await world.slack.until(isShown, title, 50_000);
 }
 
-test('what rotate refuses for a missing label is one button away', async () => {
+test('offers a button that adds the missing label when rotate refuses', async () => {
   const whole = await read(file);
   const lacking = whole
     .replace(/ +metadata:\n +labels:\n +cnpg.io\/reload: .*\n/, '')
@@ -69,7 +71,7 @@ test('what rotate refuses for a missing label is one button away', async () => {
   expect(canLogIn()).toBe(true);
 });
 
-test('a user that the database doesn’t declare yet is declared in the same pull request', async () => {
+test('declares a missing database user in the same pull request', async () => {
   const missing = await ask(world, '/secret adopt home/home-assistant recorder-key', {
     about: 'home-assistant',
   });
@@ -93,7 +95,7 @@ test('a user that the database doesn’t declare yet is declared in the same pul
   expect(world.kubernetes.canLogIn('home/paperless-db', 'hass', password)).toBe(true);
 });
 
-test('a new password comes with its user in the database', async () => {
+test('declares the database user together with a new password', async () => {
   const line = '/secret new home/miniflux db-password --database paperless-db';
   const proposed = await ask(world, line, { about: 'home/miniflux' });
   expect(proposed.text).toContain('New secret home/miniflux: waiting for approval');
@@ -104,7 +106,7 @@ test('a new password comes with its user in the database', async () => {
   expect(world.kubernetes.canLogIn('home/paperless-db', 'miniflux', password)).toBe(true);
 });
 
-test('an app elsewhere shares its password with a Secret beside the database', async () => {
+test('shares the password of an app in another namespace through a Secret next to the database', async () => {
   const line = '/secret new media/jellyseerr db-password --database home/paperless-db';
   const proposed = await ask(world, line, { about: 'media/jellyseerr' });
   expect(proposed.text).toContain('waiting for approval');
@@ -117,7 +119,7 @@ test('an app elsewhere shares its password with a Secret beside the database', a
   expect(rotated.text).toContain('PostgreSQL accepts the new password for jellyseerr');
 });
 
-test('where a file can’t be edited safely, the card has what to paste', async () => {
+test('shows a snippet to paste if a file can’t be edited safely', async () => {
   const path = 'kubernetes/apps/home/homarr/app/externalsecret.yaml';
   const inBrackets = (await read(path)).replace(/target:\n +name: (\S+)/, 'target: { name: $1 }');
   await world.gitHost.as('ada').push('main', { [path]: inBrackets });
@@ -129,7 +131,7 @@ test('where a file can’t be edited safely, the card has what to paste', async 
   expect(card.text).toContain('{ name: homarr, login: true, passwordSecret: { name: homarr-secret } }');
 });
 
-test('a password that Vault lacks is not given to the database', async () => {
+test('doesn’t connect the database to a password that is missing from Vault', async () => {
   const line = '/secret adopt home/mealie secret-key --user mealie';
   const card = await ask(world, line, { about: 'mealie' });
   expect(card.text).toContain('has no key named secret-key');

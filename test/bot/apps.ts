@@ -4,24 +4,24 @@ import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { homelab, type SeedSecret } from '../../playground/vault/seed.ts';
 import type { WorldOptions } from '../../playground/world.ts';
 
-/** An app of a test's own beside the homelab's: a path `media/NAME`, an ExternalSecret that reads it, and a Deployment. */
+/** An extra app for one test: a path `media/NAME`, an ExternalSecret that reads it, and a Deployment. */
 export interface App {
   readonly name: string;
   readonly namespace?: string;
-  /** Properties and their locations; `?` where nobody has said it yet. `api-key` and vault-only unless told. */
+  /** Maps keys to their locations, with `?` for undeclared. Default: a vault-only `api-key`. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** Over the usual spec of its ExternalSecret. */
+  /** Overrides the default spec of the app's ExternalSecret. */
   readonly spec?: JsonObject;
   readonly uses?: 'env' | 'volume' | 'nothing';
   readonly reloader?: boolean;
-  /** A second ExternalSecret of this namespace reads the same path, and nobody uses it. */
+  /** Adds a second ExternalSecret in this namespace that reads the same path. No workload uses it. */
   readonly alsoReadIn?: string;
 }
 
-/** The homelab and these apps. */
+/** The homelab plus these apps. */
 export function withApps(apps: readonly App[]): Pick<WorldOptions, 'seed' | 'vaultSeed' | 'configuration'> {
   return {
-    // They aren't in Git, so a grant reaches them only by name.
+    // These apps aren't in Git, so a grant must name their paths.
     configuration: { grants: grants.map((each) => ({ ...each, paths: ['**'] })) },
     seed: { objects: [...seedHomelab().objects, ...apps.flatMap(objectsOf)] },
     vaultSeed: [...homelab, ...apps.map(secretOf)],
@@ -57,7 +57,7 @@ function objectsOf(app: App): readonly Manifest[] {
   ];
 }
 
-/** An ExternalSecret of this app, as an administrator would put it. */
+/** Builds an ExternalSecret for this app, as an admin would apply it. */
 export function externalSecretOf(app: App, namespace: string): Manifest {
   const { name, properties = usual } = app;
   return {

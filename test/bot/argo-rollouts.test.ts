@@ -23,7 +23,8 @@ beforeAll(async () => {
   world = await startBotWorld({
     ...options,
     seed: { objects: [...seed.objects, ...names.map(rollout)] },
-    // A restart begins at the next whole second of the API server's clock, which a faster clock wouldn't wait for.
+    // A restart starts at the next whole second of the API server's clock. A faster clock would time out
+    // first.
     clock: systemClock,
     limits: { rolloutSeconds: 4 },
   });

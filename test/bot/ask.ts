@@ -3,31 +3,31 @@ import type { Entry, OpenView } from '../../playground/slack/shapes.ts';
 import { namesOf, showEntry, showModal, stateOf } from '../../playground/text-client.ts';
 import type { BotWorld } from '../support/bot-world.ts';
 
-/** Who speaks unless told: Ada, who may do everything. */
+/** The default user: Ada, who has every permission. */
 const admin: string = people.admin;
 
 type WithSlack = Pick<BotWorld, 'slack'>;
 
 export type State = ReturnType<typeof stateOf>;
 
-/** A card in its last state, as the person sees it. */
+/** The final state of a message, as the user sees it. */
 export interface Answered {
   readonly entry: Entry;
   readonly state: State;
-  /** The whole card as lines. */
+  /** The whole message as lines of text. */
   readonly text: string;
 }
 
 export interface Asking {
-  /** Ada, who may do everything, unless told. */
+  /** Default: Ada, who has every permission. */
   readonly as?: string;
   readonly channel?: string;
-  /** Only cards that say this; needed where others are asked for at the same time. */
+  /** Matches only messages with this text. Required if several commands run at once. */
   readonly about?: string;
   readonly deadlineMs?: number;
 }
 
-/** Says a line and resolves with the card that answers it, in its last state. */
+/** Sends a command and resolves with the final state of the reply. */
 export async function ask(world: WithSlack, line: string, asking: Asking = {}): Promise<Answered> {
   const next = nextCard(world, asking);
   const { slack } = world;
@@ -40,7 +40,7 @@ export async function ask(world: WithSlack, line: string, asking: Asking = {}): 
   return next(line);
 }
 
-/** Presses the button with this label and resolves with the next card. */
+/** Clicks the button with this label and resolves with the next message. */
 export async function pressAndSee(
   world: WithSlack,
   entry: Entry,
@@ -52,7 +52,7 @@ export async function pressAndSee(
   return next(`the button ${label}`);
 }
 
-/** Presses the button with this label. */
+/** Clicks the button with this label. */
 export async function press(world: WithSlack, entry: Entry, label: string, as = admin): Promise<void> {
   const { channel, ts } = entry;
   const actionId = buttonsOf(entry).find((button) => button.text.text === label)?.action_id;
@@ -67,14 +67,14 @@ interface ShownButton {
   readonly text: { readonly text: string };
 }
 
-/** The buttons of a card. */
+/** The buttons of a message. */
 export function buttonsOf({ blocks }: Entry): readonly ShownButton[] {
   return blocks
     .filter(({ type }) => type === 'actions')
     .flatMap((block) => block['elements'] as readonly ShownButton[]);
 }
 
-/** Says a line that opens a form, and resolves with the form. */
+/** Sends a command that opens a form, and resolves with the form. */
 export async function askForForm(world: WithSlack, line: string, as = admin): Promise<OpenView> {
   const before = world.slack.modal(as)?.id;
   await world.slack.say({ user: as, channel: channels.platform, text: line });
@@ -84,12 +84,12 @@ export async function askForForm(world: WithSlack, line: string, as = admin): Pr
   }, `the form of ${line}`);
 }
 
-/** A form as lines. */
+/** Renders a form as lines of text. */
 export function formText(world: WithSlack, view: OpenView): string {
   return showModal(view, namesOf(world.slack));
 }
 
-/** Begins to look: what is there now is not the answer. */
+/** Starts watching for a reply, ignoring the messages that already exist. */
 export function nextCard(world: WithSlack, asking: Asking = {}): (what: string) => Promise<Answered> {
   const { as = admin, about = '', deadlineMs = 45_000 } = asking;
   const before = new Set(cardsOf(world, as).map(({ ts }) => ts));
@@ -106,7 +106,7 @@ export function nextCard(world: WithSlack, asking: Asking = {}): (what: string) 
   };
 }
 
-/** Every card of the bot that a person sees, wherever. */
+/** Every bot message that a user can see, in any channel. */
 export function cardsOf({ slack }: WithSlack, as = admin): readonly Entry[] {
   return slack
     .channelsOf(as)

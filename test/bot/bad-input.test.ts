@@ -17,14 +17,14 @@ beforeEach(() => {
   mark = world.transcript.length;
 });
 
-/** What the bot asked of Vault and Kubernetes that changes something. Looking at policies is done by dry runs. */
+/** The bot's write requests to Vault and Kubernetes, except for the dry runs that check policies. */
 function effects(): readonly string[] {
   return (
     world.transcript
       .slice(mark)
       .filter(({ method, server }) => server !== 'slack' && !['GET', 'WS'].includes(method))
       .filter(({ url }) => !url.includes('dryRun=All') && !url.includes('/v1/auth/'))
-      // Who leads, what the watch keeps, and that a request was received, is no effect of a line.
+      // Leader election, watch state and request receipts don't count as effects of a command.
       .filter(
         ({ url, body }) =>
           !url.includes('/leases') ||
@@ -39,8 +39,8 @@ afterEach(() => {
 });
 
 /**
- * Says a line; it must be answered by one card, for this person alone, that says what was wrong. A slip is answered without
- * the sign of a failure.
+ * Sends a command and expects one private reply that explains the mistake. Replies to usage errors must not
+ * have the failure icon.
  */
 async function refused(line: string, as?: string): Promise<string> {
   const before = new Set(cardsOf(world, as).map(({ ts }) => ts));
@@ -86,7 +86,7 @@ const usage: Readonly<Record<string, string>> = {
   'vault confirm': '/vault confirm CHECK',
 };
 
-test('every command is tried here', () => {
+test('covers every command', () => {
   expect(Object.keys(usage).toSorted()).toEqual(commands.map(({ name }) => name).toSorted());
 });
 
@@ -96,7 +96,7 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     ['an unknown flag with a value', '--frobnicate=1', 'unknown flag “--frobnicate”'],
     ['a hostile flag', '--<!channel>', 'unknown flag'],
     ['an unknown flag after words', 'media --dry-run', 'unknown flag “--dry-run”'],
-  ])('%s is refused with the right form', async (_, words, why) => {
+  ])('refuses %s and shows the correct usage', async (_, words, why) => {
     const text = await refused(`/${name} ${words}`);
     expect(text).toContain(`/${name} was not run: `);
     expect(text).toContain(why);
@@ -105,14 +105,14 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     expect(text).toContain('Nothing was changed.');
   });
 
-  test('--help shows its form', async () => {
+  test('shows the usage for --help', async () => {
     const card = await ask(world, `/${name} --help`);
     expect(card.state).toBe('info');
     expect(card.text).toContain(form);
   });
 });
 
-/** Those that take the name of a secret that is there. */
+/** The commands that take the name of an existing secret. */
 const targeted = ['rotate', 'status', 'uses', 'sync', 'policy', 'history', 'set', 'adopt'].map(
   (name) => `secret ${name}`,
 );
@@ -145,7 +145,7 @@ const hostileTargets: readonly (readonly [string, string])[] = [
 
 describe('a hostile target', () => {
   test.each(hostileTargets)('that %s is refused by every command', async (_, target) => {
-    // Several secrets can be rotated at once: that has a preview, and changes nothing either.
+    // A wildcard is valid for a bulk rotation, which shows a preview and also changes nothing.
     const all = target === 'media/*' ? targeted.filter((name) => name !== 'secret rotate') : targeted;
     for (const name of all) {
       const more =
@@ -161,7 +161,7 @@ describe('a hostile target', () => {
     expect(shown).not.toMatch(/<!channel>|[\u202a-\u202e\u2066-\u2069\u200b-\u200f]|\\u00(?:07|1b)/);
   });
 
-  test('a wildcard is a preview for rotate, which has changed nothing', async () => {
+  test('previews a rotation for a wildcard without changing anything', async () => {
     const card = await ask(world, '/secret rotate media/*');
     expect(card.state).toBe('info');
     expect(card.entry.ephemeral).toBe(true);
@@ -171,7 +171,7 @@ describe('a hostile target', () => {
   });
 
   test.each([['../x'], ['Media'], ['-media-'], ['a'.repeat(64)], ['media other'], ['*'], ['mediа']])(
-    'is refused as a namespace too: %s',
+    'is also refused as a namespace: %s',
     async (namespace) => {
       expect(await refused(`/secret list ${namespace}`)).toContain('/secret list was not run: ');
     },
@@ -244,18 +244,18 @@ describe('wrong arguments', () => {
     ['/secret \u202eetator', 'Unknown command “/secret \\u{202e}etator”'],
     ['/vault rekey abcdef', 'Unknown command “/vault rekey”'],
     ['/secret help frobnicate', 'Unknown command “/secret frobnicate”'],
-  ])('%s is no command', async (line, why) => {
+  ])('%s is not a command', async (line, why) => {
     expect(await refused(line)).toContain(why);
   });
 
-  test('more than Slack lets anybody type is not read at all', async () => {
+  test('rejects input above Slack’s length limit without parsing it', async () => {
     const text = await refused(`/secret rotate ${'a '.repeat(2_100)}`);
     expect(text).toContain('and the limit is 4000');
     expect(text).toContain('Nothing was run.');
   });
 });
 
-describe('nothing where something is needed', () => {
+describe('a missing argument', () => {
   test.each([
     ['/secret rotate', 'Required: Secret.'],
     ['/secret status', 'Required: Secret.'],
@@ -271,7 +271,7 @@ describe('nothing where something is needed', () => {
     world.slack.closeView(people.admin);
   });
 
-  test('and where Slack opens no form, the card shows the right one', async () => {
+  test('shows the usage if Slack doesn’t open the form', async () => {
     world.slack.faults.failing['views.open'] = 'expired_trigger_id';
     const text = await refused('/secret rotate');
     delete world.slack.faults.failing['views.open'];
@@ -280,12 +280,12 @@ describe('nothing where something is needed', () => {
   });
 });
 
-describe('who is no member', () => {
+describe('a user without access', () => {
   test.each([
     ['a guest', people.guest],
     ['somebody of another workspace', people.stranger],
     ['another bot', people.otherBot],
-  ])('%s is refused whatever they ask', async (_, person) => {
+  ])('refuses every command from %s', async (_, person) => {
     for (const line of ['/secret list', '/secret rotate media/jellyfin', '/secret help', '/vault status']) {
       const before = world.slack.history.length;
       await world.slack.say({ user: person, channel: channels.platform, text: line });
@@ -298,19 +298,19 @@ describe('who is no member', () => {
     }
   });
 
-  test('somebody who was deactivated is refused, though a channel still lists them', async () => {
+  test('refuses a deactivated user who is still listed in a channel', async () => {
     world.slack.setMember(channels.platform, people.deactivated, true);
     const text = await refused('/secret list', people.deactivated);
     expect(text).toContain('Only full members of this workspace can use Chatelaine');
   });
 
-  test('a member without a grant is told whom to ask', async () => {
+  test('tells a member without a grant whom to ask', async () => {
     const text = await refused('/secret rotate media/jellyfin', people.viewer);
     expect(text).toContain('You don’t have permission to rotate secrets');
     expect(text).toContain('Ask @platform-admins or @media-team');
   });
 
-  test('who may not look into a namespace is not told what is in it', async () => {
+  test('hides a namespace’s contents from a user who can’t read it', async () => {
     const there = await refused('/secret rotate security/oauth2-proxy', people.requester);
     const notThere = await refused('/secret rotate security/no-such', people.requester);
     const strip = (text: string): string => text.replace(/Request \w+/, '');

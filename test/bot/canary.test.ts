@@ -24,8 +24,9 @@ import type { Place, Quarry } from './hunt.ts';
 import { formsOf, hunt } from './hunt.ts';
 
 /*
- * Every command is driven, in calm and with every fault, where all secret values are known; then they are looked for
- * in every encoding, everywhere but where they belong. At the end leaks are planted, to show that they are found.
+ * Runs every command, with and without each fault, in a world where all secret values are known. Then
+ * searches all output for those values in every encoding. The last tests plant leaks to check that the search
+ * finds them.
  */
 
 type Faults = Readonly<Record<string, (world: BotWorld) => () => void>>;
@@ -65,7 +66,7 @@ const faults: Faults = {
   },
 };
 
-/** Where a rotation waits for its deadline: once is enough. */
+/** These faults make a rotation wait for its timeout, so one rotation is enough. */
 const patient = new Set(['sealed', 'store-denied', 'frozen', 'stuck']);
 
 function switched<Key extends string>(of: Record<Key, boolean>, key: Key): () => void {
@@ -91,7 +92,7 @@ function rotationOf(name: string): string {
   return `/secret rotate media/${name} api-key --kind password --alphabet symbols --reason "found in a log"`;
 }
 
-/** Until its command has ended, whatever could be shown of it. */
+/** Waits until the command has ended, whether or not its reply could be shown. */
 async function rotate(name: string): Promise<void> {
   const before = world.log().length;
   const hasEnded = (): boolean =>
@@ -100,7 +101,7 @@ async function rotate(name: string): Promise<void> {
   await waitFor(hasEnded, `the rotation with ${name}`, 90_000);
 }
 
-/** Everything else that a person can ask about this secret; all of it is asked for at the same time. */
+/** All other commands for this secret. They run concurrently. */
 function linesFor(name: string): readonly string[] {
   const target = `media/${name}`;
   return [
@@ -133,7 +134,7 @@ function linesFor(name: string): readonly string[] {
   ];
 }
 
-/** Faults over which new secrets are brought and paired: each of them pushes to Git, which takes its time. */
+/** The faults under which secrets and key pairs are created. Each one pushes to Git, which is slow. */
 const bringing: readonly string[] = ['calm', 'vault-denied', 'lost-write', 'cluster-conflict', 'bad-blocks'];
 
 function broughtLines(name: string): readonly string[] {
@@ -174,7 +175,7 @@ function keepOutput(): void {
 }
 
 beforeAll(async () => {
-  // The libraries have read it. Other files follow in this process.
+  // The libraries have read the variable by now. Reset it for the other test files in this process.
   delete process.env['DEBUG'];
   keepOutput();
   world = await startBotWorld({
@@ -212,11 +213,11 @@ afterAll(async () => {
   vi.restoreAllMocks();
 });
 
-/** What the dispatcher gives back, with all that `inspect` finds in it. */
+/** The dispatcher's results, as printed by `inspect`. */
 async function askDispatcher({ parse: read, run }: Dispatcher, line: string): Promise<void> {
   const actor = { id: 'terminal', name: 'root', surface: 'terminal' } as const;
   const parsed = read(line.replace(/^\//, '').replaceAll('"', '').split(' '), actor);
-  // The command itself is code, and large.
+  // Leave out the command object, which is large and contains only code.
   returned.push(inspect({ ...parsed, command: undefined }, { depth: 12, showHidden: true }));
   if (parsed.kind !== 'ready') return;
   const { command, rawArgs } = parsed;
@@ -231,12 +232,12 @@ async function askDispatcher({ parse: read, run }: Dispatcher, line: string): Pr
   returned.push(inspect(answer, { depth: 12, showHidden: true }));
 }
 
-/** What people type into the page, all of it together. */
+/** Every value that users enter on the page. */
 const typed: Quarry[] = [];
-/** The secret parts of links. */
+/** The tokens in the links. */
 const tokens = new Set<string>();
 
-/** Gives a value on the page of every link that was shown, twice, and keeps all that the page says. */
+/** Submits a value twice to every link that was shown, and records the page's responses. */
 async function bringByPage(name: string, before: number): Promise<void> {
   const text = JSON.stringify(world.slack.history.slice(before));
   const links = new Set(text.match(/http:\/\/127\.0\.0\.1:\d+\/value\/[\w-]{43}/g));
@@ -278,7 +279,7 @@ function everywhere(): readonly Place[] {
   ];
 }
 
-describe('with every fault, every command', () => {
+describe('every command under every fault', () => {
   test.each(Object.entries(faults))('%s', async (name, begin) => {
     const calm = world.slack.history.length;
     // Messages from the previous fault may still be changing, so wait only for this command's answer.
@@ -294,7 +295,7 @@ describe('with every fault, every command', () => {
         ),
         ...lines.map((line) => askDispatcher(terminal.dispatcher, line)),
       ]);
-      // Each is answered, in one way or another; a card that Slack refuses can't be.
+      // Every command gets some reply, unless Slack rejects the message.
       const most = name === 'bad-blocks' ? lines.length : lines.length + 1;
       await expect
         .poll(() => answersSince(before), { timeout: 90_000 })
@@ -304,25 +305,26 @@ describe('with every fault, every command', () => {
     } finally {
       end();
     }
-    // The first stays open, and is followed through every fault. Each look at all of them would cost more than the commands.
+    // Keep only the first pull request open through all faults. Polling all of them would take longer than
+    // the commands.
     for (const { number, state } of world.gitHost.pulls())
       if (number > 1 && state === 'open') world.gitHost.as('ada').close(number);
   });
 
-  test('and a freeze, which would stop the others', async () => {
+  test('runs a freeze separately, because it would block the other commands', async () => {
     await world.say('/secret freeze home/paperless --reason canary');
     await world.say('/secret thaw home/paperless');
   });
 
-  test('and a leak, after which every value is new', async () => {
+  test('runs a leak response, which replaces every value', async () => {
     const before = world.vault.read('media/calm')?.version ?? 0;
     await world.say('/secret leaked media/calm --confirm --reason canary');
-    // A late card of what went before may have been taken for the answer.
+    // A late message from an earlier command may have been mistaken for the reply.
     const isNewer = (): boolean => (world.vault.read('media/calm')?.version ?? 0) > before;
     await world.slack.until(isNewer, 'the new value', 60_000);
   });
 
-  test('and a form', async () => {
+  test('submits a form', async () => {
     await askForForm(world, '/secret rotate');
     await world.slack.suggest({ user: people.admin, actionId: 'field:target', value: 'calm' });
     world.slack.closeView(people.admin);
@@ -336,7 +338,7 @@ function answersSince(before: number): readonly string[] {
     .map(({ versions }) => versions.at(-1)?.text ?? '');
 }
 
-test('it was all driven', () => {
+test('has exercised all commands and code paths', () => {
   const log = world.log();
   for (const { name } of commands) expect(log).toContain(`"command":"${name}"`);
   expect(log.length).toBeGreaterThan(20_000);
@@ -351,11 +353,11 @@ test('it was all driven', () => {
   );
 });
 
-test('no value is anywhere but in the write to Vault', () => {
+test('exposes no value outside the Vault write', () => {
   expect(hunt(secretValues(world), everywhere())).toEqual([]);
 });
 
-test('what was typed into the page is nowhere but in the write to Vault, whatever came of it', () => {
+test('exposes no submitted value outside the Vault write, whatever the outcome', () => {
   expect(typed.length).toBeGreaterThan(8);
   expect(pages.join()).toContain('was written as v');
   expect(pages.join()).toContain('was encrypted for the cluster');
@@ -363,21 +365,21 @@ test('what was typed into the page is nowhere but in the write to Vault, whateve
   expect(hunt(typed, everywhere())).toEqual([]);
 });
 
-test('the token of a link is nowhere but in what its person alone was shown, and in its form', () => {
+test('exposes a link’s token only in its user’s private message and in its form', () => {
   const mayBeAt = ({ at }: Place): boolean => /^slack body POST|^Slack messages$|^page$/.test(at);
   const quarries = [...tokens].map((value) => ({ name: 'token', value, whole: true, mayBeAt }));
   expect(hunt(quarries, everywhere())).toEqual([]);
 });
 
-test('no token of the bot is anywhere but in the header or the login of its own server', () => {
+test('sends each bot token only in a header or login request to its own server', () => {
   expect(hunt(ownTokens(world), everywhere())).toEqual([]);
 });
 
-describe('what is planted is found', () => {
+describe('the leak detector', () => {
   const value = 'cänary "<&> / +value\\ 7f3a9c';
   const planted = { name: 'planted', value };
 
-  test('in every encoding', () => {
+  test('finds a planted value in every encoding', () => {
     const text = Buffer.from(value.slice(0, 16));
     const places: Place[] = [
       { at: 'raw', text: `x${value}y` },
@@ -408,7 +410,7 @@ describe('what is planted is found', () => {
     }
   });
 
-  test('in every place, and what belongs there is not complained of', async () => {
+  test('finds a planted value in every location, and ignores the allowed ones', async () => {
     const hex = Buffer.from(value).toString('hex');
     const headers = { 'x-vault-token': world.vault.rootToken, 'x-planted': encodeURIComponent(value) };
     const merge = { ...headers, 'content-type': 'application/merge-patch+json' };

@@ -202,7 +202,7 @@ test('a freeze of production stops a staged rotation before it writes there', as
   expect(appState(world.production)).toEqual(before);
 });
 
-test('a leak keeps the old versions and goes on if a cluster disappears before the deletion', async () => {
+test('a leak response keeps the old versions and continues if a cluster disappears before the deletion', async () => {
   const world = await start();
   const { faults } = world.kubernetes;
   faults.frozenExternalSecrets.add('media/jellyfin');

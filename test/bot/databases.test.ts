@@ -8,13 +8,13 @@ import { hastyClock } from '../support/hasty-clock.ts';
 import { ask } from './ask.ts';
 
 /*
- * Passwords that a database checks. One command changes both sides, because CloudNativePG or Vault itself carries them there.
- * What counts is whether an app that starts now can log in.
+ * Tests database passwords. One command changes both sides, because CloudNativePG or Vault updates the
+ * database. The tests check whether a newly started app can log in.
  */
 
 const { objects } = seedHomelab();
 
-/** A store that reads the database engine of the same Vault. */
+/** A store that reads from the database engine of the same Vault. */
 function engineStore(): Manifest {
   const kv = objects.find(({ kind }) => kind === 'ClusterSecretStore');
   const vault = valueAt(kv, 'spec', 'provider', 'vault') as JsonObject;
@@ -116,7 +116,7 @@ test('is changed on both sides before the app restarts', async () => {
   expect(restarts()).toBe(before + 1);
 });
 
-test('needs no person: neither after a leak, nor when it is due', async () => {
+test('needs no manual step after a leak or when it is due', async () => {
   const leak = await ask(world, '/secret leaked home/paperless');
   expect(leak.text).toContain('Rotate 2 values in home/paperless?\n  Nothing has changed yet');
   const policy = await ask(world, '/secret policy home/paperless db-password every 90d --auto');
@@ -135,7 +135,7 @@ test.each([
     'CloudNativePG hasn’t picked up the new password. Check that the operator is running',
   ],
 ] as const)(
-  'restarts nothing while the database has the old one (%s), and a sync finishes it',
+  'restarts nothing while the database has the old password (%s), and finishes on a sync',
   async (fault, why) => {
     const old = newestPassword();
     const before = restarts() ?? 0;
@@ -147,7 +147,7 @@ test.each([
     expect(card.text).toContain('/secret sync home/paperless');
     expect([canLogIn(old), canLogIn(), restarts()]).toEqual([true, false, before]);
 
-    // Asked too early, it says the same and still restarts nothing.
+    // A sync that comes too early gives the same reply and still restarts nothing.
     const early = await ask(world, '/secret sync home/paperless');
     expect(early.text).toContain('🟠 PostgreSQL still has the old value');
     expect(restarts()).toBe(before);
@@ -159,7 +159,7 @@ test.each([
   },
 );
 
-test('is not touched where CloudNativePG would not notice, and the card has the line to add', async () => {
+test('is not rotated if CloudNativePG wouldn’t notice, and the reply shows the line to add', async () => {
   const secret = world.kubernetes.object('ExternalSecret', 'home', 'paperless');
   const target = secret?.spec?.['target'] as { readonly template: object };
   const { metadata: _, ...template } = target.template as { readonly metadata: object };
@@ -176,7 +176,7 @@ test('is not touched where CloudNativePG would not notice, and the card has the 
   expect(world.vault.read('home/paperless')?.version).toBe(version);
 });
 
-test('is rotated where the app’s own init container sets it at each start, but not the superuser’s', async () => {
+test('is rotated if the app’s init container sets it on every start, unless it is the superuser’s', async () => {
   const name = 'gatus';
   world.vault.write(`home/${name}`, { password: 'one', super: 'two' }, 'setup');
   const secret = `${name}-secret`;
@@ -216,7 +216,7 @@ test('is rotated where the app’s own init container sets it at each start, but
   );
 });
 
-/** An app of `home` whose password is `kv/home/NAME`, and a Secret with it and more. */
+/** An app in `home` with its password at `kv/home/NAME`, and a Secret with that password and other keys. */
 function appWithPassword(name: string, template: object): void {
   world.vault.write(`home/${name}`, { password: 'one' }, 'setup');
   world.kubernetes.put({
@@ -261,7 +261,7 @@ function putMariadbUser(name: string, status: 'True' | 'False'): void {
   });
 }
 
-test('is rotated by an operator that doesn’t report it, and the card says what to look at', async () => {
+test('is rotated with a hint on what to check if the operator reports no status', async () => {
   appWithPassword('photoprism', { metadata: { labels: { 'k8s.mariadb.com/watch': '' } } });
   putMariadbUser('photoprism', 'True');
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/photoprism')).text;
@@ -274,7 +274,7 @@ test('is rotated by an operator that doesn’t report it, and the card says what
   expect(card.text).toContain('Deployment home/photoprism restarted and ready');
 });
 
-test('stays where its operator can’t set one already, so that no app is locked out', async () => {
+test('is not rotated if its operator is already failing to set it, to avoid a lockout', async () => {
   putMariadbUser('photoprism', 'False');
   const version = world.vault.read('home/photoprism')?.version;
   const card = await ask(world, '/secret rotate home/photoprism');
@@ -284,7 +284,7 @@ test('stays where its operator can’t set one already, so that no app is locked
   expect(world.vault.read('home/photoprism')?.version).toBe(version);
 });
 
-test('of a server that only a person can restart is written once somebody takes that on', async () => {
+test('is written only after someone agrees to restart a server that needs a manual restart', async () => {
   appWithPassword('immich', {});
   const secretKeyRef = { name: 'immich-secret', key: 'password' };
   const env = [{ name: 'DFLY_requirepass', valueFrom: { secretKeyRef } }];
@@ -305,13 +305,13 @@ test('of a server that only a person can restart is written once somebody takes 
   expect(world.kubernetes.secretValue('home', 'immich-secret', 'password')).not.toBe('one');
   const synced = await ask(world, '/secret sync home/immich --restart');
   expect(synced.text).toContain('Deployment home/immich restarted and ready');
-  // The person has restarted it by then, and nothing shows that.
+  // The user has restarted the server by now, but the bot can't detect that.
   expect(synced.text).toContain('Synced home/immich, but StatefulSet home/dragonfly may need a restart');
   expect(synced.text).not.toContain('[Restart]');
   expect((await ask(world, '/secret status home/immich')).text).toContain('StatefulSet home/dragonfly: ');
 });
 
-test('is refused where the server took it when it was new', async () => {
+test('is refused if the server only read it at creation', async () => {
   appWithPassword('wiki', {});
   const secretKeyRef = { name: 'wiki-secret', key: 'password' };
   const env = [{ name: 'POSTGRES_PASSWORD', valueFrom: { secretKeyRef } }];
@@ -323,7 +323,7 @@ test('is refused where the server took it when it was new', async () => {
   );
 });
 
-test('is entered without the quotes that an init container can’t take', async () => {
+test('is rejected if it contains quotes that an init container can’t handle', async () => {
   const version = world.vault.read('home/gatus')?.version;
   const user = people.admin;
   await world.slack.say({ user, channel: channels.platform, text: '/secret set home/gatus password' });
@@ -339,7 +339,7 @@ test('is entered without the quotes that an init container can’t take', async 
   expect(world.vault.read('home/gatus')?.version).toBe(version);
 });
 
-test('is not taken for set everywhere once somebody else’s namespace reads it, too', async () => {
+test('is not assumed to be set everywhere once another namespace also reads it', async () => {
   const spec = world.kubernetes.object('ExternalSecret', 'home', 'gatus')?.spec;
   const name = 'borrowed';
   const borrowed = { ...spec, target: { name } };
@@ -357,8 +357,8 @@ test('is not taken for set everywhere once somebody else’s namespace reads it,
   world.kubernetes.remove('ExternalSecret', 'media', name);
 });
 
-describe('that Vault itself sets', () => {
-  test('is new on both sides, and the app restarts', async () => {
+describe('that Vault manages', () => {
+  test('changes on both sides, and the app restarts', async () => {
     const old = linkdingPassword();
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.text).toContain(
@@ -368,14 +368,14 @@ describe('that Vault itself sets', () => {
     expect([linkdingLogsIn(), linkdingLogsIn(old)]).toEqual([true, false]);
   });
 
-  test('is asked for again where Vault forgot it after the database had taken it', async () => {
+  test('is rotated again if Vault lost it after the database accepted it', async () => {
     world.vault.faults.forgetRotation = 1;
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('success');
     expect(linkdingLogsIn()).toBe(true);
   });
 
-  test('stays while the database is down, and nothing is synced', async () => {
+  test('is unchanged while the database is down, and nothing is synced', async () => {
     const [old, syncs] = [linkdingPassword(), world.kubernetes.object('ExternalSecret', 'home', 'linkding')];
     world.vault.faults.databaseDown = true;
     const card = await ask(world, '/secret rotate home/linkding');
@@ -392,7 +392,7 @@ describe('that Vault itself sets', () => {
     expect(linkdingLogsIn()).toBe(true);
   });
 
-  test('reaches the app by a sync after Vault has set it by itself', async () => {
+  test('reaches the app through a sync after Vault rotated it automatically', async () => {
     const generation = (): number | undefined =>
       world.kubernetes.object('Deployment', 'home', 'linkding')?.metadata.generation;
     const before = generation() ?? 0;
@@ -405,7 +405,7 @@ describe('that Vault itself sets', () => {
     expect(generation()).toBe(before + 1);
   });
 
-  test('is not rotated while somebody would keep the old one', async () => {
+  test('is not rotated if a workload would keep the old password', async () => {
     const old = linkdingPassword();
     const spec = world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.spec;
     world.kubernetes.put({
@@ -443,7 +443,7 @@ describe('that Vault itself sets', () => {
     world.kubernetes.remove('ExternalSecret', 'home', name);
   });
 
-  test('can be neither entered nor read by the bot, and is shown in status and uses', async () => {
+  test('can’t be entered or read by the bot, but appears in status and uses', async () => {
     const set = await ask(world, '/secret set home/linkding');
     expect(set.text).toContain('Vault manages this database password');
     expect((await ask(world, '/secret status home/linkding')).text).toMatch(/linkding_app/);
@@ -452,7 +452,7 @@ describe('that Vault itself sets', () => {
     expect(read).toEqual([]);
   });
 
-  test('is what the doctor warns of where Vault changes it without a restart', async () => {
+  test('gets a doctor warning if Vault rotates it without a restart', async () => {
     const card = await ask(world, '/vault doctor');
     expect(card.text).toContain(
       'Deployment home/linkding: database/static-roles/linkding has rotation_period 86400s',
@@ -474,7 +474,7 @@ describe('that Vault itself sets', () => {
   });
 });
 
-describe('of a user that Vault makes at each read', () => {
+describe('of a dynamic user that Vault creates on each read', () => {
   const login = (): readonly string[] =>
     ['username', 'password'].map((key) => world.kubernetes.secretValue('home', 'reports-secret', key) ?? '');
   const logsIn = ([user = '', password]: readonly string[]): boolean =>
@@ -517,7 +517,7 @@ describe('of a user that Vault makes at each read', () => {
     await vi.waitFor(async () => expect(await uses()).toContain('Deployment home/reports'), 10_000);
   });
 
-  test('is listed, with who uses it and what ends it', async () => {
+  test('is listed with its workloads and what revokes it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
       /Vault created a user for this secret .* ago. It will expire along with the Vault token .*, at most 2 h 0 min/,
@@ -528,7 +528,7 @@ describe('of a user that Vault makes at each read', () => {
     expect(uses.text).toContain('Vault creates a dedicated user for this secret at database/creds/reports.');
   });
 
-  test('is another one after a rotation, and the old one outlives the restart', async () => {
+  test('changes on a rotation, and the old password stays valid during the restart', async () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
@@ -541,14 +541,14 @@ describe('of a user that Vault makes at each read', () => {
     expect([logsIn(login()), logsIn(old), generation()]).toEqual([true, true, before + 1]);
   });
 
-  test('is another one after a sync, too, so that restarts the app', async () => {
+  test('also changes on a sync, which therefore restarts the app', async () => {
     const [old, before] = [login(), generation()];
     expect((await ask(world, '/secret sync home/reports')).state).toBe('success');
     expect(login()).not.toEqual(old);
     expect(generation()).toBe(before + 1);
   });
 
-  test('stays while the database is down, and the app is left alone', async () => {
+  test('is unchanged while the database is down, and the app is not restarted', async () => {
     const [old, before] = [login(), generation()];
     world.vault.faults.databaseDown = true;
     const card = await ask(world, '/secret rotate home/reports');

@@ -6,7 +6,7 @@ import type { World } from '../../playground/world.ts';
 import type { BotWorld } from '../support/bot-world.ts';
 import type { Place, Quarry } from './hunt.ts';
 
-/** Keeps every state of every object but Secrets; journals live for seconds only. */
+/** Records every state of every object except Secrets, because journals only exist for seconds. */
 export function keepObjects({ kubernetes }: World): { readonly places: () => readonly Place[] } {
   const kept = new Map<string, Set<string>>();
   kubernetes.onChange(({ object }) => keep(kept, object));
@@ -20,13 +20,13 @@ function keep(kept: Map<string, Set<string>>, object: KubeObject): void {
   if (kind === 'Secret') return;
   const at = `${kind} ${metadata.namespace ?? ''}/${metadata.name}`;
   const states = kept.get(at) ?? new Set<string>();
-  // What changes with every write says nothing, and there is a lot of it.
+  // Drop the fields that change on every write. They are bulky and irrelevant.
   const { managedFields: _, resourceVersion: __, ...rest } = metadata as unknown as Record<string, unknown>;
   states.add(JSON.stringify({ ...object, metadata: rest }));
   kept.set(at, states);
 }
 
-/** Everything that the stand-ins received: addresses, each header, bodies. */
+/** Everything that the mock servers received: URLs, headers and bodies. */
 export function receivedPlaces(transcript: readonly Received[]): readonly Place[] {
   const all = new Map<string, Set<string>>();
   const add = (at: string, text: string): void => {
@@ -41,7 +41,7 @@ export function receivedPlaces(transcript: readonly Received[]): readonly Place[
   return [...all].map(([at, texts]) => ({ at, text: [...texts].join('\n') }));
 }
 
-/** What Slack keeps, and what Vault keeps beside values. */
+/** Everything stored in Slack, and the metadata stored in Vault. */
 export function keptPlaces({ slack, vault }: BotWorld): readonly Place[] {
   return [
     { at: 'Slack messages', text: JSON.stringify(slack.history) },
@@ -50,8 +50,8 @@ export function keptPlaces({ slack, vault }: BotWorld): readonly Place[] {
 }
 
 /**
- * Values of every version that Vault had, and of every write that was ever asked for; of private keys each line. Public
- * keys are in Vault as well, and may be shown.
+ * The values of every Vault version and every attempted write. Private keys are split into lines. Public keys
+ * are also in Vault, but may be shown.
  */
 export function secretValues({ vault, transcript }: BotWorld): readonly Quarry[] {
   const values = new Map<string, string>();
@@ -76,7 +76,7 @@ export function secretValues({ vault, transcript }: BotWorld): readonly Quarry[]
     .map(([value, name]) => ({ name, value, mayBeAt }));
 }
 
-/** Without what every key has: the lines around it, and age’s comment with the recipient. */
+/** Leave out the non-secret parts of a key: its header and footer, and age's recipient comment. */
 function secretLines(value: string): readonly string[] {
   const lines = value.split('\n').filter((line) => line !== '');
   return lines.length === 1 ? [value] : lines.filter((line) => line.length > 16 && !/^(-----|#)/.test(line));
@@ -86,7 +86,9 @@ function isValueWrite(method: string, url: string): boolean {
   return ['PATCH', 'POST', 'PUT'].includes(method) && url.startsWith('/v1/kv/data/');
 }
 
-/** The bot's own credentials, each at home in one header or in the login of its own server. */
+/**
+ * The bot's own credentials. Each is allowed only in one header or in the login request to its own server.
+ */
 export function ownTokens({ kubernetes, gitHost: forge, transcript }: BotWorld): readonly Quarry[] {
   const vaultTokens = new Set(transcript.flatMap(({ headers }) => headers['x-vault-token'] ?? []));
   const jwts = new Set(transcript.flatMap(({ url, body }) => jwtOf(url, body)));

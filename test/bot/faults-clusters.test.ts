@@ -155,7 +155,7 @@ describe('a cluster that lacks', () => {
     await expect.poll(status, patiently).toMatch(/In cluster staging, .*External Secrets is not installed/);
   });
 
-  it('the admission policy gets no write, and the path that it shares is not written either', async () => {
+  it('the admission policy gets no write, and neither does its shared path', async () => {
     const world = await start();
     const { faults } = world.staging.kubernetes;
     faults.noAdmissionPolicy = true;

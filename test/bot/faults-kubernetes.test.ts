@@ -28,13 +28,13 @@ let world: BotWorld;
 
 beforeAll(async () => {
   world = await startFaultyWorld(apps);
-  // That the policy is in force is known for a while then, whatever happens to the rights.
+  // This caches the admission policy check for a while, even if the permissions change.
   await ask(world, '/secret uses media/clash');
 });
 
 afterAll(() => world.close());
 
-/** An Event in which External Secrets quotes the value that it choked on, as its templates can. */
+/** An Event in which External Secrets quotes the value that caused an error, as template errors can. */
 function eventThatQuotes(value: string, count: number): Manifest {
   const { uid } = world.kubernetes.object('ExternalSecret', 'media', 'quoted')?.metadata ?? {};
   return {
@@ -63,7 +63,7 @@ describe('Kubernetes', () => {
     await waitFor(() => world.bot.problems().length === 0 && storeIsReady(world), 'calm again', 8_000);
   });
 
-  test('unreachable: no work begins, and what is known is said to be as it was last seen', async () => {
+  test('unreachable: starts no operation and marks cached data as stale', async () => {
     world.kubernetes.faults.down = true;
     await expectNothingChanged(
       world,
@@ -94,7 +94,7 @@ describe('Kubernetes', () => {
     );
   });
 
-  test('403: names what the account may not do', async () => {
+  test('403: names the missing permission', async () => {
     world.kubernetes.faults.denied = true;
     await expectNothingChanged(
       world,
@@ -104,7 +104,7 @@ describe('Kubernetes', () => {
     );
   });
 
-  test('journals that can not be written: no work begins', async () => {
+  test('starts no operation if its journal can’t be written', async () => {
     world.kubernetes.faults.leaseWritesFail = true;
     await expectNothingChanged(
       world,
@@ -115,7 +115,7 @@ describe('Kubernetes', () => {
     );
   });
 
-  test('409: somebody else changed it meanwhile, so it is looked at and tried again', async () => {
+  test('409: reads the object again and retries', async () => {
     world.kubernetes.faults.conflict = 2;
     await expectCard(
       world,
@@ -127,7 +127,7 @@ describe('Kubernetes', () => {
     expect(world.vault.read('media/clash')?.version).toBe(2);
   });
 
-  test('an ExternalSecret that does not become Ready in time: told what is live and what is not', async () => {
+  test('reports what is and isn’t live if an ExternalSecret doesn’t become Ready in time', async () => {
     world.kubernetes.faults.frozenExternalSecrets.add('media/frozen');
     const secret = world.kubernetes.secretValue('media', 'frozen-secret', 'api-key');
     const generation = world.kubernetes.object('Deployment', 'media', 'frozen')?.metadata.generation;
@@ -148,7 +148,7 @@ describe('Kubernetes', () => {
     expect(world.kubernetes.object('Deployment', 'media', 'frozen')?.metadata.generation).toBe(generation);
   });
 
-  test('one that External Secrets may not read: its own words, and what is likely', async () => {
+  test('shows the error and its likely cause if External Secrets can’t read a path', async () => {
     world.kubernetes.faults.storeDenied = true;
     await expectCard(
       world,
@@ -161,9 +161,9 @@ describe('Kubernetes', () => {
     );
   });
 
-  test('an Event that quotes the value which a template choked on: its meaning is told, in words of our own', async () => {
+  test('explains a template error without quoting the value in its Event', async () => {
     const value = String(world.vault.read('media/quoted')?.data['api-key']);
-    // Whenever External Secrets reports its failure, this is reported after it.
+    // This Event is always reported after External Secrets' own failure.
     let count = 0;
     const stop = world.kubernetes.onChange(({ object }) => {
       if (object.kind !== 'Event' || !object.metadata.name.startsWith('quoted.')) return;
@@ -183,7 +183,7 @@ describe('Kubernetes', () => {
     expect(world.log()).not.toContain(value.slice(0, 12));
   });
 
-  test('a property that was renamed: the ExternalSecret fails, and status says so', async () => {
+  test('shows in the status that an ExternalSecret fails because of a renamed key', async () => {
     await expectCard(
       world,
       '/secret status home/mealie',
@@ -199,7 +199,7 @@ describe('Kubernetes', () => {
     );
   });
 
-  test('a rollout that hangs: the value is live, the workload is not', async () => {
+  test('reports a synced value but an outdated workload if a rollout hangs', async () => {
     world.kubernetes.faults.stuckRollouts.add('media/stuck');
     await expectCard(
       world,
@@ -219,14 +219,14 @@ describe('Kubernetes', () => {
   });
 });
 
-test('a bot that has not seen the cluster yet says so, and changes nothing', async () => {
+test('reports that the cluster hasn’t loaded yet, and changes nothing', async () => {
   const early = await startBotWorld({
     outOfOrder: ({ kubernetes }) => {
       kubernetes.faults.down = true;
     },
   });
   try {
-    // What writes has to be kept first.
+    // A write has to be journaled first.
     for (const command of ['rotate media/jellyfin', 'sync media/jellyfin']) {
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
@@ -252,7 +252,7 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
   }
 });
 
-describe("what can't be proven is said, and why", () => {
+describe('explains why a result can’t be verified', () => {
   test.each([
     [
       'media/merged',
@@ -274,7 +274,7 @@ test.each([
     'its refreshPolicy is CreatedOnce',
     'set spec.refreshPolicy to Periodic',
   ],
-])('what nobody would take is not written: %s', async (words, why, fix) => {
+])('doesn’t write a value that nothing would sync: %s', async (words, why, fix) => {
   const path = words.split(' ')[0] ?? '';
   const before = world.vault.read(path)?.version;
   await expectCard(world, `/secret rotate ${words}`, 'failure', why, fix, 'Nothing was changed.');
@@ -282,7 +282,7 @@ test.each([
 });
 
 describe('without the admission policy', () => {
-  test('restart and sync are left off, and that is said', async () => {
+  test('skips the restart and the sync, and reports it', async () => {
     const loose = await startBotWorld(withApps(apps));
     try {
       loose.kubernetes.faults.noAdmissionPolicy = true;

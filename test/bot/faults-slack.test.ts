@@ -22,25 +22,25 @@ describe('Slack', () => {
 
   const line = '/secret rotate media/slack';
 
-  test('slow: acknowledged in time, and the card comes', async () => {
+  test('slow: acknowledges in time and posts the reply', async () => {
     world.slack.faults.slow = 150;
     await expectCard(world, line, 'success', 'Synced v2 to media/slack.');
   });
 
-  test('rate limited: the card comes later, and the work does not wait twice', async () => {
+  test('rate limited: posts the reply later without delaying the operation', async () => {
     world.slack.faults.retryAfter = 1;
     world.slack.faults.rateLimited = 1;
     await expectCard(world, line, 'success', 'Synced v3 to media/slack.');
     expect(world.vault.read('media/slack')?.version).toBe(3);
   });
 
-  test("a post's answer is lost: the work is done once, and its last card is shown", async () => {
+  test('lost response to a post: runs the operation once and shows its result', async () => {
     world.slack.faults.loseAnswer = 1;
     await expectCard(world, line, 'success', 'Synced v4 to media/slack.');
     expect(world.vault.read('media/slack')?.version).toBe(4);
   });
 
-  test('sockets cut in the middle of the work: it goes on, and the card is edited to its end', async () => {
+  test('dropped sockets: continues the operation and updates the message to the end', async () => {
     world.vault.faults.slow = 60;
     const before = world.slack.history.length;
     const answer = ask(world, line);
@@ -61,7 +61,7 @@ describe('Slack', () => {
     );
   });
 
-  test('the bot is no member of the channel: the card comes as a direct message', async () => {
+  test('sends a direct message if the bot is not in the channel', async () => {
     const card = await ask(world, line, {
       as: people.requester,
       channel: channels.random,

@@ -37,7 +37,7 @@ describe('Vault', () => {
     await waitFor(() => storeIsReady(world), 'the store to be ready again', 5_000);
   });
 
-  test('sealed: nothing is changed, and the card says where to look', async () => {
+  test('sealed: changes nothing and says what to check', async () => {
     for (const { name } of world.vault.replicas) world.vault.seal(name);
     await expectNothingChanged(
       world,
@@ -72,7 +72,7 @@ describe('Vault', () => {
     );
   });
 
-  test('one replica sealed: named by /vault status, and nobody is kept from working', async () => {
+  test('one node sealed: names it in /vault status and keeps working', async () => {
     world.vault.seal('vault-0');
     await expectCard(
       world,
@@ -88,7 +88,7 @@ describe('Vault', () => {
     );
   });
 
-  test('unreachable: told from sealed', async () => {
+  test('unreachable: is distinguished from sealed', async () => {
     world.vault.faults.down = true;
     await expectNothingChanged(
       world,
@@ -117,7 +117,7 @@ describe('Vault', () => {
     expect(standing(world, 'calm')).toEqual(before);
   });
 
-  test('slow: waited for', async () => {
+  test('slow: waits for the response', async () => {
     world.vault.faults.slow = 150;
     await expectCard(
       world,
@@ -127,7 +127,7 @@ describe('Vault', () => {
     );
   });
 
-  test('404: a path that is gone is written anew, one whose newest version is deleted is not', async () => {
+  test('404: recreates a missing path, but not a path whose latest version is deleted', async () => {
     await vaultAsRoot('DELETE', 'kv/metadata/media/gone');
     await expectCard(
       world,
@@ -147,7 +147,7 @@ describe('Vault', () => {
     expect(world.vault.versions('media/deleted')).toHaveLength(1);
   });
 
-  test('a stale cas: somebody else was first, with version and time, and their value stays', async () => {
+  test('stale cas: reports the other write’s version and time, and keeps its value', async () => {
     world.vault.faults.conflict = 1;
     const card = await expectCard(
       world,
@@ -164,7 +164,7 @@ describe('Vault', () => {
     expect(world.vault.custom('media/first')).not.toHaveProperty('chatelaine-versions');
   });
 
-  test('a lost answer: v2 is perhaps somebody else’s, never guessed, and delivered all the same', async () => {
+  test('lost response: reports that v2 may be someone else’s, and still delivers it', async () => {
     world.vault.faults.loseAnswer = 1;
     await expectCard(
       world,

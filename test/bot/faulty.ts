@@ -3,7 +3,7 @@ import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { type App, withApps } from './apps.ts';
 import { type Answered, ask, type State } from './ask.ts';
 
-/** A world in which faults show soon. Everything that can be out of order is switched on one at a time. */
+/** A world with short timeouts, so that faults show quickly. Tests enable one fault at a time. */
 export function startFaultyWorld(apps: readonly App[]): Promise<BotWorld> {
   return startBotWorld({
     ...withApps(apps),
@@ -12,7 +12,7 @@ export function startFaultyWorld(apps: readonly App[]): Promise<BotWorld> {
   });
 }
 
-/** What a fault must not touch. */
+/** The state that a fault must not change. */
 export function standing(world: BotWorld, name: string): unknown {
   const path = `media/${name}`;
   const { metadata } = world.kubernetes.object('ExternalSecret', 'media', name) ?? {};
@@ -26,13 +26,13 @@ export function standing(world: BotWorld, name: string): unknown {
   };
 }
 
-/** Words for people: no trace of a stack, of a library's error, or of what a program says when it has no words. */
+/** Checks that the text is readable: no stack trace, raw library error or placeholder output. */
 export function assertReadable({ text }: Answered): void {
   expect(text).not.toMatch(/\n\s+at |\.[jt]s:\d+|\[object |undefined|NaN|ECONN|Error:/);
   expect(text.split('\n').length).toBeLessThan(30);
 }
 
-/** Says the line, and finds these words in the card. */
+/** Sends the command and expects this text in the reply. */
 export async function expectCard(
   world: BotWorld,
   line: string,
@@ -46,7 +46,7 @@ export async function expectCard(
   return card;
 }
 
-/** A rotation of `media/NAME` that is refused before anything was written, with its words. */
+/** Expects a rotation of `media/NAME` to be refused with this text before anything is written. */
 export async function expectNothingChanged(
   world: BotWorld,
   name: string,

@@ -21,13 +21,13 @@ async function search(view: OpenView, actionId: string, value: string): Promise<
   return found.options.map((option) => option.value);
 }
 
-test('/secret rotate without words: search, choose, fix what is wrong, rotate', async () => {
+test('opens a form for /secret rotate without arguments, validates it and rotates', async () => {
   const opened = await askForForm(world, '/secret rotate');
   expect(formText(world, opened)).toContain('Required: Secret.');
   expect(await search(opened, 'field:target', 'FORM')).toEqual(['media/formed']);
   expect(await search(opened, 'field:target', 'no such thing')).toEqual([]);
 
-  // Choosing a target is told at once: the properties that can be chosen are its own.
+  // Choosing a target updates the form immediately with that target's keys.
   await world.slack.press({
     user: people.admin,
     viewId: opened.id,
@@ -62,7 +62,7 @@ test('/secret rotate without words: search, choose, fix what is wrong, rotate', 
   expect(world.slack.modal(people.admin)).toBeUndefined();
 });
 
-test('a name that two secrets have opens the form with those two', async () => {
+test('opens the form with both secrets that match an ambiguous name', async () => {
   const opened = await askForForm(world, '/secret rotate plex');
   expect(formText(world, opened)).toContain('2 secrets have that name: home/plex, media/plex.');
   expect(await search(opened, 'field:target', '')).toEqual(['home/plex', 'media/plex']);
@@ -71,7 +71,7 @@ test('a name that two secrets have opens the form with those two', async () => {
   expect((await answer('the form')).text).toContain('Rotated api-key in home/plex');
 });
 
-test('what the form can not hold is refused at its field', async () => {
+test('shows an error next to an invalid field', async () => {
   await askForForm(world, '/secret rotate plex');
   const seen = await world.slack
     .submit({
@@ -79,7 +79,7 @@ test('what the form can not hold is refused at its field', async () => {
       values: { 'field:target': 'plex' },
     })
     .catch((error: Error) => error.message);
-  // The bare name is still filled in: it is as ambiguous as before, and said so at its field.
+  // The bare name is still filled in. It is still ambiguous, so its field shows an error.
   const view = world.slack.modal(people.admin);
   expect(typeof seen).toBe('object');
   expect(Object.values(view?.errors ?? {}).join()).toContain(
@@ -88,21 +88,21 @@ test('what the form can not hold is refused at its field', async () => {
   world.slack.closeView(people.admin);
 });
 
-test('somebody who may look only is refused at once, and gets no form', async () => {
+test('refuses a read-only user without opening the form', async () => {
   const { text } = await ask(world, '/secret rotate', { as: people.viewer });
   expect(text).toContain('You don’t have permission to rotate secrets');
   expect(world.slack.modal(people.viewer)).toBeUndefined();
 });
 
 describe('/secret new', () => {
-  /** The labels of the fields that are shown, in their order. */
+  /** The labels of the visible fields, in order. */
   const labels = (view: OpenView): readonly string[] =>
     formText(world, view)
       .split('\n')
       .flatMap((line) => /^ {2}([A-Z][\w ]+?)(?: \(optional\))?:/.exec(line)?.[1] ?? [])
       .filter((label) => label !== 'Choose');
 
-  /** Chooses as the person does, with what else was put in, and waits until the form has followed. */
+  /** Selects an option as a user would, keeping the other input, and waits for the form to update. */
   async function choose(key: string, value: string, values: Record<string, string> = {}): Promise<OpenView> {
     const { hash, id } = world.slack.modal(people.admin) ?? {};
     const pressed = { user: people.admin, actionId: `field:${key}`, value, values };
@@ -113,7 +113,7 @@ describe('/secret new', () => {
     }, 'the form to follow');
   }
 
-  test('asks for the category first, and then for what that category needs', async () => {
+  test('asks for the category first, then for that category’s fields', async () => {
     const opened = await askForForm(world, '/secret new');
     const ofApplication = [
       'Category',
@@ -136,7 +136,7 @@ describe('/secret new', () => {
     const application = await choose('category', 'application');
     expect(labels(application)).toEqual(ofApplication);
     expect(formText(world, application)).toContain('Kind (optional): password');
-    // What was put in before is still there.
+    // Earlier input is preserved.
     expect(formText(world, application)).toContain('Name: media/jellyseerr');
     expect(formText(world, application)).toContain('Reason (optional): the new app');
     expect(labels(await choose('kind', 'uuid'))).toEqual([
@@ -157,7 +157,7 @@ describe('/secret new', () => {
     expect(world.gitHost.pulls()[0]?.body).toMatch(/`api-key` \| hex, 64 characters/);
   }, 90_000);
 
-  test('fills in what is known', async () => {
+  test('prefills the known values', async () => {
     const opened = await askForForm(world, '/secret new home/vikunja --reason new');
     expect(formText(world, opened)).toContain('Required: Keys.');
     expect(formText(world, opened)).toContain('Name: home/vikunja');
@@ -168,7 +168,7 @@ describe('/secret new', () => {
     world.slack.closeView(people.admin);
   });
 
-  test('lets go of a field that has no meaning any more', async () => {
+  test('removes a field that no longer applies', async () => {
     await askForForm(world, '/secret new home/vikunja');
     const certificate = await choose('category', 'certificate');
     expect(labels(certificate)).toEqual(['Category', 'Name', 'DNS names', 'Reason']);
@@ -181,7 +181,7 @@ describe('/secret new', () => {
   });
 });
 
-test('the other commands ask for what is missing, and answer to the person alone', async () => {
+test('prompts for missing arguments in other commands, and replies privately', async () => {
   for (const line of ['/secret status', '/secret uses', '/secret sync', '/secret policy media/formed']) {
     const view = await askForForm(world, line, people.requester);
     expect(formText(world, view)).toContain(`[${line.split(' ').slice(0, 2).join(' ')}]`);

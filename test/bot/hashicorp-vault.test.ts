@@ -22,7 +22,7 @@ test.each([
   expect(text).not.toMatch(/\bbao /);
 });
 
-test('the card of a waiting operation shows commands for the vault CLI', async () => {
+test('the message of a waiting operation shows commands for the vault CLI', async () => {
   await ask(world, '/secret rotate media/jellyfin api-key');
   await world.slack.say({
     user: people.admin,

@@ -1,14 +1,17 @@
-/** Something that must be nowhere but in a few named places. */
+/** A value that may appear only in a few named locations. */
 export interface Quarry {
   readonly name: string;
   readonly value: string;
-  /** Where it belongs. */
+  /** The locations where the value is allowed. */
   readonly mayBeAt?: (place: Place) => boolean;
-  /** Looked for as a whole; otherwise its first sixteen characters are enough, since a card may cut it. */
+  /**
+   * Search for the whole value. By default the first 16 characters are enough, because a message may truncate
+   * it.
+   */
   readonly whole?: boolean;
 }
 
-/** A text that left the process or was kept by somebody. */
+/** Text that left the process or was stored somewhere. */
 export interface Place {
   /** `slack body POST /api/chat.postMessage`, `log`, `Lease chatelaine/op-1`. */
   readonly at: string;
@@ -21,10 +24,12 @@ export interface Found {
   readonly at: string;
 }
 
-/** As much as is looked for: enough to be no accident, and short enough to be found where it was cut. */
+/**
+ * The prefix to search for: long enough to avoid chance matches, and short enough to match a truncated value.
+ */
 const enough = 16;
 
-/** What a value looks like in every encoding that is used anywhere near, by the encoding's name. */
+/** A value in every relevant encoding, keyed by encoding name. */
 export function formsOf({ value, whole = false }: Quarry): ReadonlyMap<string, string> {
   const text = whole ? value : value.slice(0, enough);
   const bytes = Buffer.from(text, 'utf8');
@@ -49,23 +54,26 @@ export function formsOf({ value, whole = false }: Quarry): ReadonlyMap<string, s
   return new Map(forms);
 }
 
-/** The characters of base64 that depend on these bytes alone, where they begin so many bytes after a multiple of three. */
+/**
+ * The base64 characters that depend only on these bytes, if they start at the given offset from a multiple of
+ * three.
+ */
 function base64At(bytes: Buffer, shift: number): string {
   const encoded = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64');
   return encoded.slice(Math.ceil((shift * 8) / 6), Math.floor(((shift + bytes.length) * 8) / 6));
 }
 
-/** Something to look for: one form of one value. */
+/** One encoding of one value to search for. */
 interface Needle {
   readonly quarry: Quarry;
   readonly form: string;
   readonly text: string;
 }
 
-/** Characters of a form by which it is recognised at first. A shorter one would be found by accident everywhere. */
+/** The prefix length for the first comparison. Shorter strings would match everywhere by chance. */
 const least = 4;
 
-/** Every place where one of them is found and should not be. Each text is read once, however many forms there are. */
+/** Returns every location where a value appears but isn't allowed. Scans each text once for all encodings. */
 export function hunt(quarries: readonly Quarry[], places: readonly Place[]): readonly Found[] {
   const needles = quarries.flatMap((quarry) =>
     [...formsOf(quarry)].map(([form, text]): Needle => ({ quarry, form, text })),
@@ -97,7 +105,7 @@ function findIn(
   return found;
 }
 
-/** A number below 65,536 that most texts have in common only when they begin alike. */
+/** A 16-bit hash of a text's prefix. */
 function startAt(text: string, at: number): number {
   const [a, b] = [text.charCodeAt(at), text.charCodeAt(at + 1)];
   const [c, d] = [text.charCodeAt(at + 2), text.charCodeAt(at + 3)];

@@ -5,7 +5,7 @@ import { hastyClock } from '../support/hasty-clock.ts';
 import { until } from '../support/until.ts';
 import { ask, cardsOf } from './ask.ts';
 
-/* Access for a while, through Slack, with the policy that the bot has in Vault. */
+/* Tests temporary access through Slack, using the bot's Vault policy. */
 
 let world: BotWorld;
 beforeAll(async () => {
@@ -13,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-test('the channel sees who asks, and when it begins and ends', async () => {
+test('tells the channel who requested access, and when it starts and ends', async () => {
   const { access } = world.vault;
   const said = (words: string): Promise<boolean> =>
     world.slack.until(() => cardsOf(world).some(({ text }) => text.includes(words)), `“${words}”`, 45_000);

@@ -16,7 +16,7 @@ import { buildBundle } from '../support/bundle.ts';
 import type { Quarry } from './hunt.ts';
 import { hunt } from './hunt.ts';
 
-/* The program as a coding agent starts it, spoken to by the protocol's own client. */
+/* Starts the MCP server as a coding agent would, and calls it with the official MCP client. */
 
 let world: World;
 let bundle: Bundle;
@@ -44,12 +44,12 @@ afterAll(async () => {
 });
 
 test.each<VersionNegotiationMode>(['legacy', { pin: '2026-07-28' }])(
-  'a client of the era %j calls every tool, and is told no value',
+  'returns no value from any tool to a client of protocol era %j',
   async (mode) => {
     const transport = new StdioClientTransport({
       command: process.execPath,
       args: [bundle.program, 'mcp', '--config', join(folder, 'chatelaine.yaml')],
-      // Whatever libraries have to say must not get into the protocol.
+      // Library debug output must not end up in the protocol stream.
       env: { ...bundle.env, ...world.env, AGENT_KEYS: 'e'.repeat(64), CHATELAINE_LOG: 'trace', DEBUG: '*' },
       stderr: 'pipe',
     });

@@ -23,13 +23,13 @@ async function webOnFreePorts() {
   return { port: ports[1], web: { port: ports[0], metrics: { port: ports[1] } } };
 }
 
-/** Overdue from the start: they are counted every five minutes. */
+/** These are overdue from the start, because they are only counted every five minutes. */
 const everyDay = { 'chatelaine-every': 'secret-key=1d' };
 
 beforeAll(async () => {
   ({ port, web } = await webOnFreePorts());
   world = await startBotWorld({
-    // Snapshots are looked at once a minute.
+    // Snapshots are checked once a minute.
     clock: hastyClock(40),
     vaultSeed: homelab.map((each) => (each.path === 'home/homarr' ? { ...each, custom: everyDay } : each)),
     git: { pollSeconds: 10 },
@@ -69,7 +69,7 @@ const rotations = (outcome: string): string =>
   `chatelaine_operations_total{kind="rotate",outcome="${outcome}"}`;
 
 describe('metrics', () => {
-  test('count a rotation, and how long its proof took', async () => {
+  test('count a rotation and its verification time', async () => {
     expect(await value(rotations('success'))).toBe(0);
     await ask(world, '/secret rotate media/jellyfin');
     await becomes('chatelaine_commands_total{command="secret rotate",outcome="success"}', 1);
@@ -84,7 +84,7 @@ describe('metrics', () => {
     expect(proof).toBeLessThanOrEqual(whole ?? 0);
   });
 
-  test('count what was not proven, and no time for it', async () => {
+  test('count an unverified rotation without recording a time', async () => {
     world.kubernetes.faults.frozenExternalSecrets.add('media/jellyfin');
     await ask(world, '/secret rotate media/jellyfin');
     world.kubernetes.faults.frozenExternalSecrets.delete('media/jellyfin');
@@ -98,7 +98,7 @@ describe('metrics', () => {
     expect(await value('chatelaine_commands_total{command="secret rotate",outcome="failure"}')).toBe(1);
   });
 
-  test('know freezes, proposals, snapshots, and what is overdue or fails', async () => {
+  test('report freezes, pull requests, snapshots, and overdue or failing secrets', async () => {
     await becomes('chatelaine_frozen', 0);
     await ask(world, '/secret freeze media --reason drill');
     await becomes('chatelaine_frozen', 1);
@@ -120,7 +120,7 @@ describe('metrics', () => {
     await becomes('chatelaine_externalsecrets_failing', failing + 1);
   });
 
-  test('know what is sealed, and whether Vault serves', async () => {
+  test('report sealed nodes and Vault availability', async () => {
     await becomes('chatelaine_vault_serving', 1);
     world.vault.seal('vault-1');
     await becomes('chatelaine_vault_replica_sealed{replica="vault-1"}', 1);
@@ -133,7 +133,7 @@ describe('metrics', () => {
     await becomes('chatelaine_vault_serving', 1);
   });
 
-  test('tell no value and no name', async () => {
+  test('contain no secret values or names', async () => {
     const text = await scrape();
     const values = secretValues(world);
     expect(values.length).toBeGreaterThan(10);
@@ -166,14 +166,14 @@ describe('metrics', () => {
     expect(odd).toEqual([]);
   });
 
-  test('of what only the leader knows come from the leader alone', async () => {
+  test('that only the leader knows are exported only by the leader', async () => {
     const other = await webOnFreePorts();
     const replica = await startReplicaOf(world, { configuration: { web: other.web } });
     await becomes('chatelaine_ready', 1, other.port);
     expect(await value('chatelaine_leader', other.port)).toBe(0);
     expect(leadersOwn(await samples(other.port))).toEqual([]);
     expect(new Set(leadersOwn(await samples())).size).toBe(8);
-    // Somebody else takes the lead.
+    // Another pod becomes the leader.
     const [lease] = world.kubernetes.objects('Lease').filter(({ metadata }) => metadata.name === 'leader');
     const spec = { ...(lease?.['spec'] as object), holderIdentity: 'somebody-else' };
     world.kubernetes.put({ ...lease, spec } as never);

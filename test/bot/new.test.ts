@@ -3,7 +3,10 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import { detailsIn } from '../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 
-/* The whole way of a new secret: asked for in Slack, approved and merged on the Git host, applied by Flux, seen. */
+/*
+ * Tests a new secret end to end: requested in Slack, approved and merged on the Git host, applied by Flux,
+ * and verified.
+ */
 
 let world: BotWorld;
 beforeAll(async () => {
@@ -11,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-/** As somebody may have written it: all of a path, and a template that names what is taken from it. */
+/** A manually written ExternalSecret that extracts a whole path and selects keys in its template. */
 const takesAll = `---
 apiVersion: external-secrets.io/v1
 kind: ExternalSecret
@@ -32,7 +35,7 @@ spec:
         key: media/maintainerr
 `;
 
-/** What every message says now. */
+/** The current text of every message. */
 function titles(): readonly string[] {
   return world.slack.history.map(({ versions }) => versions.at(-1)?.text ?? '');
 }
@@ -41,7 +44,7 @@ async function until(what: RegExp): Promise<void> {
   await world.slack.until(() => titles().some((title) => what.test(title)), String(what), 50_000);
 }
 
-/** Asks as Robin, and answers the number of the pull request. */
+/** Sends the command as Robin, and returns the pull request number. */
 async function propose(line: string): Promise<number> {
   const { text, good } = await world.say(line, people.requester);
   expect(good, text).toBe(true);
@@ -62,7 +65,7 @@ async function approveAndMerge(number: number): Promise<void> {
   await world.gitHost.as('ada').merge(number, 'squash');
 }
 
-test('the doctor takes a merged secret that waits for its value for no fault', async () => {
+test('the doctor doesn’t flag a merged secret that is waiting for its value', async () => {
   await approveAndMerge(await propose('/secret new media/ombi token --kind typed --category application'));
   await until(/Now enter token for media\/ombi/);
   await until(/token in media\/ombi needs a value/);
@@ -75,7 +78,7 @@ test('the doctor takes a merged secret that waits for its value for no fault', a
 describe('a new secret goes from the command to live', () => {
   test('application', async () => {
     const number = await propose('/secret new media/jellyseerr api-key --category application');
-    // Who asked can't approve it.
+    // The requester can't approve it.
     world.gitHost.as('robin').review(number, 'approve');
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
     await approveAndMerge(number);
@@ -85,7 +88,7 @@ describe('a new secret goes from the command to live', () => {
     expect(world.kubernetes.secretValue('media', 'jellyseerr-secret', 'api-key')).toBe(value);
   });
 
-  test('in one message, although Slack answered nothing until it was merged', async () => {
+  test('in one message, even if Slack was unresponsive until the merge', async () => {
     world.slack.faults.loseAnswer = Number.POSITIVE_INFINITY;
     const asked = { user: people.requester, channel: channels.platform };
     await world.slack.say({ ...asked, text: '/secret new media/wizarr api-key --category application' });
@@ -99,14 +102,14 @@ describe('a new secret goes from the command to live', () => {
     expect(titles().filter((title) => title.includes('media/wizarr'))).toHaveLength(1);
   });
 
-  test('a property beside it, and then all of it taken out', async () => {
+  test('adds a second key, then removes the whole secret', async () => {
     await approveAndMerge(await propose('/secret new media/jellyseerr another-key --category application'));
     await until(/^✅ another-key in media\/jellyseerr has been applied/);
     expect(Object.keys(world.vault.read('media/jellyseerr')?.data ?? {}).toSorted()).toEqual([
       'another-key',
       'api-key',
     ]);
-    // The card says that it is live a moment before its name is free for the next proposal.
+    // The message reports success just before the name is released for the next proposal.
     const preview = async (): Promise<string> =>
       (await world.say('/secret remove media/jellyseerr', people.requester)).text;
     await expect.poll(preview).toContain('Remove the secret media/jellyseerr? Nothing has changed yet');
@@ -116,11 +119,11 @@ describe('a new secret goes from the command to live', () => {
     expect(world.vault.read('media/jellyseerr')).toMatchObject({ deleted: true });
   });
 
-  test('a line out of the template of what reads every key in a path', async () => {
+  test('removes a template line from an ExternalSecret that reads a whole path', async () => {
     await approveAndMerge(await propose('/secret new media/maintainerr token old --category application'));
     await until(/^✅ media\/maintainerr has been applied/);
     const path = 'kubernetes/apps/media/maintainerr/app/externalsecret.yaml';
-    // Flux applies it with the merge.
+    // Flux applies the change on merge.
     await world.gitHost.as('ada').push('main', { [path]: takesAll });
     const line = '/secret remove media/maintainerr old --confirm';
     await approveAndMerge(await propose(line));

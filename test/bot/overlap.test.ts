@@ -8,10 +8,7 @@ import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
 import { ask, pressAndSee } from './ask.ts';
 
-/*
- * Two users of a database take turns, so that no login fails at any moment: neither that of a pod from before, nor that of one
- * that starts now.
- */
+/* Tests dual logins: two database users alternate, so that neither old nor new pods ever fail to log in. */
 
 let world: BotWorld;
 
@@ -29,7 +26,7 @@ beforeAll(async () => {
   });
   await addLoginsInTurn(world);
   await vi.waitFor(() => expect(logsIn(login())).toBe(true));
-  // Nothing is rotated before all apps were seen to have the same login.
+  // Rotation requires that all apps were verified to use the same login.
   await ask(world, '/secret sync home/wallabag --restart');
 });
 
@@ -48,7 +45,7 @@ interface Login {
   readonly password: string | undefined;
 }
 
-/** What a pod gets that starts now. */
+/** The login that a newly started pod gets. */
 function login(): Login {
   const valueOf = (key: string) => world.kubernetes.secretValue('home', 'wallabag', key);
   return { username: valueOf('username'), password: valueOf('password') };
@@ -58,7 +55,7 @@ function logsIn({ username = '', password }: Login): boolean {
   return world.vault.database.accepts(username, password);
 }
 
-/** Resolves once the work is done. Whatever changes meanwhile, an old pod and one that starts then have to log in. */
+/** Resolves when the operation ends. After every change, checks that both an old and a new pod can log in. */
 async function withoutOutage<T>(work: () => Promise<T>, old = login()): Promise<T> {
   const refused = new Set<string | undefined>();
   const look = (): void => {
@@ -78,13 +75,13 @@ function restarts(): number {
   return world.kubernetes.object('Deployment', 'home', 'wallabag')?.metadata.generation ?? 0;
 }
 
-test('the docs have the ExternalSecret that is tried here', async () => {
+test('uses the same ExternalSecret as the docs', async () => {
   const text = await readFile('docs/databases.md', 'utf8');
   const blocks = [...text.matchAll(/```yaml\n(.*?)```/gs)].map(([, block = '']) => parse(block) as unknown);
   expect(blocks).toContainEqual(externalSecretInTurn('wallabag'));
 });
 
-test('a new password works while the old one still does, until that is ended', async () => {
+test('keeps both passwords valid until the old one is revoked', async () => {
   const old = login();
   expect(old.username).toBe('wallabag_a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
@@ -102,7 +99,7 @@ test('a new password works while the old one still does, until that is ended', a
   );
 });
 
-test('undo brings back the user from before, whose password is still the same', async () => {
+test('undo restores the previous user with its password unchanged', async () => {
   const old = login();
   await ask(world, '/secret rotate home/wallabag --overlap --reason "it leaks"');
   const card = await withoutOutage(() => ask(world, '/secret undo home/wallabag'));
@@ -110,7 +107,7 @@ test('undo brings back the user from before, whose password is still the same', 
   expect(login()).toEqual(old);
 });
 
-test('the password of the user that apps have is never changed under them', async () => {
+test('never changes the password that apps are using', async () => {
   const old = login();
   const card = await ask(world, '/secret rotate home/wallabag wallabag-b');
   expect(card.text).toContain('Apps are currently logging in with wallabag-b');
@@ -118,7 +115,7 @@ test('the password of the user that apps have is never changed under them', asyn
   expect([login(), logsIn(old)]).toEqual([old, true]);
 });
 
-test('nothing is rotated while pods may still have the last login, and a sync finishes it', async () => {
+test('doesn’t rotate while pods may still use the previous login, and finishes on a sync', async () => {
   const { stuckRollouts } = world.kubernetes.faults;
   stuckRollouts.add('home/wallabag');
   const stuck = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
@@ -135,7 +132,7 @@ test('nothing is rotated while pods may still have the last login, and a sync fi
   expect((await withoutOutage(() => ask(world, '/secret rotate home/wallabag'))).state).toBe('success');
 });
 
-test('who switches by hand is asked for a restart first', async () => {
+test('requires a restart first after a manual switch', async () => {
   const old = login();
   await setActiveLogin(world, old.username === 'wallabag_a' ? 'b' : 'a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'), old);
@@ -153,7 +150,7 @@ test.each([
     '🔴 The database password for home/wallabag was not rotated',
   ],
   ['takes it, and Vault forgets', { forgetRotation: 1 }, 'success', 'Rotated the database password'],
-] as const)('apps go on where the database %s', async (_what, faults, state, title) => {
+] as const)('apps keep working if the database %s', async (_what, faults, state, title) => {
   Object.assign(world.vault.faults, faults);
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   world.vault.faults.databaseDown = false;
@@ -161,7 +158,7 @@ test.each([
   expect(card.text).toContain(title);
 });
 
-test('an app with one user gets the second by a pull request', async () => {
+test('adds a second user to a single-user app with a pull request', async () => {
   const { database } = world.vault;
   const file = 'kubernetes/apps/home/mealie/app/externalsecret.yaml';
   const before = (await world.gitHost.tree('main')).files.get(file) ?? '';
@@ -206,7 +203,7 @@ test('an app with one user gets the second by a pull request', async () => {
   expect(mealie()).toBe('mealie_b');
 });
 
-test('after a leak apps go over to a new password, and the old one ends at once', async () => {
+test('switches apps to a new password after a leak, and revokes the old one immediately', async () => {
   const old = login();
   const before = restarts();
   const card = await ask(world, '/secret leaked home/wallabag --confirm');

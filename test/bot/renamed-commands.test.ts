@@ -38,7 +38,7 @@ test.each([
   expect(text).not.toMatch(defaultName);
 });
 
-test('the card of an operation uses the configured names', async () => {
+test('an operation’s message uses the configured names', async () => {
   world.kubernetes.faults.storeDenied = true;
   const { text } = await ask(world, '/keys rotate media/jellyfin api-key');
   world.kubernetes.faults.storeDenied = false;

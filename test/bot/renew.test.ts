@@ -12,7 +12,7 @@ function revision(): unknown {
   return world.kubernetes.object('Certificate', 'network', 'envoy-gateway')?.status?.['revision'];
 }
 
-test('a certificate is shown, and renewed by its rotation: cert-manager issues the next one', async () => {
+test('shows a certificate, and has cert-manager renew it on rotate', async () => {
   const issued = /envoy-gateway.*[^]*letsencrypt-production/;
   await world.slack.until(() => revision() === 1, 'the first certificate');
   const before = await world.say('/secret status network/envoy-gateway');
@@ -23,7 +23,7 @@ test('a certificate is shown, and renewed by its rotation: cert-manager issues t
   expect(revision()).toBe(2);
 });
 
-test('nobody renews one without the right, and nothing happens to it', async () => {
+test('refuses a renewal without permission, and leaves the certificate unchanged', async () => {
   const before = revision();
   const { good, text } = await world.say('/secret rotate network/envoy-gateway', people.viewer);
   expect(good).toBe(false);

@@ -37,7 +37,7 @@ function generationOf(namespace: string, name: string): number | undefined {
   return world.kubernetes.object('Deployment', namespace, name)?.metadata.generation;
 }
 
-/** Requests of the bot that changed something of this kind, dry runs left out. */
+/** The bot's write requests for this kind of object, excluding dry runs. */
 function writesOf(method: string, part: string): readonly string[] {
   return world.transcript
     .filter((each) => each.method === method && each.url.includes(part) && !each.url.includes('dryRun'))
@@ -45,7 +45,7 @@ function writesOf(method: string, part: string): readonly string[] {
 }
 
 describe('a rotation', () => {
-  test('shows what it will touch, then each step as it was observed, and ends with the proof', async () => {
+  test('shows the plan, then each observed step, then the verification', async () => {
     const before = { path: valueOf('media/jellyfin', 'api-key'), homarr: generationOf('home', 'homarr') };
     const card = await ask(world, '/secret rotate media/jellyfin api-key', { as: people.requester });
 
@@ -70,13 +70,13 @@ describe('a rotation', () => {
     expect(world.kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe(value);
     expect(world.kubernetes.secretValue('home', 'homarr-secret', 'JELLYFIN_API_KEY')).toBe(value);
     expect(generationOf('home', 'homarr')).toBe(before.homarr);
-    // One message, and everybody in the channel sees it.
+    // There is one message, visible to the whole channel.
     expect(cardsOf(world, people.viewer).filter(({ text }) => text.includes('media/jellyfin'))).toHaveLength(
       1,
     );
   });
 
-  test('its first state names who reads and who uses it, before anything was written', () => {
+  test('lists the ExternalSecrets and workloads before writing anything', () => {
     const message = world.slack.history.find(({ versions }) => versions[0]?.text.includes('media/jellyfin'));
     const first = JSON.stringify(message?.versions[0]?.blocks);
     expect(message?.versions[0]?.text).toBe('🔄 Rotating api-key in media/jellyfin');
@@ -95,7 +95,7 @@ describe('a rotation', () => {
     expect(posted).toBeLessThan(written);
   });
 
-  test('names whoever asked to Vault and to Kubernetes, and keeps a record in custom_metadata', () => {
+  test('records the requester in Vault and Kubernetes, and keeps a record in custom_metadata', () => {
     const [write] = world.transcript.filter(
       ({ method, url }) => method === 'PATCH' && url.includes('/kv/data/media/jellyfin'),
     );
@@ -112,7 +112,7 @@ describe('a rotation', () => {
     });
   });
 
-  test('watches what Reloader restarts, does not restart it again, and leaves siblings alone', async () => {
+  test('watches Reloader’s restart without repeating it, and leaves other workloads alone', async () => {
     const sibling = valueOf('sonarr', 'SONARR_DB_PASSWORD');
     const before = generationOf('media', 'sonarr') ?? 0;
     const card = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY');
@@ -129,7 +129,7 @@ describe('a rotation', () => {
     ]);
   });
 
-  test('restarts nothing with --no-restart, and what only mounts it with --restart', async () => {
+  test('restarts nothing with --no-restart, and includes volume-only workloads with --restart', async () => {
     const before = generationOf('media', 'quiet') ?? 0;
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still runs with the old api-key');
@@ -150,7 +150,7 @@ describe('a rotation', () => {
     ['--kind uuid', /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/],
     ['--kind password --alphabet symbols --length 64', /^[A-Za-z0-9\-._~!#%&()*+,/:;<=>?@[\]^{|}]{64}$/],
     ['--length=40', /^[A-Za-z0-9\-._~!#%&()*+,/:;<=>?@[\]^{|}]{40}$/],
-  ])('makes what is asked for, and else what it made last: %s', async (flags, form) => {
+  ])('generates the requested format, or else the last one used: %s', async (flags, form) => {
     const card = await ask(world, `/secret rotate media/shapes token ${flags}`);
     expect(card.state).toBe('success');
     expect(valueOf('media/shapes', 'token')).toMatch(form);
@@ -159,7 +159,7 @@ describe('a rotation', () => {
     );
   });
 
-  test('rotates several properties as one version, and shows the reason', async () => {
+  test('rotates several keys in one version, and shows the reason', async () => {
     const before = world.slack.history.length;
     const card = await ask(
       world,
@@ -172,7 +172,7 @@ describe('a rotation', () => {
   });
 });
 
-describe('what is not rotated by one click', () => {
+describe('keys that can’t be rotated directly', () => {
   test.each([
     [
       'media/sonarr SONARR_DB_PASSWORD',
@@ -186,7 +186,7 @@ describe('what is not rotated by one click', () => {
       'It was issued by a third party, which would not accept a generated value.',
       'Get a new value from the issuer',
     ],
-  ])('%s is refused with the reason and the way that fits it', async (words, path, why, next) => {
+  ])('refuses %s with the reason and an alternative', async (words, path, why, next) => {
     const before = world.vault.read(path);
     const card = await ask(world, `/secret rotate ${words}`);
     expect(card.state).toBe('failure');
@@ -197,7 +197,7 @@ describe('what is not rotated by one click', () => {
     expect(world.vault.read(path)).toEqual(before);
   });
 
-  test('an unknown location is asked once: a button says it, it rotates, and it is remembered', async () => {
+  test('asks once for an unknown location, then rotates and remembers the answer', async () => {
     const question = await ask(world, '/secret rotate unsaid');
     expect(question.text).toContain('Before rotating media/unsaid: where else is key stored?');
     expect(question.text).toContain('Nothing has changed yet.');
@@ -210,7 +210,7 @@ describe('what is not rotated by one click', () => {
     expect((await ask(world, '/secret rotate unsaid')).text).toContain('Synced v3 to media/unsaid.');
   });
 
-  test('the other answers are remembered too, and refuse', async () => {
+  test('also remembers the other answers, and refuses to rotate', async () => {
     const question = await ask(world, '/secret rotate media/database');
     const card = await pressAndSee(world, question.entry, 'Also stored in another system');
     expect(card.text).toContain('Marked password in media/database as also stored in another system');
@@ -222,7 +222,7 @@ describe('what is not rotated by one click', () => {
 });
 
 describe('limits', () => {
-  test('a path is rotated half as often a day as it keeps versions, and the last proven one is named', async () => {
+  test('limits daily rotations to half the kept versions, and names the last verified version', async () => {
     for (let version = 2; version <= 6; version += 1) {
       expect((await ask(world, '/secret rotate often')).text).toContain(`Synced v${version} to media/often.`);
     }
@@ -234,7 +234,7 @@ describe('limits', () => {
     expect(world.vault.read('media/often')?.version).toBe(6);
   });
 
-  test('two rotations of one path have a pause between them, and are dated right by a clock that is wrong', async () => {
+  test('enforces a pause between rotations of a path, and dates them correctly despite clock skew', async () => {
     const clock = { ...hastyClock(5), now: () => Date.now() + 3_600_000 };
     const slow = await startBotWorld({ ...withApps(apps), clock, limits: { pauseSeconds: 60 } });
     try {
@@ -255,11 +255,11 @@ describe('limits', () => {
   });
 });
 
-describe('asked twice', () => {
+describe('duplicate requests', () => {
   test.each([
     ['same', 'twice'],
     ['other', 'thrice'],
-  ] as const)('an envelope that is delivered again over the %s connection runs once', async (how, name) => {
+  ] as const)('runs an envelope once if it is redelivered over the %s connection', async (how, name) => {
     const before = cardsOf(world).length;
     world.slack.faults.duplicate = how;
     const card = await ask(world, `/secret rotate media/${name}`);
@@ -270,7 +270,7 @@ describe('asked twice', () => {
     expect(cardsOf(world)).toHaveLength(before + 2);
   });
 
-  test('two replicas and one secret at the same moment: one works, the other says who', async () => {
+  test('lets one of two pods rotate a secret, while the other reports who holds it', async () => {
     const replica = await world.startReplica();
     world.vault.faults.slow = 30;
     const own = ask(world, '/secret rotate contested', { as: people.requester, about: 'contested' });
@@ -297,7 +297,7 @@ describe('asked twice', () => {
 });
 
 describe('a button', () => {
-  test('works with the rights of whoever presses it', async () => {
+  test('runs with the permissions of the user who clicks it', async () => {
     await ask(world, '/secret policy home/homarr secret-key --location vault-only --confirm', {
       as: people.admin,
     });
@@ -316,7 +316,7 @@ describe('a button', () => {
     expect(world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations).toEqual(before);
   });
 
-  test('pressed twice in a hurry is two requests, each with its own answer', async () => {
+  test('answers each click of a double click separately', async () => {
     const status = await ask(world, '/secret status media/twice', { channel: channels.media });
     const before = cardsOf(world).length;
     await Promise.all([press(world, status.entry, 'Show usage'), press(world, status.entry, 'Show usage')]);
@@ -324,7 +324,7 @@ describe('a button', () => {
   });
 });
 
-test('who has the right elsewhere is told where not, and whom to ask', async () => {
+test('tells a user with a grant for another namespace what is missing and whom to ask', async () => {
   const before = world.vault.read('security/oauth2-proxy');
   const card = await ask(world, '/secret rotate security/oauth2-proxy cookie-secret', {
     as: people.requester,

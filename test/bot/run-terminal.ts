@@ -12,26 +12,29 @@ export interface Ran {
   readonly err: string;
 }
 
-/** A world, and the program run in a shell beside it. */
+/** A world, with a way to run the CLI against it. */
 export interface Shell {
   readonly world: World;
-  /** All that was ever printed. */
+  /** All output of all runs. */
   readonly printed: readonly string[];
-  /** Runs it with these words. `over` replaces parts of the configuration; `interruptAfter` is in milliseconds. */
+  /**
+   * Runs the CLI with these arguments. `over` overrides the configuration; `interruptAfter` is in
+   * milliseconds.
+   */
   run(words: readonly string[], options?: RunOptions): Promise<Ran>;
   close(): Promise<void>;
 }
 
 export interface RunOptions {
   readonly over?: object;
-  /** The configuration file's own text. */
+  /** The raw text of the configuration file. */
   readonly config?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Ends it as Ctrl-C does as soon as it printed this to its log. */
+  /** Interrupts the CLI, like Ctrl-C, as soon as it logs this text. */
   readonly interruptAt?: string | undefined;
 }
 
-/** Starts the world; each run is a process of its own, without a terminal. */
+/** Starts the world. Each run is a separate process without a TTY. */
 export async function openShell(options: WorldOptions): Promise<Shell> {
   const [world, bundle] = await Promise.all([startWorld(options), buildBundle()]);
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-shell-'));

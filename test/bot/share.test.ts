@@ -13,14 +13,14 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-/** Shares and private keys of age as people have them, of random bytes. */
+/** Realistic unseal keys and age private keys, made from random bytes. */
 function someSecrets(): readonly string[] {
   const share = randomBytes(33);
   const identity = bech32.encodeFromBytes('age-secret-key-', randomBytes(32)).toUpperCase();
   return [share.toString('base64'), share.toString('hex'), share.toString('hex').toUpperCase(), identity];
 }
 
-/** Neither the log nor anything that the bot sent to anybody has it. */
+/** Checks that the key is in neither the log nor any request from the bot. */
 function expectNowhere(share: string, since: number): void {
   const sent = JSON.stringify(world.transcript.slice(since));
   for (const form of [share, encodeURIComponent(share)]) {
@@ -29,9 +29,9 @@ function expectNowhere(share: string, since: number): void {
   }
 }
 
-// Each command with one of them: what else they look like is a matter of test/core/pasted-keys.
+// Tries one key per command. test/core/pasted-keys covers the other formats.
 test.each(commands.map(({ name }, index) => [name, index % someSecrets().length] as const))(
-  '/%s refuses a share or a private key behind it: number %i',
+  '/%s refuses an unseal key or private key as an argument: case %i',
   async (name, index) => {
     const share = someSecrets()[index] ?? '';
     const since = world.transcript.length;
@@ -42,7 +42,7 @@ test.each(commands.map(({ name }, index) => [name, index % someSecrets().length]
   },
 );
 
-test('a form refuses them in a field of free text, and finds nothing for one in a search', async () => {
+test('a form refuses keys in a text field, and returns no search results for one', async () => {
   for (const share of someSecrets()) {
     const opened = await askForForm(world, '/secret rotate');
     const since = world.transcript.length;

@@ -7,8 +7,8 @@ import { hunt, type Quarry } from './hunt.ts';
 import { openShell, type Ran, type RunOptions, type Shell } from './run-terminal.ts';
 
 /*
- * The program in a process of its own, as somebody types it on the day Slack is down. Its libraries are told to say
- * all they can; what was printed is searched at the end.
+ * Runs the CLI in its own process, as someone would when Slack is down. Library debug output is enabled, and
+ * the last test searches all output for leaks.
  */
 
 let shell: Shell;
@@ -22,7 +22,7 @@ beforeAll(async () => {
 
 afterAll(() => shell.close());
 
-/** Runs it; whatever comes out has no colour, and no trace of a stack. */
+/** Runs the CLI, and checks that its output has no colour and no stack trace. */
 async function run(line: string, options: RunOptions = {}): Promise<Ran> {
   const words = line.split(' ').filter((word) => word !== '');
   const ran = await shell.run(words, { ...options, env: { DEBUG: '*', FORCE_COLOR: '1', ...options.env } });
@@ -32,8 +32,8 @@ async function run(line: string, options: RunOptions = {}): Promise<Ran> {
   return ran;
 }
 
-describe.concurrent('the exit code and the words', () => {
-  test('0: done, and told while it is done', async () => {
+describe.concurrent('exit codes and output', () => {
+  test('exits with 0 on success, and prints progress', async () => {
     const { code, out, err } = await run('secret rotate media/jellyfin --reason drill');
     expect(code).toBe(0);
     expect(out).toMatch(
@@ -48,27 +48,27 @@ describe.concurrent('the exit code and the words', () => {
     );
   });
 
-  test('1: refused, nothing done', async () => {
+  test('exits with 1 on a refusal, and changes nothing', async () => {
     const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);
     expect(err).toContain('It must also be changed in another system');
     expect(err).toContain('Nothing was changed.');
   });
 
-  test('2: the words were wrong', async () => {
+  test('exits with 2 on invalid arguments', async () => {
     const { code, err } = await run('secret rotate plex');
     expect(code).toBe(2);
     expect(err).toContain('2 secrets have that name: home/plex, media/plex');
   });
 
-  test('3: done in part', async () => {
+  test('exits with 3 on partial success', async () => {
     const { code, out } = await run('secret rotate home/paperless secret-key --no-restart');
     expect(code).toBe(3);
     expect(out).toContain('▲ Deployment home/paperless still runs with the old secret-key');
     expect(out).toContain('Restart the workload to give it the new value.');
   });
 
-  test('--output json is one document, with the log beside it', async () => {
+  test('--output json prints one document, separate from the log', async () => {
     const { code, out, err } = await run('secret list home --output json', {
       env: { CHATELAINE_LOG: 'trace' },
     });
@@ -81,7 +81,7 @@ describe.concurrent('the exit code and the words', () => {
     expect(err).toContain('"command":"secret list"');
   });
 
-  test('doctor: an installation that is wrong', async () => {
+  test('doctor reports a broken installation', async () => {
     const over = { grants: [], groups: {}, alerts: undefined, recovery: {} };
     const { code, out } = await run('doctor', { over });
     expect(code).toBe(1);
@@ -94,10 +94,10 @@ describe.concurrent('the exit code and the words', () => {
     expect(out).toContain('the API server refused the connection');
   });
 
-  test('a cluster that can not be reached', async () => {
+  test('reports an unreachable cluster', async () => {
     const over = { kubernetes: { server: 'http://127.0.0.1:9' } };
     const [list, status] = await Promise.all([
-      // Nobody has to wait until it gives up: Ctrl-C ends the waiting.
+      // Ctrl-C ends the wait before the timeout.
       run('secret list', { over, env: { CHATELAINE_LOG: 'trace' }, interruptAt: 'ECONNREFUSED' }),
       run('vault status', { over }),
     ]);
@@ -136,7 +136,7 @@ describe('without a signing key', () => {
   );
 });
 
-describe.concurrent('a configuration that is wrong', () => {
+describe.concurrent('an invalid configuration', () => {
   test('is a result with an error code in JSON output', async () => {
     const { code, out } = await run('secret list --output json', { config: 'vault: 1' });
     expect(code).toBe(1);
@@ -145,7 +145,7 @@ describe.concurrent('a configuration that is wrong', () => {
     });
   });
 
-  test('every fault at once, each with its line and key, and never what was found there', async () => {
+  test('is reported in full, with the line and key of each error but never its value', async () => {
     const config = [
       'slack: { botToken: xoxb-typed-in-the-wrong-place }',
       'vault: { address: "http://root:hunter2@vault:8200", auth: {} }',
@@ -172,7 +172,7 @@ describe.concurrent('a configuration that is wrong', () => {
     expect(err).not.toMatch(/xoxb|hunter2|hvs\./);
   });
 
-  test('the bot itself does not start without Slack', async () => {
+  test('keeps the bot from starting if Slack is missing', async () => {
     const config = stringify({ vault: { address: 'http://vault:8200', auth: { tokenFile: '/x' } } });
     const { code, err } = await run('', { config });
     expect(code).toBe(1);
@@ -181,7 +181,7 @@ describe.concurrent('a configuration that is wrong', () => {
   });
 });
 
-test('nothing that was printed holds a token or a value', () => {
+test('prints no token or value', () => {
   const { vault, kubernetes } = shell.world;
   const values = vault.list().flatMap((path) =>
     vault.versions(path).flatMap(({ version }): Quarry[] =>

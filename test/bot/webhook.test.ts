@@ -9,7 +9,7 @@ import { waitFor } from '../../playground/wait-for.ts';
 import type { BotWorld } from '../support/bot-world.ts';
 import { startBotWorld } from '../support/bot-world.ts';
 
-/* The host is asked once an hour here: whatever is seen sooner was brought about by a webhook. */
+/* The Git host is polled only once an hour here, so any earlier update must come from a webhook. */
 
 const secret = 'a webhook secret of the test';
 let world: BotWorld;
@@ -51,14 +51,14 @@ function seen(title: RegExp): boolean {
   return world.slack.history.some(({ versions }) => title.test(versions.at(-1)?.text ?? ''));
 }
 
-/** What is asked of the host about the pull request. */
+/** The requests to the Git host about the pull request. */
 function looks(): number {
   return world.transcript.filter(
     ({ server, url: asked }) => server === 'git-host' && asked.endsWith('/pulls/1'),
   ).length;
 }
 
-test('a delivery that is signed has the proposal looked at now; one that is not changes nothing', async () => {
+test('checks the pull request immediately on a signed delivery, and ignores an unsigned one', async () => {
   const { good } = await world.say(
     '/secret new media/jellyseerr api-key --category application',
     people.requester,
@@ -70,10 +70,10 @@ test('a delivery that is signed has the proposal looked at now; one that is not 
   const id = randomUUID();
   expect(await deliver(id)).toBe(202);
   await world.slack.until(() => seen(/: approved by ada, ready to merge/), 'the approval', 40_000);
-  // The approval may have been seen a moment before by the look that follows the opening.
+  // The first poll after opening may already have seen the approval.
   await waitFor(() => looks() > before, 'another look', 40_000);
   const after = looks();
-  // The same again does nothing again: a merge is not seen before it is told of.
+  // A repeated delivery has no effect: the merge isn't noticed until its own webhook arrives.
   await world.gitHost.as('ada').merge(1, 'squash');
   expect(await deliver(id)).toBe(200);
   expect(looks()).toBe(after);
@@ -83,16 +83,16 @@ test('a delivery that is signed has the proposal looked at now; one that is not 
   expect(world.log()).not.toContain(secret);
 });
 
-test('the doctor sees its port listen, and says what the bot is not told', async () => {
+test('the doctor finds the port listening, and reports which events the bot doesn’t receive', async () => {
   const { text } = await world.say('/vault doctor --all');
-  // Of the seed, not of the port.
+  // This finding comes from the seed data, not from the port.
   expect(text).toContain('has 1 warning');
   expect(text).toContain('home/mealie');
   expect(text).toContain('Git (not checked): whether the repository has a webhook for this bot');
   expect(text).not.toContain(secret);
 });
 
-test('nothing else is served there', async () => {
+test('serves nothing else on the webhook port', async () => {
   expect((await fetch(`${url}/healthz`)).status).toBe(404);
   expect((await fetch(`${url}/webhook`)).status).toBe(405);
   const large = await fetch(`${url}/webhook`, { method: 'POST', body: 'x'.repeat(2 * 1024 * 1024) }).then(

@@ -12,7 +12,7 @@ interface Told {
   readonly wasStruck: boolean;
 }
 
-/** What people do as soon as the cards tell them how. */
+/** Acts as the users would, as soon as a message gives them instructions. */
 function actAsPeople({ vault: { access }, messages, replies }: House): void {
   const [one] = access.all();
   const isTold = (words: string): boolean =>
@@ -41,11 +41,11 @@ async function play(at?: CallPoint): Promise<Told> {
   return { house: a, calls: mortal.calls, wasStruck: mortal.wasStruck };
 }
 
-describe('a replica that dies over somebody’s access', async () => {
+describe('a bot pod that crashes during an access request', async () => {
   const { calls } = await play();
   const begun = calls.findIndex(({ name }) => name === 'leases create op');
   const looks = new Set<string>();
-  // Of the many looks at Vault, the first of each kind.
+  // Of the many Vault polls, keep only the first of each kind.
   const points = calls.slice(begun).filter(({ name }) => {
     const isFirst = !looks.has(name);
     looks.add(name);
@@ -56,11 +56,11 @@ describe('a replica that dies over somebody’s access', async () => {
     expect(points.map(({ name }) => name)).toContain('vault accessEnd');
   });
 
-  test.concurrent.each(points)('after $name $time: it is seen to its end, by one message', async (at) => {
+  test.concurrent.each(points)('after $name $time: completes the request in one message', async (at) => {
     const { house, wasStruck } = await play(at);
     expect(wasStruck).toBe(true);
     const last = house.messages.flatMap((cards) => plainText(cards.at(-1)?.title ?? ''));
-    // In Slack a message is found again whose place nobody had saved.
+    // The bot can find a Slack message again even if its ID wasn't saved.
     expect(last.filter((title) => !title.includes('requested'))).toEqual([
       '@robin no longer has access to database/readonly',
     ]);

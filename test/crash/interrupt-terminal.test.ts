@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { openShell } from '../bot/run-terminal.ts';
 
-test('Ctrl-C in a terminal leaves the work to a replica at once, and says so', async () => {
+test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and reports it', async () => {
   const { world, run, close } = await openShell({ configuration: { limits: { syncSeconds: 300 } } });
   try {
     world.kubernetes.faults.frozenExternalSecrets.add('media/jellyfin');
@@ -15,7 +15,7 @@ test('Ctrl-C in a terminal leaves the work to a replica at once, and says so', a
     const journal = world.kubernetes
       .objects('Lease')
       .find(({ metadata }) => metadata.name?.startsWith('op-'));
-    // Nobody holds it: whoever comes first goes on with it.
+    // The Lease has no holder, so the first pod to see it resumes the operation.
     expect(journal).toMatchObject({ spec: { holderIdentity: '' } });
     expect(world.vault.read('media/jellyfin')?.version).toBe(8);
   } finally {

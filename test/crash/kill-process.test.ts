@@ -9,7 +9,7 @@ import { startReplicaOf } from '../support/bot-world.ts';
 import type { Victim } from './victim.ts';
 import { startAsProcess, startHere } from './victim.ts';
 
-/** One effect of a rotation, as the servers see it. */
+/** One side effect of a rotation, as the servers see it. */
 interface Effect {
   readonly name: string;
   readonly is: (received: Received) => boolean;
@@ -61,20 +61,20 @@ const effects: readonly Effect[] = [
 ];
 
 /**
- * Before the first effect, and after each. A process that dies before an effect leaves the servers as one does that dies after
- * the effect before it; test/engine/crash-everywhere has each call, with a death on either side.
+ * Kills the bot before the first effect and after each one. Dying before an effect is equivalent to dying
+ * after the previous one. test/engine/crash-everywhere covers both sides of every call.
  */
 const points = effects.flatMap((effect, index) => [
   ...(index === 0 ? [{ effect, moment: 'received' as const, when: 'before' }] : []),
   { effect, moment: 'done' as const, when: 'after' },
 ]);
 
-/** Each has a world of its own, and all of them a few seconds to answer. */
+/** Each case has its own world, and they all need a few seconds to respond. */
 const atOnce = pLimit(4);
 
 describe('a bot that is killed', () => {
   it.concurrent.each(points.map((point) => ({ ...point, name: point.effect.name })))(
-    '$when $name: another one ends its work, once',
+    '$when $name: another bot finishes the operation exactly once',
     (point) => atOnce(() => killAt(point)),
     300_000,
   );
@@ -89,7 +89,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
       operations: { leaseSeconds: 2 },
       limits: { pauseSeconds: 0, syncSeconds: 20, rolloutSeconds: 20 },
       log: { level: 'info' },
-      // Their messages would be counted.
+      // Alert messages would distort the message count.
       alerts: undefined,
     },
     async gate(when, received) {
@@ -100,7 +100,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
       if (trap.isCut) throw new Error('the connection is gone');
     },
   });
-  // SIGKILL where most is at stake; test/real/crash has it at every point.
+  // Use SIGKILL at the most critical point. test/real/crash uses it at every point.
   const unknown = effect.name === 'the version is written';
   const first = await (unknown ? startAsProcess : startHere)(world);
   let second: Bot | undefined;
@@ -116,11 +116,11 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
     await waitFor(() => trap.isCut, 'the crash', 120_000);
     await trap.death;
     trap.isCut = false;
-    // In this process: it has nothing of the first but what the servers keep.
+    // The second bot runs in this process, and shares only the servers' state with the first.
     second = await startReplicaOf(world, { configuration: { operations: { leaseSeconds: 10 } } });
     const lastCards = (): readonly string[] =>
       world.slack.history
-        // Slack itself tells the person about a replica that died before it acknowledged.
+        // Slack notifies the user if a pod dies before acknowledging.
         .filter(({ notice }) => notice === undefined)
         .map(({ versions }) => versions.at(-1)?.text ?? '')
         .filter((text) => !text.startsWith('🔄'));
@@ -139,7 +139,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
     const [card = '', ...more] = lastCards();
     expect(more).toEqual([]);
     expect(card).toContain('Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.');
-    // Exactly one new version; and where its writer died before it could say so, that is told.
+    // There is exactly one new version. If its writer died before recording it, the message says so.
     const after = world.vault.read('media/jellyfin');
     expect(after?.version).toBe(8);
     const told = JSON.stringify(world.slack.history).includes('someone else may have written it');

@@ -8,7 +8,9 @@ import { openProposingHouse, type ProposingHouse } from '../support/proposing-ho
 import { until } from '../support/until.ts';
 import { lastCards } from './tales.ts';
 
-/* The replica that was given a value dies: another goes on from the journal, which has none. */
+/*
+ * The pod that received a value dies. Another pod resumes from the journal, which doesn't contain the value.
+ */
 
 const brought = 'CANARY-brought-1c9e';
 const path = 'media/jellyseerr';
@@ -20,7 +22,9 @@ interface Told {
   readonly last: string;
 }
 
-/** One replica is given the value; something may happen to one of its calls, and another goes on with what it left. */
+/**
+ * Gives the value to one pod, optionally injects a fault into one of its calls, and lets another pod resume.
+ */
 async function play(at?: CallPoint, blow?: Blow): Promise<Told> {
   const mortal = new Mortal(at, blow, (name) =>
     name.startsWith('forge') ? gitHostFault('forge-unreachable') : fault('vault-no-answer'),
@@ -70,12 +74,12 @@ describe('a value that was entered for a file in Git', async () => {
   const cases = casesOf(undisturbed);
   const waits = `New secret ${path}: waiting for approval`;
 
-  test('is proposed where nothing happens', () => {
+  test('is proposed if no fault occurs', () => {
     expect(undisturbed.last).toBe(waits);
     expect(cases.length).toBeGreaterThan(8);
   });
 
-  test.concurrent.each(cases)('$blow of $name: it is proposed once, encrypted', async ({ at, blow }) => {
+  test.concurrent.each(cases)('$blow of $name: proposes the value once, encrypted', async ({ at, blow }) => {
     const { house, last } = await play(at, blow);
     expect(last).toContain(waits);
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual(['open #1']);

@@ -9,7 +9,7 @@ const path = 'media/jellyseerr';
 const ask = `secret new ${path} api-key --category application`;
 const whole = { ask, path, when: 'while it waits' } as const;
 
-/** Answers that a test loses: of what changes something on another server. */
+/** The calls whose responses get lost: those that change something on another server. */
 const lossy = [
   'vault create',
   'vault annotate',
@@ -24,10 +24,7 @@ interface Case {
   readonly blow: Blow;
 }
 
-/**
- * After every call since the request has its journal, which is before the next one. After a look at a Lease nothing is
- * different.
- */
+/** Crash after every call from the creation of the journal on. Skip Lease reads, which change nothing. */
 function casesOf({ calls }: Told): readonly Case[] {
   const begun = calls.findIndex(({ name }) => name === 'leases create op');
   return calls.slice(begun).flatMap((at): readonly Case[] => {
@@ -37,12 +34,15 @@ function casesOf({ calls }: Told): readonly Case[] {
   });
 }
 
-/** Whether a replica could not say that it had added to a path: then the next one writes again, so that it is ours. */
+/**
+ * Whether a pod died before recording its write to a path. The next pod then writes again, to own the
+ * version.
+ */
 function isWrittenAgain({ at }: Case): boolean {
   return at.name === 'vault patch';
 }
 
-/** The first version of a path is written once. If its answer was lost, its author is not known for certain. */
+/** The first version of a path is written only once. If the response was lost, its author is uncertain. */
 function withoutDoubt<End extends { readonly ended: readonly string[] }>(end: End, { at }: Case): End {
   if (at.name !== 'vault create') return end;
   const ended = end.ended.map((text) => {
@@ -57,12 +57,15 @@ function withoutDoubt<End extends { readonly ended: readonly string[] }>(end: En
   return { ...end, ended };
 }
 
-/** Whether a message was posted and not journaled: it stays at work, and another tells the end. */
+/**
+ * Whether a message was posted but not journaled. It then stays in progress, and another message has the
+ * result.
+ */
 function leavesMessage({ at }: Case): boolean {
   return at.name === 'surface show';
 }
 
-/** What is there at the end. Versions are counted from the newest, which is not the same where one was written twice. */
+/** The final state. Versions are counted from the latest, because a repeated write shifts their numbers. */
 async function endOf({ house, ended }: Told, path: string) {
   const kept = house.vault.secrets.get(path);
   const versions = kept?.versions.length ?? 0;
@@ -87,12 +90,12 @@ async function expectSame(tale: Tale, undisturbed: Told, each: Case): Promise<vo
   expect(told.wasStruck).toBe(true);
   expect(withoutDoubt(await endOf(told, tale.path), each)).toEqual(await endOf(undisturbed, tale.path));
   const { house } = told;
-  // Nobody is told that a value is missing which Vault has.
+  // No message may claim that a value is missing if Vault has it.
   expect(JSON.stringify(lastCards(house))).not.toContain('may not have been written');
   const versionsOf = (one: Told): number => one.house.vault.secrets.get(tale.path)?.versions.length ?? 0;
   expect(versionsOf(told) - versionsOf(undisturbed)).toBeLessThanOrEqual(isWrittenAgain(each) ? 1 : 0);
   expect(house.messages.length).toBeLessThanOrEqual(leavesMessage(each) ? 2 : 1);
-  // Whoever asked hears of the end once: by a reply, or by a message of its own where the first card was lost.
+  // The requester is notified once: with a reply, or with a new message if the first one was lost.
   if (!leavesMessage(each)) expect(house.replies.size).toBe(undisturbed.house.replies.size);
   expect(new Set(house.flux.asked.map(({ mark }) => mark)).size).toBeLessThanOrEqual(1);
 }
@@ -121,21 +124,21 @@ const tales: readonly (readonly [string, Tale])[] = [
   ],
 ];
 
-describe.each(tales)('a replica that dies over a proposal which is %s', async (_what, tale) => {
+describe.each(tales)('a bot pod that crashes during a proposal that is %s', async (_what, tale) => {
   const undisturbed = await play(tale);
   const cases = casesOf(undisturbed);
 
-  test('makes many calls, and tells one end', () => {
+  test('makes many calls, and reports one result', () => {
     expect(cases.length).toBeGreaterThan(15);
     expect(undisturbed.ended).toHaveLength(1);
   });
 
-  test.concurrent.each(cases)('$blow of $name: the end is the same', (each) =>
+  test.concurrent.each(cases)('$blow of $name: reaches the same result', (each) =>
     expectSame(tale, undisturbed, each),
   );
 });
 
-/** Somebody writes the value as soon as they are asked for it. */
+/** Writes the value as soon as the bot asks for it. */
 const askedFor: Tale = {
   ...whole,
   ask: 'secret new media/jellyfin token --category application --typed smtp',
@@ -157,18 +160,18 @@ const askedFor: Tale = {
   },
 };
 
-describe('a replica that dies over a value which is asked for after the merge', async () => {
+describe('a bot pod that crashes while requesting a value after the merge', async () => {
   const undisturbed = await play(askedFor);
   const cases = casesOf(undisturbed);
 
-  test('asks once, and goes on with what it is given', () => {
+  test('asks once, and continues with the provided value', () => {
     expect(undisturbed.ended.join('\n')).toMatch(/done Vault wrote v9[^]*Now enter smtp/);
     expect(undisturbed.house.messages).toHaveLength(2);
     expect(cases.length).toBeGreaterThan(30);
   });
 
   test.concurrent.each(cases)(
-    '$blow of $name: the end is the same, and what was given stays',
+    '$blow of $name: reaches the same result and keeps the provided value',
     async (each) => {
       const told = await play(askedFor, each.at, each.blow);
       expect(told.wasStruck).toBe(true);
@@ -191,13 +194,13 @@ const pair: Tale = {
   },
 };
 
-describe('a replica that dies while a key pair is written', async () => {
+describe('a bot pod that crashes while writing a key pair', async () => {
   const undisturbed = await play(pair);
   const cases = casesOf(undisturbed);
   const written = cases.findIndex(({ at }) => at.name === 'vault create');
 
   test.concurrent.each(cases.slice(written - 5, written + 5))(
-    '$blow of $name: both halves are of one pair',
+    '$blow of $name: stores matching public and private keys',
     async (each) => {
       await expectSame(pair, undisturbed, each);
       const { house } = await play(pair, each.at, each.blow);
@@ -215,18 +218,18 @@ const atOnce: readonly (readonly [string, Tale])[] = [
   ['closed', { ...whole, when: 'at once', end: closed }],
 ];
 
-describe.each(atOnce)('a proposal that is %s in the moment in which it is opened', async (_what, tale) => {
+describe.each(atOnce)('a proposal that is %s immediately after it is opened', async (_what, tale) => {
   const undisturbed = await play(tale);
   const cases = casesOf(undisturbed);
   const opened = cases.findIndex(({ at }) => at.name === 'forge openProposal');
   const handedOn = cases.findIndex(({ at }) => at.name === 'leases create proposal');
 
-  test.concurrent.each(cases.slice(opened, handedOn + 2))('$blow of $name: the end is the same', (each) =>
+  test.concurrent.each(cases.slice(opened, handedOn + 2))('$blow of $name: reaches the same result', (each) =>
     expectSame(tale, undisturbed, each),
   );
 });
 
-describe('a proposal that the Git host refuses in the end', async () => {
+describe('a proposal that the Git host rejects at the last step', async () => {
   const refused = Array.from({ length: 9 }, () => gitHostFault('forge-denied'));
   const tale: Tale = {
     ...whole,
@@ -239,7 +242,7 @@ describe('a proposal that the Git host refuses in the end', async () => {
     expect(undisturbed.ended[0]).toContain('New secret media/jellyseerr: couldn’t open a pull request');
   });
 
-  test.concurrent.each(casesOf(undisturbed))('$blow of $name: the end is the same', (each) =>
+  test.concurrent.each(casesOf(undisturbed))('$blow of $name: reaches the same result', (each) =>
     expectSame(tale, undisturbed, each),
   );
 });

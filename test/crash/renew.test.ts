@@ -33,7 +33,7 @@ async function play(at?: CallPoint): Promise<Told> {
   return { house: a, calls: mortal.calls, wasStruck: mortal.wasStruck };
 }
 
-describe('a replica that dies over a renewal', async () => {
+describe('a bot pod that crashes during a renewal', async () => {
   const { calls } = await play();
   const begun = calls.findIndex(({ name }) => name === 'leases create op');
   const points = calls.slice(begun).filter(({ name }) => !/^leases (get|list)/.test(name));
@@ -44,7 +44,7 @@ describe('a replica that dies over a renewal', async () => {
   });
 
   test.concurrent.each(points)(
-    'after $name $time: the certificate is renewed once, and one message says so',
+    'after $name $time: renews the certificate once, and reports it in one message',
     async (at) => {
       const { house, wasStruck } = await play(at);
       expect(wasStruck).toBe(true);
@@ -52,7 +52,7 @@ describe('a replica that dies over a renewal', async () => {
         .flatMap((cards) => cards.at(-1) ?? [])
         .filter(({ state }) => state !== 'working');
       expect(last.map(({ title }) => plainText(title))).toEqual(['Renewed certificate media/web']);
-      // Asked for again it is the same request: the ticket names the revision that is to be replaced.
+      // A retry is idempotent, because the ticket names the revision to replace.
       expect(new Set(house.certificates.tickets.map((ticket) => JSON.stringify(ticket))).size).toBe(1);
       expect([...house.leases.stored.keys()].filter((name) => name.startsWith('lock-'))).toEqual([]);
     },

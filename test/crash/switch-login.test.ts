@@ -10,7 +10,7 @@ interface Told {
   readonly house: House;
   readonly calls: readonly CallPoint[];
   readonly wasStruck: boolean;
-  /** Whose password was changed, and which one apps had then. */
+  /** The user whose password was changed, and the user that apps had at the time. */
   readonly rotated: ReadonlySet<string>;
 }
 
@@ -36,7 +36,7 @@ async function play(at?: CallPoint): Promise<Told> {
   return { house: a, calls: mortal.calls, wasStruck: mortal.wasStruck, rotated };
 }
 
-describe('a replica that dies while apps go over to another database user', async () => {
+describe('a bot pod that crashes while apps switch to another database user', async () => {
   const { calls } = await play();
   const begun = calls.findIndex(({ name }) => name === 'leases create op');
   const points = calls.slice(begun).filter(({ name }) => !/^leases (get|list)/.test(name));
@@ -48,7 +48,7 @@ describe('a replica that dies while apps go over to another database user', asyn
   });
 
   test.concurrent.each(points)(
-    'after $name $time: only the password that no app has changes, and all apps get it',
+    'after $name $time: changes only the unused password, and delivers it to all apps',
     async (at) => {
       const { house, wasStruck, rotated } = await play(at);
       expect(wasStruck).toBe(true);

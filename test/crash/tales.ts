@@ -7,17 +7,17 @@ import { type Blow, type CallPoint, Mortal } from '../support/mortal.ts';
 import { openProposingHouse, type ProposingHouse } from '../support/proposing-house.ts';
 import { until } from '../support/until.ts';
 
-/** What people do about a proposal, and when. */
+/** A scenario: what users do with a proposal, and when. */
 export interface Tale {
   readonly ask: string;
   readonly path: string;
-  /** In the moment in which it is opened, or when it waits and nobody looks. */
+  /** Either right after the pull request is opened, or while it waits and no pod is polling. */
   readonly when: 'at once' | 'while it waits';
-  /** What people do, and what the cluster makes of it. */
+  /** The users' actions, and how the cluster responds. */
   readonly end: (house: ProposingHouse) => void;
-  /** What people do when they see a message. */
+  /** How users react to a message. */
   readonly onMessage?: (house: ProposingHouse) => void;
-  /** What is there before. */
+  /** Sets up the initial state. */
   readonly before?: (house: ProposingHouse) => void;
 }
 
@@ -25,11 +25,11 @@ export interface Told {
   readonly house: ProposingHouse;
   readonly calls: readonly CallPoint[];
   readonly wasStruck: boolean;
-  /** How the cards ended, without durations. */
+  /** The final messages, without durations. */
   readonly ended: readonly string[];
 }
 
-/** The one that goes on looks three times in it. Long enough for a machine that has much else to do. */
+/** The second pod polls three times within this period. It is long enough for a busy machine. */
 const leaseSeconds = 1.2;
 
 export const approved = (house: ProposingHouse): void => {
@@ -53,8 +53,8 @@ export const pruned = (house: ProposingHouse): void => {
 export const closed = (house: ProposingHouse): void => void house.gitHost.closeProposal(1);
 
 /**
- * Plays a tale to its end: one replica is asked and leads; something may happen to one of its calls. When it dies another
- * goes on with all that it left, and leads.
+ * Runs a scenario to its end. The leader receives the request, and one of its calls may get a fault. If the
+ * leader dies, another pod takes over and resumes its work.
  */
 export async function play(tale: Tale, at?: CallPoint, blow?: Blow): Promise<Told> {
   const mortal = new Mortal(at, blow, lostAnswer);
@@ -91,7 +91,7 @@ export async function play(tale: Tale, at?: CallPoint, blow?: Blow): Promise<Tol
   return { house: a, calls: mortal.calls, wasStruck: mortal.wasStruck, ended: lastWords(a) };
 }
 
-/** As if the time of all that the dead one held had run out. */
+/** Simulate the expiry of every Lease that the dead pod held. */
 export function expire(leases: FakeLeases): void {
   for (const lease of leases.stored.values()) {
     if (lease.name.startsWith('op-')) leases.stored.set(lease.name, { ...lease, holder: '' });
@@ -111,7 +111,7 @@ function isWaiting(house: ProposingHouse): boolean {
   return leasesOf(house, 'proposal-').length > 0 && areClosed(house);
 }
 
-/** Nothing waits or is at work any more, and something has been. */
+/** Work has started, and none is still waiting or in progress. */
 function isOver(house: ProposingHouse): boolean {
   return (
     leasesOf(house, 'op-').length > 0 &&
@@ -127,7 +127,7 @@ function areClosed(house: ProposingHouse): boolean {
   );
 }
 
-/** What follows a proposal has its journal; or the proposal could not be made. */
+/** Either the follow-up operation has a journal, or the proposal couldn't be created. */
 function hasEnded(house: ProposingHouse): boolean {
   const follows = leasesOf(house, 'op-').some(
     ({ name }) => name.endsWith('a') && name.length > 'op-'.length + 8,
@@ -144,7 +144,7 @@ export function lastCards(house: ProposingHouse): readonly Card[] {
   return house.messages.flatMap((cards) => cards.at(-1) ?? []);
 }
 
-/** The last words of every message that is not left at work by a replica that died. */
+/** The final text of every message, except those that a dead pod left in progress. */
 function lastWords(house: ProposingHouse): readonly string[] {
   return lastCards(house)
     .filter(({ state }) => state !== 'working')

@@ -33,7 +33,7 @@ export async function startHere(world: World): Promise<Victim> {
       if (state === 'dead') await new Promise(() => undefined);
     },
   };
-  // Closing the bot doesn't take back an edit that is on its way to Slack.
+  // Closing the bot doesn't cancel an edit that is already on its way to Slack.
   const { origin, pathname } = new URL(world.slack.apiUrl);
   const proxy = await startProxy({ name: 'slack', to: origin });
   const { slack } = world.configuration as { readonly slack: object };

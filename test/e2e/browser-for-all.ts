@@ -3,12 +3,12 @@ import { launchChromium } from './start-chromium.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** Where the browser of this run is reached; undefined where none is installed. */
+    /** The endpoint of this run's browser, or undefined if none is installed. */
     chromium: string | undefined;
   }
 }
 
-/** Starts one Chromium for all files: each start costs as much as the tests of a file. */
+/** Starts one Chromium for all files, because a start takes as long as one file's tests. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   const isNeeded = project.vitest.state.getPaths().some((path) => path.includes('/test/e2e/'));
   const server = isNeeded ? await launchChromium() : undefined;

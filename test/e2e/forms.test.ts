@@ -13,8 +13,8 @@ import type { Opened } from './start-chromium.ts';
 import { noChromium, openPage, say, startChromium, takePicture } from './start-chromium.ts';
 
 /*
- * What people fill in, in front of the whole bot: the form of `/secret new`, and the one-time page for what only they have.
- * With the keyboard, without scripts, used twice.
+ * Tests the `/secret new` form and the one-time page against the whole bot, including keyboard use, disabled
+ * scripts and reused links.
  */
 
 const typed = 'CANARY-keyboard-91c4';
@@ -22,7 +22,7 @@ let browser: Browser | undefined;
 let world: BotWorld;
 let server: PageServer;
 let slack: Opened | undefined;
-/** A second tab of the same window, in which links of the bot are opened. */
+/** A second tab in the same window, for opening the bot's links. */
 let tab: Opened;
 
 beforeAll(async () => {
@@ -56,7 +56,7 @@ async function openTab(beside: Page): Promise<Opened> {
   return { page, complaints };
 }
 
-/** Asks as a person, and takes the link out of what they alone were shown. */
+/** Sends a command as a user, and extracts the link from the private reply. */
 async function link(context: TestContext, line = '/secret set media/jellyfin api-key'): Promise<string> {
   use(context);
   const { admin: user } = people;
@@ -77,19 +77,19 @@ function cards(): readonly string[] {
   return world.slack.history.map(({ versions }) => versions.at(-1)?.text ?? '');
 }
 
-/** The labels of the fields that the form has now. */
+/** The labels of the form's current fields. */
 function labels(page: Page): Promise<readonly string[]> {
   return page.locator('dialog .input-block > .label').allTextContents();
 }
 
-/** Approves and merges the newest proposal, as somebody other than who asked. */
+/** Approves and merges the latest pull request as someone other than the requester. */
 async function approveAndMerge(): Promise<void> {
   const number = world.gitHost.pulls()[0]?.number ?? 0;
   world.gitHost.as('ada').review(number, 'approve');
   await world.gitHost.as('ada').merge(number, 'squash');
 }
 
-/** What a checker of accessibility looks for, in the page itself. */
+/** Runs basic accessibility checks in the page. */
 const audit = `(() => {
   const wrong = [];
   for (const control of document.querySelectorAll('input:not([type=hidden]), textarea, button')) {
@@ -107,18 +107,18 @@ const audit = `(() => {
   return wrong;
 })()`;
 
-it('asks for a new secret by category, with the keyboard alone', async (context) => {
+it('requests a new secret by category, using only the keyboard', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret new');
   const dialog = page.getByRole('dialog');
   await dialog.waitFor();
-  // Most secrets are an application's, so its fields are there at once.
+  // Most secrets belong to an application, so those fields are shown by default.
   expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Keys']);
   await dialog.getByText('needed before Vault starts').waitFor();
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
   await page.keyboard.press('Space');
   await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();
-  // The form was drawn anew, and the keyboard is where it was.
+  // The form was rendered again, and the focus hasn't moved.
   for (const category of ['infrastructure', 'application', 'certificate']) {
     await page.keyboard.press('ArrowDown');
     await expect.poll(() => page.locator(':focus').getAttribute('value')).toBe(category);
@@ -136,11 +136,11 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   await page.keyboard.press('Tab');
   await page.keyboard.type('typed');
   await page.keyboard.press('Enter');
-  // A length is of generated values.
+  // The length field only applies to generated values.
   await expect.poll(() => labels(page).then((all) => all.join())).not.toContain('Length');
   expect(await dialog.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('media/jellyseerr');
   await page.keyboard.press('Tab');
-  // Past further properties that only they have.
+  // Skip the field for additional user-provided keys.
   await page.keyboard.press('Tab');
   await page.keyboard.type('the key of the new app');
   await page.setViewportSize({ width: 1280, height: 1200 });
@@ -158,7 +158,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   expect(complaints).toEqual([]);
 });
 
-it('asks for its value after the merge, and takes it on the one-time page alone', async (context) => {
+it('asks for the value after the merge, and accepts it only on the one-time page', async (context) => {
   const { page } = use(context);
   await approveAndMerge();
   const question = page.locator('article', { hasText: 'Now enter api-key' });
@@ -186,7 +186,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   expect(JSON.stringify(world.slack.history)).not.toContain(typed);
 });
 
-it('keeps what is known of a line that was typed, and shows the public key of a pair', async (context) => {
+it('prefills the form from a typed command, and shows the public key of a pair', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret new media/jellyfin-vpn --kind wireguard');
   const dialog = page.getByRole('dialog');
@@ -209,7 +209,7 @@ it('keeps what is known of a line that was typed, and shows the public key of a 
   expect(complaints).toEqual([]);
 });
 
-it('takes a value by the keyboard alone, and its card is live', async (context) => {
+it('accepts a value using only the keyboard, and reports it as live', async (context) => {
   const url = await link(context);
   const { page, complaints } = tab;
   const answers: string[] = [];
@@ -222,7 +222,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   await page.goto(url);
   expect(await page.locator('h1').textContent()).toBe('Enter api-key in media/jellyfin');
   expect(await page.locator('dl').textContent()).toContain('kv/media/jellyfin');
-  // In the order in which the Tab key goes: value, reveal, more ways, send.
+  // Tab order: value, reveal, more options, submit.
   await page.keyboard.press('Tab');
   const field = page.getByLabel('Value of api-key', { exact: true });
   expect(await page.locator(':focus').getAttribute('id')).toBe('line-0');
@@ -244,7 +244,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   expect(await page.locator(':focus').textContent()).toBe('Write to Vault');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: /api-key in media\/jellyfin was written as v\d+/ }).waitFor();
-  // What a screen reader is taken to.
+  // The element that a screen reader moves to.
   expect(await page.locator(':focus').getAttribute('role')).toBe('alert');
   expect(answers.join()).not.toContain(typed);
   await waitFor(
@@ -263,7 +263,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   expect(complaints.filter((each) => !/status of 410|favicon/.test(each))).toEqual([]);
 });
 
-it('works without scripts, with several lines and the choice of the last line break', async (context) => {
+it('works without scripts, with multiline values and an optional trailing newline', async (context) => {
   const url = await link(context);
   const plain = await browser?.newContext({ javaScriptEnabled: false });
   if (plain === undefined) return;
@@ -283,23 +283,23 @@ it('works without scripts, with several lines and the choice of the last line br
   expect(world.vault.read('media/jellyfin')?.data['api-key']).toBe(`one ${typed}\ntwo`);
 });
 
-it('says what a used, a made-up and a reloaded link is', async (context) => {
+it('explains a used, an invalid and a reloaded link', async (context) => {
   const url = await link(context);
   const { page } = tab;
   await page.goto(`${url.slice(0, -43)}${'x'.repeat(43)}`);
   await page.getByRole('heading', { name: 'This link is not valid' }).waitFor();
-  // To look at it, and to reload it, uses nothing up.
+  // Viewing or reloading the page doesn't consume the link.
   await page.goto(url);
   await page.reload();
   await page.getByLabel('Value of api-key', { exact: true }).fill(typed);
   await page.getByRole('button', { name: 'Write to Vault' }).click();
   await page.getByRole('heading', { name: /was written as v\d+/ }).waitFor();
-  // Sent once more, as a browser does that reloads a form's answer.
+  // Submit again, as a browser does when it reloads a form response.
   await page.reload();
   await page.getByRole('heading', { name: 'This link has already been used' }).waitFor();
 });
 
-it('names every control, holds on a small screen, in the dark, and shows itself', async (context) => {
+it('labels every control, and works on a small screen and in dark mode', async (context) => {
   const url = await link(context, '/secret set home/paperless secret-key db-password');
   const { page } = tab;
   await page.setViewportSize({ width: 360, height: 740 });

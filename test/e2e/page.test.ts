@@ -12,7 +12,7 @@ import { startEchoApp } from '../playground/slack/echo-app.ts';
 import type { Opened } from './start-chromium.ts';
 import { noChromium, openPage, say, startChromium } from './start-chromium.ts';
 
-/* What the page shows and does for any app; the real bot uses it in playground.test.ts. */
+/* Tests the page independently of the app. playground.test.ts tests it with the real bot. */
 
 let browser: Browser | undefined;
 let shared: Opened | undefined;
@@ -142,7 +142,7 @@ async function postCard(client: App['client'], channel: string): Promise<void> {
   await client.apiCall('chat.update', { ...card('✅ Version 8 is live'), ts });
 }
 
-/** A message, two turns of events in its thread, and one that is taken back. */
+/** A message with two thread replies, and a message that is deleted. */
 async function postThread(client: App['client'], channel: string): Promise<void> {
   const post = async (text: string, thread_ts?: string): Promise<string> => {
     const answer = await client.apiCall('chat.postMessage', { channel, text, thread_ts });
@@ -155,12 +155,12 @@ async function postThread(client: App['client'], channel: string): Promise<void>
   await client.apiCall('chat.delete', { channel, ts: mistaken });
 }
 
-/** One window for all tests: what a person would have. */
+/** All tests share one window, as a user would. */
 function use(context: TestContext): Opened {
   return shared ?? context.skip(noChromium);
 }
 
-it('shows a card that is edited in place, presses its button, and tells a screen reader the last state', async (context) => {
+it('edits a message in place, handles its button, and announces the final state to a screen reader', async (context) => {
   const { page, complaints } = use(context);
   await page.locator('.examples button').first().click();
   const card = page.locator('article', { hasText: 'Version 8 is live' });
@@ -173,7 +173,7 @@ it('shows a card that is edited in place, presses its button, and tells a screen
   expect(complaints).toEqual([]);
 });
 
-it('shows what is for one person to that person alone, and markup as text', async (context) => {
+it('shows a private message only to its recipient, and renders markup as text', async (context) => {
   const { page } = use(context);
   await say(page, '/secret alone');
   const message = page.locator('article.ephemeral').last();
@@ -192,7 +192,7 @@ it('shows what is for one person to that person alone, and markup as text', asyn
   await message.waitFor();
 });
 
-it('folds what is said in a thread below its message, also when it is drawn anew', async (context) => {
+it('collapses thread replies under their message, also after a redraw', async (context) => {
   const { page } = use(context);
   await say(page, '/secret thread');
   const thread = page
@@ -215,7 +215,7 @@ it('folds what is said in a thread below its message, also when it is drawn anew
   await readThread();
 });
 
-it('says, as Slack does, that the app did not answer', async (context) => {
+it('reports that the app didn’t respond, as Slack does', async (context) => {
   const { page } = use(context);
   await say(page, '/secret silence');
   await page
@@ -225,7 +225,7 @@ it('says, as Slack does, that the app did not answer', async (context) => {
   await page.locator('article.notice', { hasText: '/unknown is not a valid command.' }).waitFor();
 });
 
-it('completes commands, and brings back what was said', async (context) => {
+it('completes commands, and recalls earlier input', async (context) => {
   const { page } = use(context);
   const input = page.locator('#composer-input');
   await input.pressSequentially('/va');
@@ -243,7 +243,7 @@ it('completes commands, and brings back what was said', async (context) => {
   expect(await input.inputValue()).toBe('second');
 });
 
-it('fills a form by keyboard, shows its errors at their fields, and submits it', async (context) => {
+it('fills in a form by keyboard, shows errors next to their fields, and submits it', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret form');
   const dialog = page.getByRole('dialog');
@@ -277,7 +277,7 @@ it('fills a form by keyboard, shows its errors at their fields, and submits it',
   expect(complaints).toEqual([]);
 });
 
-it('a form that is closed is gone, by its button and by Escape', async (context) => {
+it('closes a form with its button or with Escape', async (context) => {
   const { page } = use(context);
   const dialog = page.getByRole('dialog');
   await say(page, '/secret form');
@@ -290,7 +290,7 @@ it('a form that is closed is gone, by its button and by Escape', async (context)
   expect(slack.modal(people.requester)).toBeUndefined();
 });
 
-it('keeps its place while somebody reads what was said earlier', async (context) => {
+it('keeps the scroll position while the user reads earlier messages', async (context) => {
   const { page } = use(context);
   for (let count = 0; count < 40; count += 1) {
     await slack.say({ user: people.admin, channel: channels.platform, text: `line ${count}` });
@@ -305,7 +305,7 @@ it('keeps its place while somebody reads what was said earlier', async (context)
   expect(await log.evaluate((element) => element.scrollTop)).toBe(0);
 });
 
-it('fits a narrow window, and a dark one', async (context) => {
+it('supports a narrow window and dark mode', async (context) => {
   const { page, complaints } = use(context);
   await page.setViewportSize({ width: 390, height: 780 });
   await page.emulateMedia({ colorScheme: 'dark' });
@@ -319,7 +319,7 @@ it('fits a narrow window, and a dark one', async (context) => {
   await page.setViewportSize({ width: 1280, height: 800 });
 });
 
-it('switches faults, and shows what is behind the scenes as it changes', async (context) => {
+it('toggles faults, and updates the behind-the-scenes view', async (context) => {
   const { page } = use(context);
   const behind = page.getByRole('complementary', { name: 'Behind the scenes' });
   await behind.getByText('1 bot connection').waitFor();

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { noChromium, type Opened, openPage, say, startChromium, takePicture } from './start-chromium.ts';
 import { type Playground, startPlayground } from './start-playground.ts';
 
-/* The whole of it, as a person uses it: `node playground/main.ts`, and Chromium in front of it. */
+/* Tests the playground as a user runs it: `node playground/main.ts`, opened in Chromium. */
 
 let browser: Browser | undefined;
 let playground: Playground | undefined;
@@ -21,15 +21,15 @@ afterAll(async () => {
   await playground?.close();
 });
 
-/** One window for all tests: what a person would have. */
+/** All tests share one window, as a user would. */
 function use(context: TestContext): Opened {
   return shared ?? context.skip(noChromium);
 }
 
-/** The bot, Flux and External Secrets have all had their turn by then, also on a busy machine. */
+/** Long enough for the bot, Flux and External Secrets to finish, even on a busy machine. */
 const patience = { timeout: 60_000 };
 
-/** Without the replies in threads, which repeat what a card says. */
+/** Excludes thread replies, which repeat the text of their message. */
 const cards = 'article:not(.replies article)';
 
 async function seeCard(page: Page, title: RegExp): Promise<void> {
@@ -38,16 +38,16 @@ async function seeCard(page: Page, title: RegExp): Promise<void> {
 
 const pull = (page: Page) => page.getByRole('region', { name: 'Pull request', exact: true });
 
-/** Puts the focus there and presses Enter, as somebody without a mouse. */
+/** Focuses the element and presses Enter, as a keyboard user would. */
 async function pressKey(page: Page, button: string): Promise<void> {
   await pull(page).getByRole('button', { name: button }).focus();
   await page.keyboard.press('Enter');
 }
 
-/** The title of a rotation that was proven. */
+/** The title of a verified rotation. */
 const live = /^✅ Rotated .* in media\/(?:jellyfin|sonarr)\b/;
 
-it('rotates a secret from a typed command to the proof', async (context) => {
+it('rotates and verifies a secret from a typed command', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret rotate media/sonarr SONARR_API_KEY');
   await seeCard(page, live);
@@ -58,7 +58,7 @@ it('rotates a secret from a typed command to the proof', async (context) => {
   await takePicture(all, 'rotate');
 });
 
-it('asks for what is missing by a form that is searched by typing', async (context) => {
+it('prompts for missing arguments in a searchable form', async (context) => {
   const { page } = use(context);
   await say(page, '/secret rotate');
   const dialog = page.getByRole('dialog');
@@ -78,7 +78,7 @@ it('asks for what is missing by a form that is searched by typing', async (conte
     .toBe(before + 1);
 });
 
-it('shows how it went behind the button of a card', async (context) => {
+it('shows the details when a message’s button is clicked', async (context) => {
   const { page } = use(context);
   await page.locator('article').last().getByRole('button', { name: 'Details' }).click();
   const dialog = page.getByRole('dialog');
@@ -87,7 +87,7 @@ it('shows how it went behind the button of a card', async (context) => {
   await dialog.waitFor({ state: 'hidden' });
 });
 
-it('brings a new secret from the command to live, by the approval of a second person', async (context) => {
+it('takes a new secret from the command to live after a second person approves', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret new media/jellyseerr api-key --category application --reason "requests of films"');
   await seeCard(page, /New secret media\/jellyseerr: waiting for approval/);
@@ -96,21 +96,21 @@ it('brings a new secret from the command to live, by the approval of a second pe
   await page.getByRole('region', { name: 'Pull requests' }).getByText('waiting').waitFor();
   await takePicture(page, 'playground');
 
-  // The link of the card leads to the host's page, here beside the conversation.
+  // The message links to the Git host's page, which opens next to the conversation.
   await page.locator('article a', { hasText: 'Open pull request #1' }).click();
   await pull(page).getByRole('heading', { name: 'Add the secret media/jellyseerr' }).waitFor();
   const added = await pull(page).locator('.diff .added').allTextContents();
   expect(added.map((line) => line.replace(/\s+/g, ' '))).toContain('+ - ./externalsecret.yaml');
   expect(complaints).toEqual([]);
 
-  // Who asked can't approve it.
+  // The requester can't approve it.
   await pull(page).getByRole('radio', { name: 'robin' }).check();
   await pressKey(page, 'Approve');
   await pull(page)
     .getByText(/robin is the requester’s own account/)
     .waitFor(patience);
 
-  // An approval is of one commit: another commit takes it back.
+  // An approval applies to one commit, so a new commit dismisses it.
   await pull(page).getByRole('radio', { name: 'ada' }).check();
   await pressKey(page, 'Approve');
   await seeCard(page, /: approved by ada, ready to merge/);
@@ -129,7 +129,7 @@ it('brings a new secret from the command to live, by the approval of a second pe
   await inVault.waitFor();
 }, 180_000);
 
-it('leaves nothing where a pull request is closed', async (context) => {
+it('leaves nothing behind if a pull request is closed', async (context) => {
   const { page } = use(context);
   await say(page, '/secret new media/jellyfin-vue token --category application --reason "a first try"');
   await seeCard(page, /New secret media\/jellyfin-vue: waiting for approval/);
@@ -144,7 +144,7 @@ it('leaves nothing where a pull request is closed', async (context) => {
   expect(await secrets.getByText('kv/media/jellyfin-vue').count()).toBe(0);
 }, 120_000);
 
-it('shows what a fault does, and what fixes it', async (context) => {
+it('shows the effect of a fault and how to fix it', async (context) => {
   const { page } = use(context);
   const behind = page.getByRole('complementary', { name: 'Behind the scenes' });
   await behind
@@ -161,7 +161,7 @@ it('shows what a fault does, and what fixes it', async (context) => {
   await behind.getByText('sealed', { exact: true }).waitFor({ state: 'detached' });
 });
 
-it('tells somebody without the right whom to ask', async (context) => {
+it('tells a user without permission whom to ask', async (context) => {
   const { page } = use(context);
   await page.getByRole('radio', { name: 'Sam' }).click();
   await say(page, '/secret rotate media/jellyfin api-key');

@@ -4,7 +4,7 @@ import { type Browser, type BrowserServer, chromium, type Locator, type Page } f
 import { inject } from 'vitest';
 
 const places = [
-  // The same engine without the browser's own windows, which cost more than our page.
+  // The headless shell has the same engine, without a browser UI that costs more than our page.
   '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
@@ -12,7 +12,7 @@ const places = [
   '/usr/bin/google-chrome-stable',
 ];
 
-/** Nothing but the page may make it talk to the network. */
+/** Only the page may cause network requests. */
 const flags = [
   '--no-sandbox',
   '--disable-gpu',
@@ -21,20 +21,20 @@ const flags = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync',
-  // Each costs a second of a core.
+  // Each of these costs a second of CPU time.
   '--renderer-process-limit=1',
 ];
 
 /** Why tests that need Chromium are skipped. */
 export const noChromium = `Chromium was not found (CHROMIUM_PATH, ${places.join(', ')})`;
 
-/** A window into the run's Chromium, or nothing: the tests say so and are skipped. */
+/** Connects to this run's Chromium. Without one, the tests are skipped with a reason. */
 export async function startChromium(): Promise<Browser | undefined> {
   const address = inject('chromium');
   return address === undefined ? undefined : chromium.connect(address);
 }
 
-/** A Chromium that is installed, or nothing. */
+/** Finds an installed Chromium, if there is one. */
 export async function launchChromium(): Promise<BrowserServer | undefined> {
   const executablePath = [process.env['CHROMIUM_PATH'], ...places].find(
     (path) => path !== undefined && existsSync(path),
@@ -44,17 +44,17 @@ export async function launchChromium(): Promise<BrowserServer | undefined> {
 
 export interface Opened {
   readonly page: Page;
-  /** Whatever the page complained of: errors, refused resources, a policy that was broken. */
+  /** Problems that the page reported: errors, blocked resources and policy violations. */
   readonly complaints: readonly string[];
 }
 
 const takesPictures = process.env['SCREENSHOTS'] !== undefined;
 
-/** Opens the playground's page in a window of its own. */
+/** Opens the playground in a new window. */
 export async function openPage(browser: Browser, url: string): Promise<Opened> {
   const context = await browser.newContext({
     viewport: { width: 1280, height: 800 },
-    // Each frame of an animation is drawn without a graphics card.
+    // Animations are expensive to render without a GPU.
     reducedMotion: 'reduce',
     deviceScaleFactor: takesPictures ? 1.5 : 1,
   });
@@ -78,7 +78,7 @@ export async function say(page: Page, text: string): Promise<void> {
   await page.locator('#send').click();
 }
 
-/** Takes a picture for the docs, if the run was asked for them (SCREENSHOTS=1). */
+/** Takes a screenshot for the docs if SCREENSHOTS=1 is set. */
 export async function takePicture(what: Page | Locator, name: string): Promise<void> {
   if (!takesPictures) return;
   const path = join(import.meta.dirname, '..', '..', 'docs', 'images', `${name}.png`);

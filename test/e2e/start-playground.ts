@@ -2,12 +2,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
 export interface Playground {
-  /** Of its page. */
+  /** The URL of the playground page. */
   readonly url: string;
   close(): Promise<void>;
 }
 
-/** `node playground/main.ts`, as a person starts it. Rejects with what it said, if it ends before it is ready. */
+/** Runs `node playground/main.ts` as a user would. Rejects with its output if it exits before it is ready. */
 export async function startPlayground(...flags: readonly string[]): Promise<Playground> {
   const child = spawn(process.execPath, ['playground/main.ts', '--port', '0', ...flags], {
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -9,7 +9,7 @@ import type {
   NamespacedObject,
 } from '../../src/ports/deployer.ts';
 
-/** A Flux that says what a test wants it to say; not installed unless told. */
+/** A fake of the Flux port that returns what the test configures. By default, Flux is not installed. */
 export class FakeFlux implements Deployer {
   readonly name = 'Flux';
   sight: FluxStatus = { state: 'not-installed' };

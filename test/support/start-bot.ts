@@ -10,7 +10,7 @@ import { type Guard, openGuard } from '../servers/guard.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** A bot in a process of its own, as `npm start` runs it. */
+/** A bot in its own process, as `npm start` runs it. */
 export interface BotProcess {
   readonly child: ChildProcess;
   /** Everything that the bot has written to standard output and standard error so far. */

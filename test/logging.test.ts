@@ -8,7 +8,7 @@ function logged(level: string) {
 }
 
 describe('the log', () => {
-  test('is one JSON object a line, with a static message, the time and the version', () => {
+  test('writes one JSON object per line, with a static message, the time and the version', () => {
     const { log, read } = logged('info');
     log.info({ requestId: '7f3a9c00', ms: 12, properties: ['a', 'b'], code: undefined }, 'command ended');
     expect(read()).toEqual([
@@ -28,13 +28,13 @@ describe('the log', () => {
     ['trace', 5],
     ['info', 3],
     ['error', 1],
-  ])('at %s has %i of five levels', (level, many) => {
+  ])('at level %s writes %i of five levels', (level, many) => {
     const { log, read } = logged(level);
     for (const write of [log.trace, log.debug, log.info, log.warn, log.error]) write({}, 'x');
     expect(read()).toHaveLength(many);
   });
 
-  test('leaves out what is not on the list, though types were cast or an object was spread', () => {
+  test('omits fields that are not on the allowlist, even after a cast or an object spread', () => {
     const { log, read } = logged('trace');
     const raw = Object.assign(new Error('CANARY'), { config: { token: 'CANARY' }, token: 'CANARY' });
     const spread: object = {

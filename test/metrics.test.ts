@@ -18,7 +18,7 @@ describe('metrics', () => {
     );
   }
 
-  test('of what another replica knows have no value, also after it was known here', async () => {
+  test('have no value for state that another pod tracks, even if this pod tracked it before', async () => {
     const replicas = [
       { name: 'vault-0', state: 'active' as const, since },
       { name: 'vault-1', state: 'sealed' as const, since },
@@ -35,7 +35,7 @@ describe('metrics', () => {
     expect(await valuesOf({})).toEqual({});
   });
 
-  test('of other Vaults and of clusters have their own series', async () => {
+  test('have separate series for other Vaults and clusters', async () => {
     const otherVaults = new Map([
       ['staging', [{ name: 'vault.security.svc', state: 'sealed' as const, since }]],
     ]);
@@ -46,14 +46,14 @@ describe('metrics', () => {
     });
   });
 
-  test('don’t tell the address of a replica that has no name', async () => {
+  test('don’t reveal the URL of an unnamed Vault node', async () => {
     const replicas = [{ name: 'vault.security.svc', state: 'active' as const, since }];
     expect(Object.keys(await valuesOf({ replicas }))).toContain(
       'chatelaine_vault_replica_sealed{replica="vault"}',
     );
   });
 
-  test.each(['dashboard.json', 'alerts.yaml'])('are all that %s asks for', async (file) => {
+  test.each(['dashboard.json', 'alerts.yaml'])('include everything that %s queries', async (file) => {
     const { types } = parseMetrics(await metrics.read(leader));
     const ofHistogram = ['_bucket', '_sum', '_count'];
     const there = new Set(
@@ -75,7 +75,7 @@ describe('metrics', () => {
     expect(names.filter((name) => !text.includes(name))).toEqual([]);
   });
 
-  test('count an error that only another version knows as one of our own', async () => {
+  test('count an error code from another version as an internal error', async () => {
     metrics.countOperation({ kind: 'rotate', outcome: 'failure', code: 'media/jellyfin', tookMs: 1_500 });
     const text = await metrics.read(leader);
     expect(text).toContain('chatelaine_errors_total{code="internal"} 1');

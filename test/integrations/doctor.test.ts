@@ -68,7 +68,7 @@ function bindRule(cluster: TestCluster, rule: object, namespace?: string): void 
   });
 }
 
-test('the rights that are checked are those of the manifests', () => {
+test('the checked permissions match the manifests', () => {
   const text = readFileSync(join(import.meta.dirname, '../../manifests/chatelaine.yaml'), 'utf8');
   const roles = parseAllDocuments(text)
     .map(
@@ -147,7 +147,7 @@ test('the doctor finds a vulnerable External Secrets release by its Deployment',
   expect(problems).toContain('External Secrets 0.20.4 has a critical vulnerability (CVE-2026-22822');
 });
 
-describe('the inspection of the cluster reports', () => {
+describe('the cluster inspection reports', () => {
   test.each<[what: string, damage: (cluster: TestCluster) => void, wanted: string]>([
     [
       'a policy that is not enforced',
@@ -239,7 +239,7 @@ describe('the inspection of the cluster reports', () => {
   });
 });
 
-describe('the inspection of External Secrets reports', () => {
+describe('the External Secrets inspection reports', () => {
   const storeWith = (vault: object, name = 'vault') => ({
     ...vaultStore,
     metadata: { name },
@@ -404,7 +404,7 @@ describe('RBAC rules', () => {
     ['external-secrets.io', 'pushsecrets', 'create'],
     ['external-secrets.io', 'clustersecretstores', 'update'],
     ['certificates.k8s.io', 'certificatesigningrequests/approval', 'update'],
-  ])('%s/%s: %s is a way to a Secret or to more rights', (group, resource, verb) => {
+  ])('%s/%s: %s allows access to Secrets or privilege escalation', (group, resource, verb) => {
     expect(rule(group, resource, verb)).toEqual([expect.objectContaining({ harmful: true })]);
   });
 
@@ -413,11 +413,11 @@ describe('RBAC rules', () => {
     ['', 'namespaces', 'list'],
     ['coordination.k8s.io', 'leases', 'update'],
     ['networking.k8s.io', 'ingresses', 'create'],
-  ])('%s/%s: %s is only not needed', (group, resource, verb) => {
+  ])('%s/%s: %s is merely unnecessary', (group, resource, verb) => {
     expect(rule(group, resource, verb)).toEqual([expect.objectContaining({ harmful: false })]);
   });
 
-  test('Leases are needed only in the own namespace, and rights that everybody has are not reported', () => {
+  test('Leases are needed only in the bot’s namespace, and default permissions are not reported', () => {
     const leases = [
       { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create', 'update'] },
     ];

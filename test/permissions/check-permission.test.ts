@@ -41,7 +41,7 @@ describe('permissions', () => {
     }
   });
 
-  test('a grant gives its rights only to its people, and only in its namespaces and paths', () => {
+  test('a grant gives its permissions only to its users, and only in its namespaces and paths', () => {
     const permissions = permissionsOf([grant(0, mediaPerson.id, ['rotate'], ['media'], ['media/**'])]);
     const allows = (right: Permission, where: Scope): boolean =>
       permissions.allows(mediaPerson, right, where);
@@ -52,7 +52,7 @@ describe('permissions', () => {
     expect(permissions.allows(admin, 'rotate', scope)).toBe(false);
   });
 
-  test('a folder of the KV engine is no password of the database engine, which a grant names in full', () => {
+  test('a KV directory does not cover a database password, which a grant must name in full', () => {
     const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
     const where = { namespace: Namespace.parse('media'), role };
     const allows = (...paths: readonly string[]): boolean =>
@@ -67,7 +67,7 @@ describe('permissions', () => {
     expect(allows('**')).toBe(true);
   });
 
-  test('a grant without paths freezes and thaws its namespaces, and no path that others may read', () => {
+  test('a grant without paths can freeze and thaw its namespaces, but no path that others may read', () => {
     const permissions = permissionsOf([
       grant(0, mediaPerson.id, ['thaw'], ['media']),
       grant(1, admin.id, ['thaw'], ['*']),
@@ -104,7 +104,7 @@ describe('permissions', () => {
     expect(permissionsOf([grant(0, 'terminal', ['read'], ['*'])]).allows(shell, 'read', scope)).toBe(true);
   });
 
-  test('a person in Slack who is called terminal is not the terminal, nor is one called *', () => {
+  test('a Slack user named terminal or * is not the terminal', () => {
     const permissions = permissionsOf([grant(0, 'terminal', ['read'], ['*'])]);
     expect(permissions.allows({ ...stranger, name: 'terminal' }, 'read', scope)).toBe(false);
     expect(
@@ -112,7 +112,7 @@ describe('permissions', () => {
     ).toBe(false);
   });
 
-  test('a refusal names the right, the grant, and whom to ask', () => {
+  test('a refusal names the permission, the grant, and who to ask', () => {
     const permissions = permissionsOf([
       grant(0, mediaPerson.id, ['read'], ['*']),
       grant(1, '@platform-admins', ['rotate'], ['*']),
@@ -125,7 +125,7 @@ describe('permissions', () => {
     expect(refusal.next).toBe('Ask @platform-admins for help (see grants[1] in the configuration).');
   });
 
-  test('a refusal names the grant whose paths leave this one out', () => {
+  test('a refusal names the grant whose paths exclude the requested path', () => {
     const permissions = permissionsOf([grant(0, admin.id, ['propose'], ['*'], ['home/**'])]);
     const refusal = refusalOf(() => permissions.require(admin, 'propose', scope));
     expect(refusal.wrong).toBe(
@@ -136,14 +136,14 @@ describe('permissions', () => {
     );
   });
 
-  test('a refusal says if nobody has the right', () => {
+  test('a refusal says if no one has the permission', () => {
     const refusal = refusalOf(() => permissionsOf([]).require(admin, 'policy', scope));
     expect(refusal.wrong).toContain('you don’t have permission to change policies');
     expect(refusal.next).toContain('No one has the `policy` permission here');
   });
 });
 
-describe('a grant for a namespace that names no paths', () => {
+describe('a namespace grant without paths', () => {
   const { cluster: tenants } = openHouse();
   // Whoever may write ExternalSecrets in `media` points them where they like.
   tenants.add(
@@ -169,12 +169,12 @@ describe('a grant for a namespace that names no paths', () => {
     ['talos/root', ['read', 'propose']],
     // Read by nobody.
     ['talos/other', ['read', 'propose']],
-  ])('reaches %s for %j', (path, expected) => {
+  ])('covers %s for %j', (path, expected) => {
     const given = permissionNames.filter((right) => permissions.allows(mediaPerson, right, inMedia(path)));
     expect(given).toEqual(permissionNames.filter((right) => expected.includes(right)));
   });
 
-  test('a refusal says why', () => {
+  test('explains a refusal', () => {
     const adviceAt = (path: string) =>
       refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).next;
     expect(adviceAt('security/dex')).toBe(
@@ -183,7 +183,7 @@ describe('a grant for a namespace that names no paths', () => {
     expect(adviceAt('talos/root')).toContain('only covers secrets that Flux deploys from Git');
   });
 
-  test('a source in the same namespace proves nothing: whoever may write there made it', () => {
+  test('does not trust a source in the same namespace, which anyone with write access could create', () => {
     const forged = { ...grant(0, mediaPerson.id, ['rotate'], ['media', 'flux-system']) };
     expect(
       permissionsFrom([forged], { secretSync: tenants, deployer: new FakeFlux() }).allows(
@@ -197,7 +197,7 @@ describe('a grant for a namespace that names no paths', () => {
   test.each([
     ['all namespaces', ['*'], undefined],
     ['the path by name', ['media'], ['security/dex']],
-  ])('reaches any path with %s', (_words, namespaces, paths) => {
+  ])('covers any path with %s', (_words, namespaces, paths) => {
     const wide = permissionsFrom([grant(0, mediaPerson.id, ['rotate'], namespaces, paths)], {
       secretSync: tenants,
       deployer: new FakeFlux(),

@@ -14,7 +14,7 @@ const scope = (text: string): FreezeScope => FreezeScope.parse(text);
 
 describe('the scope of a freeze', () => {
   test.each(['media', 'media/*', 'media/**', '**', '*', 'team-*', 'kv_1/a.b@c', 'everything'])(
-    '%j is one',
+    'accepts %j',
     (text) => {
       expect(FreezeScope.safeParse(text).success).toBe(true);
     },
@@ -39,7 +39,7 @@ describe('the scope of a freeze', () => {
     expect(FreezeScope.safeParse(text).success).toBe(false);
   });
 
-  test('copied from a card in Slack equals the typed one', () => {
+  test('is the same whether copied from a Slack message or typed', () => {
     expect(FreezeScope.parse('media/\u2217\u2217')).toBe('media/**');
   });
 
@@ -57,11 +57,11 @@ describe('the scope of a freeze', () => {
     ['shared/**', ['media', 'media/gallery', 'shared/smtp'], true],
     ['shared/*', ['media', 'media/gallery', 'shared/a/b'], false],
     ['*', [], false],
-  ] as const)('%j stops what touches %j: %s', (text, touched, stopped) => {
+  ] as const)('%j blocks a change to %j: %s', (text, touched, stopped) => {
     expect(blocks(scope(text), touched)).toBe(stopped);
   });
 
-  test('everything stops all secret changes, and any scope stops a write whose targets are unknown', () => {
+  test('a global freeze blocks all secret changes, and any scope blocks a write with unknown targets', () => {
     for (const given of [undefined, scope('*'), scope('everything'), scope('**')]) {
       expect(parseScope(given)).toBe(everything);
     }

@@ -30,7 +30,7 @@ describe('coversPattern', () => {
     .map((parts) => parts.join(''))
     .filter((text) => !text.includes('***'));
 
-  test('is never true for a pattern that reaches further', () => {
+  test('is never true for a broader pattern', () => {
     const filling = fc.array(fc.constantFrom('', 'a', 'b', 'ab', 'a/b', '/'), { minLength: 8, maxLength: 8 });
     fc.assert(
       fc.property(pattern, pattern, filling, (outer, inner, filled) => {

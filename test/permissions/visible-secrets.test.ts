@@ -55,7 +55,7 @@ describe('find', () => {
     expect(secretsOf(admin).find('jellyfin', 'read').name).toBe('media/jellyfin');
   });
 
-  test('a name alone is unique among what the person may see', () => {
+  test('a bare name only has to be unique among the secrets that the user can see', () => {
     expect(faultOf('sonarr')).toMatchObject({
       code: 'ambiguous-secret',
       candidates: ['home/sonarr', 'media/sonarr'],
@@ -63,7 +63,7 @@ describe('find', () => {
     expect(secretsOf(mediaPerson).find('sonarr', 'read').name).toBe('media/sonarr');
   });
 
-  test('a secret with two paths is ambiguous until a property decides', () => {
+  test('a secret with two paths is ambiguous unless a key is given', () => {
     const fault = faultOf('media/gallery');
     expect(fault.code).toBe('ambiguous-secret');
     expect(fault.wrong).toBe('it reads 2 paths: kv/media/gallery (user); kv/shared/smtp (password)');
@@ -72,14 +72,14 @@ describe('find', () => {
     expect(faultOf('media/gallery', admin, 'rotate', ['user', 'password']).code).toBe('ambiguous-secret');
   });
 
-  test("readers by search are listed, but can't be targets", () => {
+  test("readers that use a search are listed, but can't be targets", () => {
     expect(secretsOf(admin).find('home/paperless', 'read').readers.map(formatObjectName)).toContain(
       'home/search',
     );
     expect(faultOf('home/search').wrong).toBe('its ExternalSecret doesn’t refer to any path in kv');
   });
 
-  test('without a right the answer is the same for existing and missing secrets', () => {
+  test('without permission, the response is the same for existing and missing secrets', () => {
     const there = faultOf('security/dex', mediaPerson);
     const notThere = faultOf('security/nothing', mediaPerson);
     expect(there.code).toBe('not-permitted');
@@ -96,7 +96,7 @@ describe('find', () => {
     });
   });
 
-  test('a right does not imply others', () => {
+  test('one permission does not imply others', () => {
     expect(faultOf('media/jellyfin', mediaPerson, 'sync').wrong).toBe(
       'you don’t have permission to sync secrets in media',
     );
@@ -136,7 +136,7 @@ describe('find', () => {
 });
 
 describe('all', () => {
-  test('returns what the person may read, sorted, optionally of one namespace', () => {
+  test('returns the secrets that the user can read, sorted, optionally in one namespace', () => {
     const names = (actor: Actor, namespace?: string): readonly string[] =>
       secretsOf(actor)
         .all(namespace === undefined ? undefined : Namespace.parse(namespace))
@@ -148,7 +148,7 @@ describe('all', () => {
     expect(names(admin, 'home')).toEqual(['home/homarr', 'home/paperless', 'home/search', 'home/sonarr']);
   });
 
-  test('whatever is listed can be found: both use the same rule', () => {
+  test('every listed secret can be found, because both use the same rule', () => {
     cluster.add(externalSecret('media/borrowed', ['home/paperless#secret-key']));
     const secrets = secretsVisibleTo({
       actor: mediaPerson,

@@ -87,7 +87,7 @@ const act = (name: string, fields: object, headers: Record<string, string> = {})
 const hello = { user: people.requester, channel: channels.media, text: 'hello' };
 
 describe('the page', () => {
-  it('comes with a policy under which nothing else can be loaded or run', async () => {
+  it('has a content security policy that blocks everything else', async () => {
     const response = await fetch(page.url);
     expect(response.headers.get('content-security-policy')).toContain("default-src 'none'");
     expect(response.headers.get('content-security-policy')).not.toContain('unsafe');
@@ -119,11 +119,11 @@ describe('a request', () => {
     expect(slack.history).toHaveLength(0);
   });
 
-  it('by either name of this machine is taken', async () => {
+  it('is accepted under either local host name', async () => {
     expect((await send('/world', { host: `localhost:${new URL(page.url).port}` })).status).toBe(200);
   });
 
-  it('that is wrong is told why', async () => {
+  it('that is invalid gets an explanation', async () => {
     expect(await act('say', { user: people.requester })).toMatchObject({ status: 400, body: /channel/ });
     expect(await act('dance', {})).toMatchObject({ status: 400, body: /no act dance/ });
     expect(await act('switch', { id: 'broken', on: true })).toMatchObject({
@@ -156,8 +156,8 @@ async function heard(
   throw new Error('the stream ended');
 }
 
-describe('who looks', () => {
-  it('hears what is said, as it is said', async () => {
+describe('a viewer', () => {
+  it('receives messages as they are posted', async () => {
     const data = await heard(
       people.admin,
       () => act('say', hello),
@@ -169,7 +169,7 @@ describe('who looks', () => {
     });
   });
 
-  it('does not hear what is for another person', async () => {
+  it('does not receive messages for another user', async () => {
     const data = await heard(
       people.admin,
       async () => {
@@ -181,7 +181,7 @@ describe('who looks', () => {
     expect(JSON.parse(data)).toMatchObject({ entry: { text: 'and then' } });
   });
 
-  it('sees what changes behind the scenes', async () => {
+  it('sees backend state changes', async () => {
     const data = await heard(
       people.admin,
       () => act('run', { panel: 'replicas', row: 'vault-0', action: 'seal' }),
@@ -192,7 +192,7 @@ describe('who looks', () => {
     });
   });
 
-  it('switches faults', async () => {
+  it('can toggle faults', async () => {
     await act('switch', { id: 'slack-duplicate', on: true });
     expect(slack.faults.duplicate).toBe('other');
     await act('switch', { id: 'slack-duplicate', on: false });

@@ -6,7 +6,7 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import { actByLine } from '../../playground/text-client.ts';
 
-test('what is said and what is done are read in the order in which they are given', () => {
+test('parses commands and actions in the order given', () => {
   const { lines } = readOptions(['--say', '/secret new', '--git', 'approve', '--say', '/secret list']);
   expect(lines).toEqual([
     { kind: 'say', text: '/secret new' },
@@ -15,7 +15,7 @@ test('what is said and what is done are read in the order in which they are give
   ]);
 });
 
-test('a line names what to do, and can name which and as whom', () => {
+test('parses an action with an optional target and user', () => {
   expect(readGitLine('merge #12 as sam')).toEqual({ act: 'merge', number: 12, login: 'sam' });
   expect(readGitLine(' close 3 ')).toEqual({ act: 'close', number: 3, login: 'ada' });
   for (const wrong of ['', 'destroy', 'approve as nobody', 'approve everything']) {
@@ -45,7 +45,7 @@ describe('on the Git host', () => {
     return { good, said: said.join('\n') };
   }
 
-  test('shows what a pull request changes, is refused as a person is, and merges', async () => {
+  test('shows a pull request’s changes, is refused like any user, and merges', async () => {
     forge.required.add('build');
     const shown = await act('show');
     expect(shown.good).toBe(true);

@@ -24,7 +24,7 @@ async function talk(line: string, define: Define): Promise<{ ok: boolean; lines:
 
 const title = (text: string) => ({ type: 'header', text: { type: 'plain_text', text } }) as const;
 
-it('writes the last state of a card that was edited, once, and says that it went well', async () => {
+it('prints the final state of an edited message once, and reports success', async () => {
   const { ok, lines } = await talk('/secret rotate media/jellyfin', (app) => {
     app.command('/secret', async ({ ack, client }) => {
       await ack();
@@ -56,7 +56,7 @@ it('writes the last state of a card that was edited, once, and says that it went
   ]);
 });
 
-it('waits for the very card that will change, and takes no alert that comes meanwhile for the answer', async () => {
+it('waits for the right message, and doesn’t mistake an alert for the response', async () => {
   const slack = await startSlack();
   closing.push(() => slack.close());
   const app = await startEchoApp(slack, () => undefined);
@@ -90,14 +90,14 @@ it('waits for the very card that will change, and takes no alert that comes mean
   ]);
 });
 
-it.each(['🔴 not rotated', '🟠 can not be proven'])('a last card “%s” is no success', async (text) => {
+it.each(['🔴 not rotated', '🟠 can not be proven'])('a final message “%s” is not a success', async (text) => {
   const { ok } = await talk('/secret rotate media/jellyfin', (app) => {
     app.command('/secret', ({ ack }) => ack(text));
   });
   expect(ok).toBe(false);
 });
 
-it('a form that opens is shown and closed, and is no success', async () => {
+it('shows and closes a form, which is not a success', async () => {
   const { ok, lines } = await talk('/secret rotate', (app) => {
     app.command('/secret', async ({ ack, client, command }) => {
       await ack();
@@ -118,7 +118,7 @@ it('a form that opens is shown and closed, and is no success', async () => {
   expect(lines[1]).toBe('[/secret rotate]\n  Secret: media/');
 });
 
-it('knows people by name, and says who there is', () => {
+it('finds users by name, and lists the available ones', () => {
   expect(findPerson(homelab, '@Ada').id).toBe(people.admin);
   expect(() => findPerson(homelab, 'nobody')).toThrow('robin, ada, sam');
 });

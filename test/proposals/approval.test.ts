@@ -35,7 +35,7 @@ function judge(reviews: readonly Review[], more: Partial<Approval> = {}) {
 const later = '2026-01-02T00:00:00Z';
 const terminal = { requester: { id: 'terminal', surface: 'terminal' } } as const;
 
-describe('the second person', () => {
+describe('approval by a second person', () => {
   test.each<readonly [string, readonly Review[], Partial<Approval>, string]>([
     ['nobody has looked', [], {}, 'needs approval from someone other than the requester'],
     [
@@ -95,7 +95,7 @@ describe('the second person', () => {
     });
   });
 
-  test('exists once somebody else has approved this very commit', () => {
+  test('exists once someone else has approved this exact commit', () => {
     expect(judge([approved('BEN')])).toEqual({
       context: approvalContext,
       state: 'success',
@@ -105,7 +105,7 @@ describe('the second person', () => {
     expect(judge([approved('ben')], { requester: { id: 'U9', surface: 'slack' } }).state).toBe('success');
   });
 
-  test("depends on each reviewer's newest verdict, and comments are none", () => {
+  test("depends on each reviewer's latest verdict, and ignores comments", () => {
     const said = (verdict: Review['verdict']): Review => ({ by: 'ben', verdict, commit: head, at: later });
     expect(judge([approved('ben'), said('commented')]).state).toBe('success');
     expect(judge([said('changes-requested'), approved('ben')]).state).toBe('pending');
@@ -122,7 +122,7 @@ describe('the second person', () => {
   });
   const requester = fc.constantFrom('U1', 'U2', 'U3', 'U4', 'U9');
 
-  test('is never the requester, an unknown account, the bot, or a reviewer of another commit', () => {
+  test('never comes from the requester, an unknown account, the bot, or a review of another commit', () => {
     fc.assert(
       fc.property(fc.array(review, { maxLength: 12 }), requester, (reviews, id) => {
         if (judge(reviews, { requester: { id, surface: 'slack' } }).state !== 'success') return;
@@ -154,7 +154,7 @@ describe('the second person', () => {
     );
   });
 
-  test("exists whatever the earlier verdicts, if somebody else's last one approves", () => {
+  test("exists if someone else's latest verdict approves, regardless of earlier ones", () => {
     fc.assert(
       fc.property(fc.array(review, { maxLength: 12 }), fc.constantFrom('U1', 'U3', 'U9'), (reviews, id) => {
         const last = approved('ben', head, new Date(40 * 86_400_000).toISOString());
@@ -163,7 +163,7 @@ describe('the second person', () => {
     );
   });
 
-  test("does not depend on the order of the host's answer", () => {
+  test("does not depend on the order of the host's response", () => {
     const distinct = fc.uniqueArray(review, { maxLength: 8, selector: ({ at }) => at });
     fc.assert(
       fc.property(distinct, (reviews) => {
@@ -173,7 +173,7 @@ describe('the second person', () => {
   });
 });
 
-describe('a merge by somebody else approves', () => {
+describe('a merge by someone else counts as approval', () => {
   const mergeCommit = CommitId.parse('c'.repeat(40));
   const queue = 'github-merge-queue[bot]';
   const file = RepoPath.parse('app/externalsecret.yaml');
@@ -226,7 +226,7 @@ describe('a merge by somebody else approves', () => {
   });
 });
 
-describe('who is asked to approve', () => {
+describe('the requested approver', () => {
   const asker = { id: 'U1' };
   const others = ['U2', 'U3', 'U4'];
   const several = new Map([...people, ['U5', ['eve']]]);

@@ -34,7 +34,7 @@ async function refusal(house: ProposingHouse, line: string): Promise<string> {
 describe('a new secret in a namespace that doesn’t exist', () => {
   const ask = 'secret new gaming/minecraft token --category application';
 
-  test('is refused, and namespaces that may have been meant are named', async () => {
+  test('is refused, with suggestions for similar namespaces', async () => {
     const house = openProposingHouse();
     house.cluster.existing = ['media', 'games', 'home'];
     const answer = await refusal(house, ask);
@@ -68,7 +68,7 @@ describe('a new secret in a namespace that doesn’t exist', () => {
     expect(plainText((await house.ask(ask)).title)).toContain('waiting for approval');
   });
 
-  test('is refused as well if nobody may list namespaces and Flux has applied none of the name', async () => {
+  test('is also refused if namespaces can’t be listed and Flux has applied none with that name', async () => {
     const house = openProposingHouse();
     house.cluster.existing = undefined;
     expect(await refusal(house, ask)).toContain('Namespace gaming doesn’t exist');
@@ -77,7 +77,7 @@ describe('a new secret in a namespace that doesn’t exist', () => {
   });
 });
 
-describe('a new secret that something else makes already', () => {
+describe('a new secret that something else already creates', () => {
   const encrypted = 'secret new media/deploy-key token --category bootstrap';
   const application = 'secret new media/jellyseerr token --category application';
 
@@ -159,7 +159,7 @@ describe('a new secret that something else makes already', () => {
   });
 });
 
-test('a Secret that pods run with already, whoever made it, is noted: it would be emptied', async () => {
+test('warns that a Secret which pods already use would be emptied, whoever created it', async () => {
   const ask = 'secret new media/jellyseerr token --category application';
   const noted = async (ready: number) => {
     const house = openProposingHouse();
@@ -172,7 +172,7 @@ test('a Secret that pods run with already, whoever made it, is noted: it would b
   );
 });
 
-test('an ExternalSecret is found where Flux has applied it from, not only where its name points', async () => {
+test('finds an ExternalSecret in the file that Flux applied, not only at the path its name suggests', async () => {
   const house = openProposingHouse();
   house.gitHost.put(
     'kubernetes/apps/media/arr/secrets.yaml',
@@ -189,7 +189,7 @@ test('an ExternalSecret is found where Flux has applied it from, not only where 
   expect(house.gitHost.did[0]).toBe('commit kubernetes/apps/media/arr/secrets.yaml');
 });
 
-test('what two people ask for at once is proposed once', async () => {
+test('opens one pull request if two people make the same request concurrently', async () => {
   const first = Promise.withResolvers<void>();
   let journals = 0;
   const house = openProposingHouse({

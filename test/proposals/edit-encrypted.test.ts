@@ -80,8 +80,8 @@ async function statusOf(house: ProposingHouse, branch: BranchName): Promise<stri
   return house.gitHost.statusOf(head ?? '', 'chatelaine/second-person');
 }
 
-describe('a change of an existing encrypted file', () => {
-  test('is left to a person: the card shows the commands, and the bot changes nothing', async () => {
+describe('a change to an existing encrypted file', () => {
+  test('is left to a person: the message shows the commands, and the bot changes nothing', async () => {
     const house = await withFile();
     const card = await house.ask(`${ask} --reason mail`);
     const text = shownText(card);
@@ -102,7 +102,7 @@ describe('a change of an existing encrypted file', () => {
     expect([house.gitHost.did, house.vault.writes]).toEqual([[], []]);
   });
 
-  test('is followed from its pull request to the cluster', async () => {
+  test('is tracked from its pull request to the cluster', async () => {
     const house = await withFile();
     const branch = await proposed(house);
     await approve(house, 'kim', branch);
@@ -130,7 +130,7 @@ describe('a change of an existing encrypted file', () => {
     expect(shownText(lastOf(house))).toContain('confirm that Flux applied the change');
   });
 
-  test('can’t be approved by the requester or by who opened the pull request', async () => {
+  test('can’t be approved by the requester or by the pull request author', async () => {
     const house = await withFile();
     const branch = await proposed(house, 'kim');
     await approve(house, 'kim', branch);
@@ -138,7 +138,7 @@ describe('a change of an existing encrypted file', () => {
     expect(await statusOf(house, branch)).toBe('pending');
   });
 
-  test('is reported as exposed after a push in clear text, even if the file was encrypted later', async () => {
+  test('is reported as exposed after a plaintext push, even if the file was encrypted later', async () => {
     const house = await withFile();
     await house.ask(ask);
     push(house, await inClear(house));
@@ -154,7 +154,7 @@ describe('a change of an existing encrypted file', () => {
     );
   });
 
-  test('loses its approval if clear text is pushed later', async () => {
+  test('loses its approval if plaintext is pushed later', async () => {
     const house = await withFile();
     const branch = await proposed(house);
     await approve(house, 'kim', branch);
@@ -200,7 +200,7 @@ describe('a change of an existing encrypted file', () => {
 describe('a Secret that Flux needs before it can apply anything', () => {
   const path = 'bootstrap/github-deploy-key.sops.yaml';
 
-  test('goes to bootstrap/, and after the merge the card says how a person applies it', async () => {
+  test('goes to bootstrap/, and after the merge the message explains how to apply it manually', async () => {
     const house = openProposingHouse();
     house.cluster.existing = ['flux-system', 'media'];
     const rules = house.gitHost.fileAt('main', '.sops.yaml') ?? '';
@@ -213,17 +213,17 @@ describe('a Secret that Flux needs before it can apply anything', () => {
   });
 });
 
-describe('the secrets of Talos', () => {
+describe('Talos secrets', () => {
   const change = 'secret new talos/talsecret token --category bootstrap';
 
-  test('are made by its own tool, which the refusal names', async () => {
+  test('must be generated with the Talos tool, which the refusal names', async () => {
     const house = openProposingHouse();
     house.cluster.existing = ['media'];
     expect(shownText(await house.ask(change))).toContain('talhelper gensecret | sops encrypt');
     expect(house.gitHost.did).toEqual([]);
   });
 
-  test('are changed by a person, and a value in clear is told', async () => {
+  test('are edited manually, and a plaintext value is reported', async () => {
     const house = openProposingHouse();
     const path = 'talos/talsecret.sops.yaml';
     const sealed = 'ENC[AES256_GCM,data:eA==,iv:eA==,tag:eA==,type:str]';

@@ -70,7 +70,7 @@ describe('while writes are frozen', () => {
     expect(house.gitHost.did).toContain('comment #1 expired');
   });
 
-  test('the card is only updated once, however often the proposal is checked', async () => {
+  test('the message is updated only once, however often the proposal is checked', async () => {
     const house = await proposed('everything');
     house.gitHost.merge(1);
     await house.follow(isHeld(house));

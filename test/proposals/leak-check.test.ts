@@ -51,7 +51,7 @@ test.each(Object.entries(forms))('finds any generated value as %s', (_name, form
   );
 });
 
-test('a value of thousands of lines is looked for in one pass', () => {
+test('searches for a value with thousands of lines in one pass', () => {
   const lines = Array.from({ length: 3_000 }, () => randomBytes(48).toString('base64'));
   const text = Array.from({ length: 3_000 }, () => randomBytes(48).toString('base64')).join('\n');
   const cpuMs = cpuMillisecondsOf(() => {

@@ -122,7 +122,7 @@ describe('planning a new secret in a repository of a hundred apps', () => {
     expect(countOf(rounds)).toEqual({ requests: 262, repeated: 0, folders: 0, rounds: 36, widest: 8 });
   });
 
-  test('reads each folder once if the host truncates the tree, with the same plan', async () => {
+  test('reads each directory once if the host truncates the tree, and gives the same plan', async () => {
     const whole = await plan(connect().forge);
     standIn.faults.mostEntries = 100;
     const { forge, rounds } = connect();

@@ -27,7 +27,7 @@ function applied(house: ProposingHouse): void {
   );
 }
 
-describe('a new property for an existing secret', () => {
+describe('a new key for an existing secret', () => {
   test('is proposed by an edit that keeps every other byte, and is not written before the merge', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask);
@@ -75,7 +75,7 @@ describe('a new property for an existing secret', () => {
     expect(house.cluster.externalSecret(objectName('media/plex')).template.takes).toContain('token');
   });
 
-  test('is generated after the merge beside the existing properties, and goes live', async () => {
+  test('is generated after the merge next to the existing keys, and goes live', async () => {
     const house = openProposingHouse();
     await house.ask(ask);
     const before = house.vault.secrets.get('media/jellyfin')?.versions.at(-1)?.get('api-key');
@@ -107,7 +107,7 @@ describe('a new property for an existing secret', () => {
     expect(everywhere).not.toContain(value);
   });
 
-  test('has Flux apply it where the cluster only refers to a base that others share', async () => {
+  test('is applied by Flux if the cluster only refers to a shared base', async () => {
     const house = openProposingHouse();
     house.gitHost.put(
       'apps/house/kustomization.yaml',
@@ -170,7 +170,7 @@ describe('a new property for an existing secret', () => {
   });
 });
 
-test('where an ExternalSecret reads several paths, who asks chooses one', async () => {
+test('the requester chooses a path if an ExternalSecret reads several', async () => {
   const house = openProposingHouse();
   house.cluster.add(externalSecret('media/two', ['shared/a#x', 'shared/b#y']));
   for (const path of ['shared/a', 'shared/b']) house.vault.put(path, { x: 'x' });
@@ -192,7 +192,7 @@ test('where an ExternalSecret reads several paths, who asks chooses one', async 
   );
 });
 
-describe('a property that can’t be added is refused before anything is proposed:', () => {
+describe('a key that can’t be added is refused before a pull request is opened:', () => {
   test.each([
     [
       'it exists already',
@@ -212,7 +212,7 @@ describe('a property that can’t be added is refused before anything is propose
     expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
   });
 
-  test('a PushSecret would take it back', async () => {
+  test('a PushSecret would overwrite it', async () => {
     const house = openProposingHouse();
     house.vault.put('media/jellyfin', { 'api-key': 'x' }, { 'managed-by': 'external-secrets' });
     expect(wordsOf(await house.ask(ask))).toContain('A PushSecret writes kv/media/jellyfin');

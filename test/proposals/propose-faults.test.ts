@@ -85,7 +85,7 @@ test('a merge keeps what others changed on the base branch meanwhile', async () 
   expect(house.gitHost.fileAt('main', 'README.md')).toBe('# Moved\n');
 });
 
-test('a proposal survives a leader election of Vault', async () => {
+test('a proposal survives a Vault leader election', async () => {
   let refusals = 2;
   const house = openProposingHouse({
     through: (port, target) =>
@@ -113,7 +113,7 @@ test('a proposal survives a leader election of Vault', async () => {
   expect(house.vault.secrets.get('media/jellyseerr')?.versions).toHaveLength(1);
 });
 
-test('a proposal that one replica after the other had to leave is given up without a branch left behind', async () => {
+test('a proposal that several pods in turn had to abandon is given up, and leaves no branch', async () => {
   const mortal = new Mortal({ name: 'forge commit', time: 1 }, 'die after', () => undefined);
   const first = openProposingHouse({ through: mortal.through });
   void first.ask('secret new media/jellyseerr api-key --category application').catch(() => undefined);

@@ -44,7 +44,7 @@ function expectNothing(house: ProposingHouse): void {
 }
 
 describe('a value that a person enters for a file in Git', () => {
-  test('is requested by a link, and nothing starts without it', async () => {
+  test('is requested with a link, and nothing starts without it', async () => {
     const house = openProposingHouse({ page: true });
     const text = shownText(await house.ask(`${ask} --reason vendor`));
     expect(text).toContain('Enter api-key in media/jellyseerr');
@@ -81,13 +81,13 @@ describe('a value that a person enters for a file in Git', () => {
     expect(house.gitHost.did).toEqual([]);
   });
 
-  test.each(['jellyseerr', '5055'])('may be short, or part of the names: %s', async (value) => {
+  test.each(['jellyseerr', '5055'])('can be short, or appear in the names: %s', async (value) => {
     const house = openProposingHouse({ page: true });
     expect((await bring(house, await linkFor(house, ask), value)).state).toBe('written');
     await expect.poll(() => plainText(lastOf(house).title)).toContain('waiting for approval');
   });
 
-  test('is refused if somebody took the name meanwhile', async () => {
+  test('is refused if someone has taken the name in the meantime', async () => {
     const house = openProposingHouse({ page: true });
     const token = await linkFor(house, ask);
     await house.ask('secret new media/jellyseerr other --category bootstrap');
@@ -103,7 +103,7 @@ describe('a value that a person enters for a file in Git', () => {
   });
 });
 
-test('without a page a value for a file in Git can’t be entered', async () => {
+test('a value for a file in Git can’t be entered without the one-time page', async () => {
   const house = openProposingHouse();
   const card = await house.ask(ask);
   expect(card.state).toBe('failure');

@@ -77,7 +77,7 @@ describe('a new secret', () => {
     expect(everywhere).not.toContain(value);
   });
 
-  test('goes live after somebody else has approved and merged it', async () => {
+  test('goes live after someone else has approved and merged it', async () => {
     const house = openProposingHouse();
     await house.ask(ask);
     house.gitHost.approve('ada');
@@ -151,7 +151,7 @@ describe('a new secret', () => {
     expect(house.gitHost.did).toContain('comment #1 expired');
   });
 
-  test('is not closed in quiet hours', async () => {
+  test('is not closed during quiet hours', async () => {
     let [asked, isQuiet] = [0, true];
     const house = openProposingHouse({
       expiryDays: 0,
@@ -178,7 +178,7 @@ describe('a new secret', () => {
     await house.follow(() => lastOf(house).state === 'success');
   });
 
-  test('is not written over what somebody else has written there meanwhile', async () => {
+  test('does not overwrite a value that someone else wrote in the meantime', async () => {
     const house = openProposingHouse();
     await house.ask(ask);
     house.vault.put('media/jellyseerr', { 'api-key': 'theirs' }, {}, 1);
@@ -195,7 +195,7 @@ describe('a key pair', () => {
   const asked = (kind: string, more = ''): string =>
     `secret new media/jellyseerr identity --category application --kind ${kind} ${more}`.trim();
 
-  test('that was never written has no public key on its card', async () => {
+  test('that was never written shows no public key in its message', async () => {
     const house = openProposingHouse();
     await house.ask(asked('ssh'));
     house.vault.put('media/jellyseerr', { 'api-key': 'theirs' }, {}, 1);
@@ -204,7 +204,7 @@ describe('a key pair', () => {
     expect(JSON.stringify(lastOf(house))).not.toContain('Public key');
   });
 
-  test('is stored as two properties of one version, and its card shows the public key', async () => {
+  test('is stored as two keys of one version, and its message shows the public key', async () => {
     const house = openProposingHouse();
     await house.ask(asked('ssh', '--comment flux@home-ops'));
     const proposed = house.gitHost.fileAt(branchOf(house), file);
@@ -241,7 +241,7 @@ describe('a key pair', () => {
     // The user name is also in the branch and the path, which doesn't mean that the value leaks.
     ['htpasswd --user media-jellyseerr', ['identity', 'identity.htpasswd'], false],
   ])(
-    'of kind %s has its properties, and shows a public key if people need it next',
+    'of kind %s has the expected keys, and shows the public key if users need it',
     async (kind, names, shows) => {
       const house = openProposingHouse();
       expect(plainText((await house.ask(asked(kind))).title)).toContain('waiting for approval');
@@ -255,7 +255,7 @@ describe('a key pair', () => {
     },
   );
 
-  test('that is encrypted in Git shows its recipient, and leaks its identity nowhere', async () => {
+  test('that is encrypted in Git shows its recipient, and never leaks its identity', async () => {
     const house = openProposingHouse();
     const line = 'secret new media/jellyseerr sops --category bootstrap --kind age';
     const card = await house.ask(line);
@@ -274,7 +274,7 @@ describe('a key pair', () => {
     expect(everywhere).not.toContain('AGE-SECRET-KEY-1');
   });
 
-  test('is refused if it would overwrite another requested property', async () => {
+  test('is refused if it would overwrite another requested key', async () => {
     const house = openProposingHouse();
     const card = await house.ask(
       'secret new media/jellyseerr identity identity.pub --category application --kind ssh',
@@ -301,7 +301,7 @@ describe('a bootstrap secret', () => {
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('is refused if no rule says for whom to encrypt it', async () => {
+  test('is refused if no SOPS rule names its recipients', async () => {
     const house = openProposingHouse();
     const card = await house.ask('secret new home/vikunja deploy-key --category bootstrap');
     expect(card.state).toBe('failure');
@@ -328,14 +328,14 @@ describe('nothing is left half done if', () => {
     expect(house.gitHost.proposals().every(({ state }) => state === 'closed')).toBe(true);
   });
 
-  test('a response of the Git host is lost: the pull request is found, not opened twice', async () => {
+  test('a Git host response is lost: the pull request is found, not opened twice', async () => {
     const house = openProposingHouse();
     house.gitHost.fails.set('openProposal', [gitHostFault('forge-unreachable')]);
     expect((await house.ask(ask)).links?.[0]?.label).toBe('Open pull request #1');
     expect(house.gitHost.did.filter((each) => each.startsWith('open'))).toEqual(['open #1']);
   });
 
-  test('it is merged before it could be handed over: asking again writes its value', async () => {
+  test('it is merged before the handover: repeating the request writes its value', async () => {
     const merging = { when: false };
     const house = openProposingHouse({
       through: (port, target) =>
@@ -428,7 +428,7 @@ describe('refused before anything is written:', () => {
     );
   });
 
-  test('somebody without the permission', async () => {
+  test('a user without the permission', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask, mediaPerson);
     expect(JSON.stringify(card)).toContain('ou don’t have permission to open pull requests for secrets');

@@ -24,7 +24,7 @@ async function openConflicting(): Promise<ProposingHouse> {
   return house;
 }
 
-test('a proposal that conflicts is made anew on the moved base, and needs another approval', async () => {
+test('a conflicting proposal is recreated on the updated base, and needs another approval', async () => {
   const house = await openConflicting();
   await house.follow(() => stateOf(house, 1) === 'closed' && house.gitHost.branches().length === 2);
   const [branch = ''] = house.gitHost.branches().filter((each) => each !== 'main');
@@ -42,7 +42,7 @@ test('a proposal that conflicts is made anew on the moved base, and needs anothe
   expect(stateOf(house, 1)).toBe('closed');
 });
 
-test('a conflict is left to people if somebody has pushed to the branch, and the card doesn’t say that it can be merged', async () => {
+test('a conflict is left to people if someone has pushed to the branch, and the message doesn’t call it mergeable', async () => {
   const house = await openConflicting();
   const [branch = ''] = house.gitHost.branches().filter((each) => each !== 'main');
   house.gitHost.pushTo(BranchName.parse(branch), 'README.md', '# Ours\n');
@@ -55,7 +55,7 @@ test('a conflict is left to people if somebody has pushed to the branch, and the
   expect(house.gitHost.proposals()).toHaveLength(1);
 });
 
-test('a pull request that was merged after all is followed again', async () => {
+test('a pull request that was merged after all is tracked again', async () => {
   const house = await openConflicting();
   const { comment } = house.gitHost;
   house.gitHost.comment = async (number, text) => {
@@ -68,7 +68,7 @@ test('a pull request that was merged after all is followed again', async () => {
 });
 
 test.each(['open', 'closed'])(
-  'what took its place is followed, even if it was merged before anybody heard of it, with the first one %s',
+  'the replacement is tracked, even if it was merged before it was recorded, with the original %s',
   async (first) => {
     const house = await openConflicting();
     const { openProposal } = house.gitHost;
@@ -104,7 +104,7 @@ test.each(['merge', 'closeProposal'] as const)(
   },
 );
 
-test('a proposal that somebody closes meanwhile gets no successor', async () => {
+test('a proposal that someone closes in the meantime gets no replacement', async () => {
   const house = await openConflicting();
   const { commit } = house.gitHost;
   house.gitHost.commit = async (...given) => {

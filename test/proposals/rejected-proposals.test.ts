@@ -77,7 +77,7 @@ test('a rejected proposal blocks a second one for its secret while its pull requ
   expect(shownText(await house.ask(add))).toContain('#2');
 });
 
-test('a rejected proposal is not passed over in silence', async () => {
+test('a rejected proposal is not silently ignored', async () => {
   const { house } = await proposed(unknownValue);
   expect(shownText(await house.ask('secret activity'))).toContain('1 stored record can’t be read');
   expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('Saved the freeze');

@@ -80,7 +80,7 @@ describe('removing a secret', () => {
     expect(house.vault.writes).toEqual(['delete media/plex 1,2,3,4,5,6,7']);
   });
 
-  test('deletes nothing at a path that only the cluster has it read: somebody pointed it there', async () => {
+  test('deletes nothing at a path that it reads only in the cluster, because someone redirected it', async () => {
     const house = open();
     house.vault.put('security/door', { code: 'x' });
     house.cluster.add(externalSecret('media/plex', ['security/door']));
@@ -150,7 +150,7 @@ describe('removing a secret', () => {
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('sends one reminder after the grace period, unless somebody restored it', async () => {
+  test('sends one reminder after the grace period, unless someone restored it', async () => {
     for (const isBack of [false, true]) {
       const house = open({ graceDays: 0 });
       await house.ask(ask);
@@ -229,7 +229,7 @@ test('a reminder that fails does not block others, and one that Slack will never
   await running;
 });
 
-describe('removing a property', () => {
+describe('removing a key', () => {
   const both = readByName.replace(
     '        property: api-key\n',
     '        property: api-key\n    - secretKey: old\n      remoteRef:\n        key: kv/data/media/jellyfin\n        property: old\n',
@@ -281,7 +281,7 @@ describe('removing a property', () => {
     return stepsOf(lastOf(house)).slice(-1);
   }
 
-  test('is proven once the Secret was built by a template without it', async () => {
+  test('is verified once the Secret was built from a template without it', async () => {
     expect(await mergeWhole(plex(['claim'], false), plex(['claim'], true))).toEqual([
       'done ExternalSecret media/plex rendered its Secret from a template without old',
     ]);
@@ -291,13 +291,13 @@ describe('removing a property', () => {
     ['its template may take everything', plex(undefined, false)],
     ['its Secret can’t change', plex(['claim'], true, { unprovable: ['its target Secret is immutable'] })],
     ['it is read only once', plex(['claim'], false, { unsyncable: 'its refreshPolicy is CreatedOnce' })],
-  ])('can’t be proven if %s', async (_why, seen) => {
+  ])('can’t be verified if %s', async (_why, seen) => {
     expect(await mergeWhole(seen)).toEqual([
       'unsure ExternalSecret media/plex reads a whole path, so the removal from its Secret can’t be verified',
     ]);
   });
 
-  test('is refused for the last property', async () => {
+  test('is refused for the last key', async () => {
     const house = openProposingHouse();
     const card = await house.ask('secret remove media/jellyfin api-key --confirm');
     expect(JSON.stringify(card)).toContain('would have no keys left');

@@ -70,7 +70,7 @@ describe.each([
     expect(house.vault.writes).not.toEqual([]);
   });
 
-  test('changes nothing in Vault if whoever asked has lost the right since', async () => {
+  test('changes nothing in Vault if the requester has since lost the permission', async () => {
     const before = openProposingHouse({ grants: [grant(9, syncPerson.id, ['propose', 'remove'], ['*'])] });
     before.vault.put('media/plex', { claim: 'x' });
     before.cluster.add(externalSecret('media/plex', ['media/plex']));
@@ -97,7 +97,7 @@ describe.each([
   });
 });
 
-test('whoever merges what the bot has pushed approves it, but not what somebody pushed over it', async () => {
+test('a merge approves the bot’s commit, but not a commit that someone pushed on top', async () => {
   const house = await proposed(add);
   house.gitHost.merge(1);
   applied(house);
@@ -115,7 +115,7 @@ test('whoever merges what the bot has pushed approves it, but not what somebody 
   expect(changed.vault.writes).toEqual([]);
 });
 
-test('what nobody else has approved gets its first value by no other command', async () => {
+test('no other command can set the first value of an unapproved secret', async () => {
   const house = await proposed(add);
   house.gitHost.merge(1, 'ada');
   applied(house);
@@ -128,7 +128,7 @@ test('what nobody else has approved gets its first value by no other command', a
   expect(house.vault.writes).toEqual([]);
 });
 
-test('what was merged and taken back gets no value', async () => {
+test('a secret that was merged and reverted gets no value', async () => {
   const house = await proposed(add);
   house.gitHost.merge(1);
   house.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', readByName);
@@ -140,7 +140,7 @@ test('what was merged and taken back gets no value', async () => {
   expect(plainText((await house.ask(add)).title)).toContain('waiting for approval');
 });
 
-test('what Git has already is written only for who may write there', async () => {
+test('a secret that is already in Git is written only for a user with write permission on its path', async () => {
   const house = openProposingHouse({ grants: [grant(3, syncPerson.id, ['propose'], ['media'])] });
   house.gitHost.put(
     'kubernetes/apps/media/jellyfin/app/externalsecret.yaml',
@@ -152,7 +152,7 @@ test('what Git has already is written only for who may write there', async () =>
   expect(house.vault.writes).toEqual([]);
 });
 
-test('a leader that was paused leaves the card to the next one', async () => {
+test('a leader that was paused leaves the message to the next leader', async () => {
   const lead = { role: 'leader' as Role };
   const wanted: (boolean | undefined)[] = [];
   const house = openProposingHouse({
@@ -183,7 +183,7 @@ test('a leader that was paused leaves the card to the next one', async () => {
   expect(wanted.slice(0, 2)).toEqual([true, false]);
 });
 
-test('whoever has the bot’s own account on the Git host can neither approve nor merge for it', async () => {
+test('a user with the bot’s own Git host account can’t approve by reviewing or merging', async () => {
   const house = await proposed(add);
   const { bot } = await house.gitHost.info();
   house.gitHost.approve(bot);
@@ -194,12 +194,12 @@ test('whoever has the bot’s own account on the Git host can neither approve no
   expect(house.vault.writes).toEqual([]);
 });
 
-describe('who is alone', () => {
+describe('a sole admin', () => {
   const alone = { approval: 'anybody', people: new Map([[admin.id, ['ada']]]) } as const;
   const stepsOf = (house: ProposingHouse): readonly string[] =>
     (cardOf(house).steps ?? []).map(({ state, text }) => `${state} ${plainText(text)}`);
 
-  test('approves by merging, and no card has a warning', async () => {
+  test('approves by merging, and no message has a warning', async () => {
     const house = await proposed(add, alone);
     expect(titleOf(house)).toBe('Add another-key to media/jellyfin: ready to merge');
     const head = house.gitHost.proposals()[0]?.head ?? '';
@@ -212,7 +212,7 @@ describe('who is alone', () => {
     expect(house.messages.flat().filter(({ state }) => state === 'warning')).toEqual([]);
   });
 
-  test('and says so only after the merge, goes on with what waited for somebody else', async () => {
+  test('who is configured as such only after the merge unblocks the proposal that awaited approval', async () => {
     const before = await proposed(add);
     before.gitHost.merge(1, 'ada');
     applied(before);
@@ -221,7 +221,7 @@ describe('who is alone', () => {
     await house.follow(() => house.vault.writes.length > 0);
   });
 
-  test('closes a pull request without a word of an approval', async () => {
+  test('closes a pull request without any mention of approval', async () => {
     const house = await proposed(add, alone);
     await house.gitHost.closeProposal(1);
     await house.follow(() => titleOf(house).includes('was not added'));
@@ -229,7 +229,7 @@ describe('who is alone', () => {
   });
 });
 
-test('a merge that nobody approves in time ends with nothing written', async () => {
+test('a merge that no one approves in time expires without a write', async () => {
   const house = await proposed(add, { expiryDays: 0 });
   house.gitHost.merge(1, 'ada');
   const call = { signal: AbortSignal.timeout(5_000), requestId: 'x' };

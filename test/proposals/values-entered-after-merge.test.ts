@@ -49,8 +49,8 @@ function everywhere(house: ProposingHouse): string {
   return JSON.stringify([house.gitHost.texts, house.messages, house.log, [...house.leases.stored.values()]]);
 }
 
-describe('a value that only a person has, for an existing secret', () => {
-  test('is requested only once Flux lists what reads it: a right to enter it may depend on that', async () => {
+describe('a user-supplied value for an existing secret', () => {
+  test('is requested only once Flux lists its ExternalSecret, because permission to enter it may depend on that', async () => {
     const house = openProposingHouse({ page: true });
     await house.ask(ask);
     house.cluster.changedByHand.add('media/jellyfin');
@@ -85,7 +85,7 @@ describe('a value that only a person has, for an existing secret', () => {
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('is requested once, even if another replica becomes the leader', async () => {
+  test('is requested once, even if another pod becomes the leader', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     const next = openProposingHouse({ over: house, page: true });
@@ -98,7 +98,7 @@ describe('a value that only a person has, for an existing secret', () => {
     expect(house.gitHost.did).toHaveLength(looked);
   });
 
-  test('goes live after it was entered on the page, and leaks nowhere', async () => {
+  test('goes live after it was entered on the page, and never leaks', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     applied(house, 'smtp');
@@ -119,7 +119,7 @@ describe('a value that only a person has, for an existing secret', () => {
     expect([...house.leases.stored.keys()].filter((name) => name.startsWith('proposal-'))).toEqual([]);
   });
 
-  test('goes live after somebody wrote it with the CLI of Vault', async () => {
+  test('goes live after someone wrote it with the Vault CLI', async () => {
     const house = openProposingHouse();
     await merged(house);
     applied(house, 'smtp');
@@ -180,7 +180,7 @@ describe('a value that only a person has, for an existing secret', () => {
   });
 });
 
-describe('a value that only a person has, for a new secret', () => {
+describe('a user-supplied value for a new secret', () => {
   const askNew = 'secret new media/jellyseerr token --category application --kind typed';
   const bringNew = 'secret set media/jellyseerr token';
   const appliedNew = (house: ProposingHouse): void =>
@@ -195,7 +195,7 @@ describe('a value that only a person has, for a new secret', () => {
     expect(shownText(cardOf(house))).toContain('Someone must sync it.');
   });
 
-  test('is requested once Flux has applied the ExternalSecret, and makes the path', async () => {
+  test('is requested once Flux has applied the ExternalSecret, and creates the path', async () => {
     const house = openProposingHouse({ page: true });
     await house.ask(askNew);
     house.gitHost.merge(1);
@@ -242,7 +242,7 @@ describe('a value that only a person has, for a new secret', () => {
         house.gitHost.approve('kim');
       },
     ],
-  ])('is refused if %s has it: it is public then', async (_where, more, change) => {
+  ])('is refused if %s contains it, because it is then public', async (_where, more, change) => {
     const house = openProposingHouse({ page: true });
     await house.ask(`${askNew}${more}`);
     change(house);
@@ -258,7 +258,7 @@ describe('a value that only a person has, for a new secret', () => {
 });
 
 describe('while a value is awaited', () => {
-  test('nobody can have one generated instead', async () => {
+  test('no one can generate a value instead', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     const text = shownText(await house.ask('secret new media/jellyfin smtp --category application'));
@@ -266,7 +266,7 @@ describe('while a value is awaited', () => {
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('a command without property names is ambiguous', async () => {
+  test('a command without key names is ambiguous', async () => {
     const house = openProposingHouse({ page: true });
     house.vault.overwrite(path, { 'api-key': 'x' });
     await merged(house);
@@ -317,7 +317,7 @@ describe('while a value is awaited', () => {
     expect(house.gitHost.did).toEqual([]);
   });
 
-  test('more than fifty properties need two requests', async () => {
+  test('more than fifty keys need two requests', async () => {
     const house = openProposingHouse({ page: true });
     const names = Array.from({ length: 50 }, (_, at) => `a-name-of-some-length-${at}`).join(' ');
     const text = shownText(
@@ -329,7 +329,7 @@ describe('while a value is awaited', () => {
   });
 });
 
-describe('a property that is not awaited', () => {
+describe('a key that is not awaited', () => {
   test.each([
     ['if nothing reads it', 'secret set media/jellyfin other', 'has no key named other'],
     [
@@ -380,7 +380,7 @@ describe('a value that was merged but could not be written', () => {
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual(['open #1']);
   });
 
-  test('needs /secret set if only a person has it', async () => {
+  test('needs /secret set if it is user-supplied', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     expect(shownText(await house.ask(ask))).toContain('/secret set media/jellyfin smtp');

@@ -51,7 +51,7 @@ function openWith(
 test.each([
   ['closeProposal', 'was not added'],
   ['merge', 'has been applied'],
-] as const)('a card that Slack is slow to take doesn’t replace the end after %s', async (end, title) => {
+] as const)('a delayed Slack update doesn’t replace the final message after %s', async (end, title) => {
   const slack = Promise.withResolvers<void>();
   const seen = { isSent: false, looks: 0 };
   const house = openWith(
@@ -76,7 +76,7 @@ test.each([
   expect(titleOf(house)).toBe(`media/jellyseerr ${title}`);
 });
 
-test('a replica that wakes up after the end of a proposal doesn’t say again that it waits', async () => {
+test('a pod that wakes up after a proposal has ended doesn’t report it as waiting again', async () => {
   const drafts: CardChange[] = [];
   const house = openWith((_card, change) => void drafts.push(change));
   const { commit } = house.gitHost;
@@ -92,7 +92,7 @@ test('a replica that wakes up after the end of a proposal doesn’t say again th
   expect(titleOf(house)).toBe('New secret media/jellyseerr: pull request #1 was opened');
 });
 
-test('a fault that won’t pass is named after a merge, instead of an object that never came', async () => {
+test('a permanent error after a merge is reported instead of a missing object', async () => {
   const house = openProposingHouse();
   await house.ask(ask);
   house.gitHost.merge(1);
@@ -121,7 +121,7 @@ function openWithoutPosts(isAway: (card: Card) => boolean): ProposingHouse {
   return openProposingHouse({ through });
 }
 
-test('a proposal whose message is unknown isn’t forgotten before its end was shown', async () => {
+test('a proposal whose message is unknown is kept until its outcome has been shown', async () => {
   let isAway = false;
   const house = openWithoutPosts(() => isAway);
   await house.ask(ask);
@@ -134,7 +134,7 @@ test('a proposal whose message is unknown isn’t forgotten before its end was s
   expect(house.messages.at(-1)?.at(-1)?.title).toBe('media/jellyseerr was not added');
 });
 
-test('a card that was missed isn’t made up for once the secret is live', async () => {
+test('a missed update isn’t sent once the secret is live', async () => {
   const house: ProposingHouse = openWithoutPosts(
     ({ state }) => state === 'waiting' && house.replies.size === 0,
   );

@@ -25,7 +25,7 @@ test.each([
   expect(noteProblem(note)).toBe('it contains something that looks like a secret');
 });
 
-test('line breaks and length', () => {
+test('handles line breaks and limits the length', () => {
   expect(noteProblem('a\nb')).toContain('line breaks');
   expect(noteProblem('a'.repeat(201))).toContain('longer than 200');
 });

@@ -25,7 +25,7 @@ describe('confirmations', () => {
     expect(kept).toHaveLength(3);
   });
 
-  test('of several people at the same moment are all stored', async () => {
+  test('from several people at the same moment are all stored', async () => {
     const leases = new FakeLeases();
     const people = [admin, mediaPerson];
     await Promise.all(

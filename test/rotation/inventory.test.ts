@@ -45,7 +45,7 @@ describe('the metadata inventory', () => {
     expect(asked).toBe(1_201);
   });
 
-  test('has the ten newest versions of all, and reads a path again once an app has synced', async () => {
+  test('has the ten newest versions of every path, and rereads a path once an app has synced', async () => {
     let now = Date.parse('2026-11-01T00:00:00Z');
     const vault = new FakeVault(() => now);
     const write = (path: string): void => {
@@ -111,7 +111,7 @@ describe('the metadata inventory', () => {
     expect(asked).toBeLessThan(32);
   });
 
-  test('decides by the current time what is due, not by when it was read', async () => {
+  test('determines what is due from the current time, not the time of the read', async () => {
     const vault = new FakeVault(() => Date.parse('2026-11-01T00:00:00Z'));
     vault.put('media/a', { key: 'x' }, { 'chatelaine-every': '*=10d' });
     let now = Date.parse('2026-11-10T00:00:00Z');

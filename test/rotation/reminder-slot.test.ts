@@ -4,7 +4,7 @@ import { weekdays, weeklySlot } from '../../src/rotation/reminder-slot.ts';
 
 const berlin = { day: 'monday', hour: 9, zone: 'Europe/Berlin' } as const;
 
-describe('the weekly hour', () => {
+describe('the weekly time slot', () => {
   test.each([
     // 2026-11-23 is a Monday; Berlin is an hour ahead of UTC then.
     ['2026-11-23T07:59:59Z', '2026-11-16'],

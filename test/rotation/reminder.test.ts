@@ -82,7 +82,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
 const monday = Date.parse('2026-11-23T09:00:00Z');
 
 describe('the weekly list', () => {
-  test('is posted once, however many replicas there are, and again a week later', async () => {
+  test('is posted once, however many pods there are, and again a week later', async () => {
     const week = openWeek();
     const loops = [week.start(), week.start(), week.start('follower')];
     await until('the week to be known', () => week.slot() === '"2026-11-16"');
@@ -117,7 +117,7 @@ describe('the weekly list', () => {
     await loop;
   });
 
-  test('is left to the next leader if this one has to stop before Slack answers', async () => {
+  test('is left to the next leader if this one has to stop before Slack responds', async () => {
     const week = openWeek();
     week.slack.hangs = true;
     const loop = week.start();

@@ -25,7 +25,7 @@ const changelog = `# Changelog
 ## 1.1.0
 `;
 
-test('the notes of a version are its part of the CHANGELOG, and nothing of another', () => {
+test('the release notes contain only that version’s section of the CHANGELOG', () => {
   const notes = releaseNotes(changelog, '1.2.0');
   expect(notes).toMatch(/^### Changed\n[^]*- A third\.\n$/);
   expect(changesOf(notes)).toEqual([
@@ -35,11 +35,14 @@ test('the notes of a version are its part of the CHANGELOG, and nothing of anoth
   ]);
 });
 
-test.each(['1.1.0', '1.2', '1.3.0'])('nothing is published for %s, of which it says nothing', (version) => {
-  expect(() => releaseNotes(changelog, version)).toThrow('has no notes');
-});
+test.each(['1.1.0', '1.2', '1.3.0'])(
+  'nothing is published for %s, which the CHANGELOG doesn’t describe',
+  (version) => {
+    expect(() => releaseNotes(changelog, version)).toThrow('has no notes');
+  },
+);
 
-test('a release names its own image by the digest, its own chart and its own runbooks', () => {
+test('a release refers to its own image digest, chart and runbooks', () => {
   const folder = mkdtempSync(join(tmpdir(), 'chatelaine-release-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const digest = `sha256:${'a'.repeat(64)}`;

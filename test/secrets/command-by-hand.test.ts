@@ -46,8 +46,8 @@ function typing(command: string, lines: readonly string[]): Promise<readonly str
   });
 }
 
-describe('a command that a person types', () => {
-  test('gives one value by standard input, as it is', async () => {
+describe('a manual command', () => {
+  test('passes a single value unchanged on standard input', async () => {
     const value = `  a 'b' "c" $d \\e @f `;
     expect(await typing(commandByHand(where, named('smtp')), [value])).toEqual([
       'kv',
@@ -59,7 +59,7 @@ describe('a command that a person types', () => {
     ]);
   });
 
-  test('asks for several by their names, and gives each by a pipe of its own', async () => {
+  test('prompts for several values by name, and passes each through its own pipe', async () => {
     const values = [' one $x', `{"two": '\\n'}`, '-'];
     const said = await typing(
       commandByHand({ ...where, before: 0 }, named('smtp', '.env', 'tls.crt')),
@@ -81,7 +81,7 @@ describe('a command that a person types', () => {
   });
 
   test.skipIf(!existsSync('/usr/bin/jq'))(
-    'gives nested keys as a JSON merge patch, without the fallback that would replace their object',
+    'passes nested keys as a JSON merge patch, without the fallback that would replace their object',
     async () => {
       const [nested, flat] = [`a 'b' "c" $d \\e`, 'flat'];
       const names = named('smtp.password', 'tls.key');
@@ -99,7 +99,7 @@ describe('a command that a person types', () => {
     },
   );
 
-  test('is run only when all were given', async () => {
+  test('runs only if all values were entered', async () => {
     await expect(typing(commandByHand(where, named('a', 'b')), ['only one'])).rejects.toThrow();
   });
 });

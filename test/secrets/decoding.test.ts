@@ -36,7 +36,7 @@ describe('a generated value', () => {
     ['Base64', ''],
     ['Base64URL', '--kind base64'],
     ['unknown', '--length 33'],
-  ])('is refused if another reader decodes it by %s with “%s”', async (decoding, flags) => {
+  ])('is refused if another reader decodes it using %s with “%s”', async (decoding, flags) => {
     const house = openHouse();
     house.cluster.add(reader(decoding, 'home/homarr', path));
     const card = await house.ask(`secret rotate ${path} api-key ${flags}`);

@@ -33,7 +33,7 @@ test.each([
   'SALT_API_PASSWORD',
   'basalt',
   'LICENCE_KEY',
-])('%s does not', (name) => {
+])('%s does not look like an encryption key', (name) => {
   expect(looksLikeEncryptionKey(name, ['n8nio/n8n', 'restic/restic'])).toBe(false);
 });
 
@@ -42,7 +42,7 @@ test.each([
   ['secret-key', 'docker.io/gitea/gitea'],
   ['GF_SECURITY_SECRET_KEY', 'grafana/grafana'],
   ['storage-key', 'ghcr.io/authelia/authelia'],
-])('%s looks like one only with the image %s', (name, image) => {
+])('%s looks like an encryption key only with the image %s', (name, image) => {
   expect(looksLikeEncryptionKey(name, [image])).toBe(true);
   expect(looksLikeEncryptionKey(name, ['jellyfin/jellyfin'])).toBe(false);
 });

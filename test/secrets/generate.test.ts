@@ -50,7 +50,7 @@ describe('generate', () => {
     );
   });
 
-  test('a uuid has version 4 of RFC 9562', () => {
+  test('a UUID is version 4 (RFC 9562)', () => {
     const random = seededRandom('uuid');
     const seen = new Set(Array.from({ length: 200 }, () => make(createRecipe({ kind: 'uuid' }), random)));
     expect(seen.size).toBe(200);
@@ -59,13 +59,13 @@ describe('generate', () => {
     }
   });
 
-  test.each([44, 64, 128])('base64 of %i characters is what an encoder makes of whole bytes', (length) => {
+  test.each([44, 64, 128])('base64 of %i characters is a valid encoding of whole bytes', (length) => {
     const value = make(createRecipe({ kind: 'base64', length }), seededRandom('b'));
     expect(Buffer.from(value, 'base64').toString('base64')).toBe(value);
   });
 
   test.each([15, 16, 42, 43, 44])(
-    'base64url of %i characters is what an encoder makes of whole bytes',
+    'base64url of %i characters is a valid encoding of whole bytes',
     (length) => {
       const random = seededRandom('b');
       for (let times = 0; times < 20; times += 1) {
@@ -119,7 +119,7 @@ describe('generate', () => {
   });
 
   test.each(['uuid', 'base64', 'base64url'] as const)(
-    '%s of too few random bytes is an error, not a short value',
+    '%s from too few random bytes is an error, not a short value',
     (kind) => {
       expect(() => generate(createRecipe({ kind }), () => new Uint8Array(3))).toThrow('random source');
     },
@@ -144,7 +144,7 @@ describe('createRecipe', () => {
     ['base64url', 43, 256],
     ['digits', 24, 79],
     ['uuid', 36, 122],
-  ])('%s is usually of %i characters, %i bits', (kind, length, bits) => {
+  ])('%s defaults to %i characters, %i bits', (kind, length, bits) => {
     const recipe = createRecipe({ kind });
     expect(recipe.length).toBe(length);
     expect(entropyBits(recipe)).toBe(bits);
@@ -157,7 +157,7 @@ describe('createRecipe', () => {
     [{ kind: 'digits' }, { length: 20 }],
     [{ kind: 'base64' }, { length: 12 }],
     [{ kind: 'base64url' }, { length: 11 }],
-  ])('%j: 64 bits are the least, which is $length characters', (asked, { length }) => {
+  ])('%j: the minimum is 64 bits, which is $length characters', (asked, { length }) => {
     expect(problemOf({ ...asked, length })).toBe('');
     expect(entropyBits(createRecipe({ ...asked, length }))).toBeGreaterThanOrEqual(64);
     const less = asked.kind === 'base64' ? 4 : asked.kind === 'hex' ? 2 : 1;
@@ -175,7 +175,7 @@ describe('createRecipe', () => {
     expect(problemOf(asked)).toContain(why);
   });
 
-  test('alphabets keep what they promise', () => {
+  test('each alphabet contains only its documented characters', () => {
     const symbols = charactersFor(createRecipe({ alphabet: 'symbols' }));
     expect(symbols).not.toMatch(/["'`$\\\s]/);
     expect(new Set(symbols).size).toBe(symbols.length);

@@ -87,7 +87,7 @@ describe('a key pair', () => {
     ['rsa-3072', 'identity.key', 'identity.pub'],
     ['ec-p256', 'identity.key', 'identity.pub'],
     ['htpasswd', 'identity', 'identity.htpasswd'],
-  ])('%s has two properties, %s and %s, and shows only its public half', async (kind, first, second) => {
+  ])('%s has two keys, %s and %s, and shows only its public half', async (kind, first, second) => {
     const { names, shown, other, secret } = await make(kind);
     expect(names).toEqual([first, second]);
     expect(shown).toEqual(kind === 'htpasswd' ? [] : [other]);
@@ -95,7 +95,7 @@ describe('a key pair', () => {
   });
 
   test.each(keyPairKinds.filter((kind) => kind !== 'rsa-4096'))(
-    '%s is looked for by what is particular to it',
+    '%s is searched for by its unique part',
     async (kind) => {
       const recipe = createKeyPairRecipe({ kind, user: 'who-logs-in-everywhere' });
       const one = await generateKeyPair(recipe, base, randomBytes);
@@ -116,15 +116,18 @@ describe('a key pair', () => {
     },
   );
 
-  test.each<KeyPairKind>(['ssh', 'age', 'wireguard', 'htpasswd'])('%s is another each time', async (kind) => {
-    const random = seededRandom(kind);
-    const made = [await make(kind, random), await make(kind, random)];
-    expect(new Set(made.map(({ secret }) => secret)).size).toBe(2);
-    expect(new Set(made.map(({ other }) => other)).size).toBe(2);
-  });
+  test.each<KeyPairKind>(['ssh', 'age', 'wireguard', 'htpasswd'])(
+    '%s is different each time',
+    async (kind) => {
+      const random = seededRandom(kind);
+      const made = [await make(kind, random), await make(kind, random)];
+      expect(new Set(made.map(({ secret }) => secret)).size).toBe(2);
+      expect(new Set(made.map(({ other }) => other)).size).toBe(2);
+    },
+  );
 
   test.each<KeyPairKind>(['ssh', 'age', 'wireguard', 'htpasswd'])(
-    '%s needs all the bytes it asks for',
+    '%s needs all the random bytes that it requests',
     async (kind) => {
       await expect(make(kind, () => new Uint8Array(3))).rejects.toThrow('random source');
     },
@@ -142,7 +145,7 @@ describe('a key pair', () => {
     }
   });
 
-  test('ssh: the public line belongs to the key', async () => {
+  test('ssh: the public line matches the private key', async () => {
     const { secret, other } = await make('ssh');
     const blob = Buffer.from(other.split(' ')[1] ?? '', 'base64');
     const body = Buffer.from(secret.replace(/-----.*-----/g, ''), 'base64');
@@ -166,7 +169,7 @@ describe('a key pair', () => {
     }
   });
 
-  test('wireguard: the private half is clamped, and the public half belongs to it', async () => {
+  test('wireguard: the private key is clamped, and the public key matches it', async () => {
     for (let times = 0; times < 20; times += 1) {
       const { secret, other } = await make('wireguard');
       const scalar = Buffer.from(secret, 'base64');
@@ -182,7 +185,7 @@ describe('a key pair', () => {
     ['rsa-3072', { modulusLength: 3072, publicExponent: 65537n }],
     ['rsa-4096', { modulusLength: 4096, publicExponent: 65537n }],
     ['ec-p256', { namedCurve: 'prime256v1' }],
-  ])('%s: one half verifies what the other has signed', async (kind, details) => {
+  ])('%s: the public key verifies a signature from the private key', async (kind, details) => {
     const { secret, other } = await make(kind);
     expect(secret).toMatch(/^-----BEGIN PRIVATE KEY-----\n[^]*\n-----END PRIVATE KEY-----\n$/);
     expect(other).toMatch(/^-----BEGIN PUBLIC KEY-----\n/);
@@ -194,7 +197,7 @@ describe('a key pair', () => {
   });
 
   test.for<KeyPairKind>(['rsa-3072', 'ec-p256'])(
-    '%s: openssl makes the same public half',
+    '%s: openssl derives the same public key',
     async (kind, { skip }) => {
       const { secret, other } = await make(kind);
       skip(!(await onPath('openssl')), 'openssl is not installed');
@@ -234,7 +237,7 @@ describe('a requested key pair', () => {
     [{ kind: 'ssh', comment: '' }],
     [{ kind: 'htpasswd', user: 'a:b' }],
     [{ kind: 'htpasswd', user: 'a\nroot' }],
-  ] as const)('%j would break its line, and is refused', (asked) => {
+  ] as const)('%j is refused because it would break the line format', (asked) => {
     expect(() => createKeyPairRecipe(asked)).toThrow(/choosing what to generate/);
   });
 

@@ -12,7 +12,7 @@ const entries = fc
   .map((pairs) => new Map<string, string>(pairs));
 
 describe('lists in custom_metadata', () => {
-  test('written, merged as KV v2 does and read, are the same; others are left alone; no value is too long', () => {
+  test('survive a KV v2 merge round trip, leave other entries alone, and respect the length limit', () => {
     fc.assert(
       fc.property(entries, entries, (first, second) => {
         const others = { owner: 'media', 'list-of-others': 'x' };
@@ -42,12 +42,9 @@ describe('lists in custom_metadata', () => {
     expect(merge(custom, entriesPatch(custom, 'list', new Map()))).toEqual({});
   });
 
-  test.each(['', ',', '=,=a,b', 'no equals sign', ',,a'])(
-    '%j, which people wrote, holds no entry',
-    (text) => {
-      expect(readEntries({ list: text }, 'list').size).toBe(0);
-    },
-  );
+  test.each(['', ',', '=,=a,b', 'no equals sign', ',,a'])('hand-written %j contains no entry', (text) => {
+    expect(readEntries({ list: text }, 'list').size).toBe(0);
+  });
 
   test('items that are not entries, and parts after a missing one, survive a write', () => {
     const custom = { list: 'a=1, note', 'list-3': 'b=2' };
@@ -55,7 +52,7 @@ describe('lists in custom_metadata', () => {
     expect(merge(custom, entriesPatch(custom, 'list', entries))).toEqual({ list: 'a=1,b=2,c=3,note' });
   });
 
-  test('writing the same twice asks for the same', () => {
+  test('writing the same list twice produces the same patch', () => {
     const change = entriesPatch({}, 'list', new Map([['a', 'b']]));
     expect(entriesPatch(merge({}, change), 'list', new Map([['a', 'b']]))).toEqual(change);
   });

@@ -4,12 +4,12 @@ import type { Recipe } from '../../src/secrets/generate.ts';
 import { createRecipe } from '../../src/secrets/generate.ts';
 import { readRecipe, recipesPatch } from '../../src/secrets/recipe-metadata.ts';
 
-describe('a remembered recipe', () => {
+describe('a stored recipe', () => {
   const name = PropertyName.parse('api-key');
   const other = PropertyName.parse('other');
   const hex: Recipe = createRecipe({ kind: 'hex', length: 40 });
 
-  test('is read back, and others stay', () => {
+  test('is read back, and other recipes are kept', () => {
     const before = recipesPatch({}, new Map([[other, createRecipe({ kind: 'uuid' })]])) as Record<
       string,
       string
@@ -32,7 +32,7 @@ describe('a remembered recipe', () => {
     'password:32:emoji',
     'rot13:32:alphanumeric',
     '',
-  ])('%j, which somebody wrote by hand, is left out', (text) => {
+  ])('ignores hand-written %j', (text) => {
     expect(readRecipe({ 'chatelaine-recipes': `api-key=${text}` }, name)).toBeUndefined();
   });
 });

@@ -69,7 +69,7 @@ describe('a rotation policy', () => {
     });
   });
 
-  test('of a property counts from its own rotation, not from those of its siblings', () => {
+  test('of a key counts from its own rotation, not from those of other keys', () => {
     const custom = {
       ...rotationPolicyPatch(metadataOf({}), [name('api-key')], 30),
       ...lastRotationPatch(metadataOf({}), [name('api-key')], {
@@ -89,7 +89,7 @@ describe('a rotation policy', () => {
     ]);
   });
 
-  test('of a property without a recorded rotation counts from the newest version that is not ours', () => {
+  test('of a key without a recorded rotation counts from the newest version that the bot didn’t write', () => {
     const every = rotationPolicyPatch(metadataOf({}, 0), [name('api-key')], 30);
     const ours = versionRecordPatch(
       {},
@@ -99,7 +99,7 @@ describe('a rotation policy', () => {
     expect(readRotationPolicies(metadataOf({ ...every, ...ours }, 0))).toEqual([]);
   });
 
-  test('of a property is not postponed by rotations of a sibling, though Vault drops old versions', () => {
+  test('of a key is not postponed by rotations of another key, although Vault drops old versions', () => {
     const rotateSibling = (custom: Record<string, string | null>, version: number) => {
       const metadata = metadataOf(custom, version, version - 1);
       const record = {
@@ -137,7 +137,7 @@ describe('a rotation policy', () => {
     expect(readRotationPolicies(metadataOf(one)).map(({ property }) => property)).toEqual([undefined, 'b']);
   });
 
-  test.each([['x=90'], ['a=soon,*=-1d'], ['='], ['*']])('%j, which somebody wrote, is none', (text) => {
+  test.each([['x=90'], ['a=soon,*=-1d'], ['='], ['*']])('ignores hand-written %j', (text) => {
     expect(readRotationPolicies(metadataOf({ 'chatelaine-every': text }))).toEqual([]);
   });
 

@@ -85,7 +85,7 @@ function vaultAt(versions: number): FakeVault {
   return vault;
 }
 
-test('a new version may be ours or somebody else’s', async () => {
+test('a new version may be the bot’s or someone else’s', async () => {
   const vault = vaultAt(8);
   const card = await takeOver(vault, { state: 'intended' });
   expect(card?.state).toBe('warning');

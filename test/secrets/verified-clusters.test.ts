@@ -49,7 +49,7 @@ test.each([
     { readers: ['production'], unseen: ['staging'] },
     ['production'],
   ],
-])('a mark %s', async (_, more, scope, expected) => {
+])('a verification record %s', async (_, more, scope, expected) => {
   expect(await verifiedClusters(vaultWith({ ...verified, ...more }, scope))).toEqual(expected);
 });
 

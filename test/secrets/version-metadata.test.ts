@@ -10,18 +10,18 @@ import {
 } from '../../src/secrets/version-metadata.ts';
 import { expectKept, merge } from './merge-metadata.ts';
 
-describe('the record of versions', () => {
+describe('the version history', () => {
   function record(version: number, actor = 'U024BE7LH'): VersionRecord {
     return { version, actor, operation: '7f3a9c00', at: '2026-11-24T14:02:00Z' };
   }
 
-  test('is read newest first, and remembering again changes nothing', () => {
+  test('is read newest first, and recording a version again changes nothing', () => {
     let custom: Record<string, string> = {};
     for (const version of [3, 1, 2, 2]) custom = merge(custom, versionRecordPatch(custom, record(version)));
     expect(readVersionRecords(custom)).toEqual([record(3), record(2), record(1)]);
   });
 
-  test('lets the oldest go, and keeps as many as a limit of rotations a day can count', () => {
+  test('drops the oldest entries, but keeps enough for the daily rotation limit', () => {
     let custom: Record<string, string> = {};
     for (let version = 1; version <= maxVersionRecords + 5; version += 1) {
       custom = merge(custom, versionRecordPatch(custom, record(version)));
@@ -53,7 +53,7 @@ describe('the record of versions', () => {
     );
   });
 
-  test('an actor can not forge an entry', () => {
+  test('an actor can’t forge an entry', () => {
     const custom = merge({}, versionRecordPatch({}, record(4, 'x,v9=admin|op|2026')));
     expect(readVersionRecords(custom).map(({ version }) => version)).toEqual([4]);
     expect(readVersionRecords(custom)[0]?.actor).toBe('x_v9_admin_op_2026');
@@ -63,7 +63,7 @@ describe('the record of versions', () => {
     expect(readVersionRecords({ 'chatelaine-versions': text })).toEqual([]);
   });
 
-  test('knows the last proven version, where there is one', () => {
+  test('returns the last verified version, if there is one', () => {
     expect(readVerifiedVersion(verifiedVersionPatch(8))).toBe(8);
     expect(readVerifiedVersion({})).toBeUndefined();
     expect(readVerifiedVersion({ 'chatelaine-proven': 'v8; DROP' })).toBeUndefined();

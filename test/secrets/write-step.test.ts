@@ -144,7 +144,7 @@ function ours(told: Told): readonly string[] {
 const describeBlows = (blows: readonly Blow[]): string =>
   blows.map(({ call, trouble }) => `${trouble} ${call}`).join(', ');
 
-describe('a change of a property', () => {
+describe('a key change', () => {
   test('is one save, one PATCH and one save', async () => {
     const told = await play({ expected: 7 }, { properties: { 'api-key': 'before' } });
     expect(told.calls).toEqual(['save', 'patch', 'save']);
@@ -154,7 +154,7 @@ describe('a change of a property', () => {
   test.each([
     ['ten seconds', 10_000, {}],
     ['five minutes, if there is the patience', 300_000, { timeoutMs: 600_000 }],
-  ])('outlasts an election of %s that only its writes notice', async (_, electingMs, patience) => {
+  ])('survives an election of %s that only affects its writes', async (_, electingMs, patience) => {
     const told = await play(
       { expected: 7, ...patience },
       { electingMs, properties: { 'api-key': 'before' } },
@@ -162,7 +162,7 @@ describe('a change of a property', () => {
     expect(told.state.write).toMatchObject({ state: 'written', version: 8 });
   });
 
-  test('makes one version whatever happens, and never claims one that may be somebody else’s', async () => {
+  test('creates one version despite any fault, and never claims one that may be someone else’s', async () => {
     for (const blows of blowsWithin(6)) {
       const told = await play({ expected: 7 }, { blows, properties: { 'api-key': 'before' } });
       const context = describeBlows(blows);
@@ -196,19 +196,19 @@ describe('a change of a property', () => {
     }
   });
 
-  test('makes a path that doesn’t exist yet', async () => {
+  test('creates a path that doesn’t exist yet', async () => {
     const told = await play({ expected: 0 }, { properties: {} });
     expect(told.state.write).toMatchObject({ state: 'written', version: 1 });
     expect(told.vault.writes).toEqual(['create media/jellyfin']);
   });
 });
 
-describe('a new property', () => {
+describe('a new key', () => {
   test.each([
     ['of a path that is there', { other: 'x' }],
     ['of a path that isn’t', {}],
   ])(
-    '%s is live with a value of ours, whatever happens, and siblings are left alone',
+    '%s goes live with the bot’s value despite any fault, and other keys are unchanged',
     async (_, properties) => {
       for (const blows of blowsWithin(7)) {
         const told = await play({}, { blows, properties });
@@ -239,7 +239,7 @@ describe('a new property', () => {
     expect(vault.writes).toEqual([]);
   });
 
-  test('that somebody else has written by then is left alone', async () => {
+  test('that someone else has written in the meantime is left unchanged', async () => {
     const told = await play({}, { properties: { 'api-key': 'theirs' } });
     expect(told.error).toMatchObject({
       code: 'vault-conflict',

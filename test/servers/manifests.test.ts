@@ -27,8 +27,8 @@ const granted = manifests
     ),
   );
 
-describe("the bot's rights in the cluster", () => {
-  test('are these and no others', () => {
+describe("the bot's cluster permissions", () => {
+  test('match the expected list exactly', () => {
     expect(granted).toEqual([
       'ClusterRole external-secrets.io/externalsecrets: get list watch patch',
       'ClusterRole external-secrets.io/secretstores: get list watch patch',
@@ -66,7 +66,7 @@ describe("the bot's rights in the cluster", () => {
     ]);
   });
 
-  test('name no Secret, whatever else changes', () => {
+  test('never include Secrets', () => {
     expect(granted.filter((line) => /secrets:|\*|token|exec|impersonate|bind|escalate/.test(line))).toEqual([
       'ClusterRole external-secrets.io/externalsecrets: get list watch patch',
       'ClusterRole external-secrets.io/clusterexternalsecrets: get list watch',
@@ -124,7 +124,7 @@ const { configuration: sample } = readConfiguration(text, 'chatelaine.yaml', {
   readFile: () => 'a-token',
 });
 
-test('every value of the chart has a default, and each of them is valid', async () => {
+test('every chart value has a valid default', async () => {
   const values: unknown = parse(await readFile(join(folder, 'chart', 'values.yaml'), 'utf8'));
   expect(() => ChartValues.parse(values)).not.toThrow();
 });
@@ -154,7 +154,7 @@ describe('the snapshots', () => {
   const cronJob = CronJob.parse(manifests.find(({ kind }) => kind === 'CronJob'));
   const pod = cronJob.spec.jobTemplate.spec.template.spec;
 
-  test('have an identity of their own, which no role in the cluster names', () => {
+  test('have their own identity, which no cluster role refers to', () => {
     expect(pod.serviceAccountName).toBe('vault-snapshots');
     const subjects = JSON.stringify(
       manifests.filter(({ kind }) => kind.endsWith('Binding')).map((each) => each['subjects']),
@@ -162,14 +162,14 @@ describe('the snapshots', () => {
     expect(subjects).not.toContain('vault-snapshots"');
   });
 
-  test('log in to Vault with a token that is good for nothing else', () => {
+  test('log in to Vault with a token that is valid for nothing else', () => {
     const projected = pod.volumes.flatMap((each) => each['projected'] ?? []);
     expect(projected).toEqual([
       { sources: [{ serviceAccountToken: { path: 'token', audience: 'vault', expirationSeconds: 600 } }] },
     ]);
   });
 
-  test('may take one, and nothing else', async () => {
+  test('have permission only to take a snapshot', async () => {
     const policy = await readFile(join(folder, 'vault', 'vault-snapshots.hcl'), 'utf8');
     const rules = [...policy.matchAll(/^path "([^"]+)" \{\s+capabilities\s+= (\[[^\]]+\])/gm)];
     expect(rules.map(([, path, capabilities]) => `${path} ${capabilities}`)).toEqual([
@@ -178,12 +178,12 @@ describe('the snapshots', () => {
     expect(policy.match(/^path /gm)).toHaveLength(1);
   });
 
-  test('lie on another StorageClass than Vault’s own', () => {
+  test('are stored on a different StorageClass than Vault’s data', () => {
     const claim = manifests.find(({ kind }) => kind === 'PersistentVolumeClaim');
     expect(claim?.['spec']).toMatchObject({ storageClassName: 'snapshots' });
   });
 
-  test('are those that the policy is bound to and the sample configuration names', () => {
+  test('match the policy binding and the sample configuration', () => {
     const { name, namespace } = cronJob.metadata;
     const binding = manifests.find(
       ({ kind, metadata }) =>

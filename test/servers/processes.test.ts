@@ -55,21 +55,24 @@ describe('the servers of a test run', () => {
     ['a server', 'SIGINT'],
     ['a bot', 'SIGKILL'],
     ['a bot', 'SIGINT'],
-  ] as const)('end, and their folder goes, when the owner of %s gets %s', async (started, signal) => {
-    const child = spawn(process.execPath, ['--input-type=module', '-e', owners[started]], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-      env: { ...process.env, SCRATCH: scratch },
-    });
-    const [line] = await once(child.stdout, 'data');
-    const [pid = '', folder = ''] = String(line).trim().split(' ');
-    expect(isAlive(Number(pid))).toBe(true);
-    child.kill(signal);
-    await until(async () => !isAlive(Number(pid)) && !existsSync(folder), {
-      what: 'the guard to have acted',
-    });
-  });
+  ] as const)(
+    'exit, and their directory is removed, when the owner of %s gets %s',
+    async (started, signal) => {
+      const child = spawn(process.execPath, ['--input-type=module', '-e', owners[started]], {
+        stdio: ['ignore', 'pipe', 'inherit'],
+        env: { ...process.env, SCRATCH: scratch },
+      });
+      const [line] = await once(child.stdout, 'data');
+      const [pid = '', folder = ''] = String(line).trim().split(' ');
+      expect(isAlive(Number(pid))).toBe(true);
+      child.kill(signal);
+      await until(async () => !isAlive(Number(pid)) && !existsSync(folder), {
+        what: 'the guard to have acted',
+      });
+    },
+  );
 
-  test('end and leave no folder when they are stopped', async () => {
+  test('exit and leave no directory when they are stopped', async () => {
     const processes = await openProcesses();
     const server = processes.start({ name: 'sleep', program: 'sleep', args: ['600'] });
     server.check();
@@ -79,7 +82,7 @@ describe('the servers of a test run', () => {
     await processes.stop();
   });
 
-  test('say the end of their log when they end by themselves', async () => {
+  test('report the end of their log when they exit unexpectedly', async () => {
     const processes = await openProcesses();
     const server = processes.start({
       name: 'short',
@@ -91,7 +94,7 @@ describe('the servers of a test run', () => {
     await processes.stop();
   });
 
-  test('say which program could not be started', async () => {
+  test('report which program could not be started', async () => {
     const processes = await openProcesses();
     const server = processes.start({ name: 'none', program: '/nowhere/none', args: [] });
     const ended = until(async () => false, { what: 'nothing', check: server.check });

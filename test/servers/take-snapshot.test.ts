@@ -68,7 +68,7 @@ async function put(name: string, days: number): Promise<void> {
 
 const present = async (): Promise<readonly string[]> => (await readdir(snapshots)).toSorted();
 
-test('leaves one file with its final name, which nobody else may read', async () => {
+test('leaves one file under its final name, readable only by its owner', async () => {
   await standIn(whole);
   const { stdout } = await take();
   const [name = '', ...others] = await present();
@@ -78,7 +78,7 @@ test('leaves one file with its final name, which nobody else may read', async ()
   expect((await stat(join(snapshots, name))).mode & 0o777).toBe(0o600);
 });
 
-test('gives tokens to no argument list', async () => {
+test('never passes tokens as command-line arguments', async () => {
   await standIn(whole);
   await take();
   const calls = await readFile(join(folder, 'calls'), 'utf8');
@@ -87,7 +87,7 @@ test('gives tokens to no argument list', async () => {
   expect((await readFile(join(folder, 'tokens'), 'utf8')).trim().split('\n')).toEqual(['0', '1']);
 });
 
-test('lets go of what is beyond both the count and the age', async () => {
+test('deletes snapshots that exceed both the count and the age limit', async () => {
   await standIn(whole);
   await put('vault-20260101T000000Z-a-1.snap', 40);
   await put('vault-20260102T000000Z-a-1.snap', 39);
@@ -113,7 +113,7 @@ test.each([
   ['no sums', 'tar -czf "$file" meta.json state.bin'],
   ['a file that was cut', 'tar -czf - meta.json state.bin SHA256SUMS | head -c 60 > "$file"'],
   ['an error', 'exit 2'],
-])('with %s it fails, names nothing a snapshot, and lets nothing go', async (_what, make) => {
+])('fails with %s, without creating or deleting a snapshot', async (_what, make) => {
   await standIn(make);
   await put('vault-20260101T000000Z-a-1.snap', 40);
   await put('vault-20260102T000000Z-a-1.snap', 40);
@@ -122,7 +122,7 @@ test.each([
   expect((await present()).filter((each) => each.endsWith('.snap'))).toHaveLength(3);
 });
 
-test('a volume that is full is told, and nothing goes to make room', async () => {
+test('reports a full volume, and deletes nothing to make room', async () => {
   await standIn(whole);
   await put('vault-20260101T000000Z-a-1.snap', 40);
   await writeFile(join(folder, 'df'), '#!/bin/sh\necho head\necho "disk 100 99 1 99% /"\n');
@@ -134,7 +134,7 @@ test('a volume that is full is told, and nothing goes to make room', async () =>
   expect(await present()).toEqual(['vault-20260101T000000Z-a-1.snap']);
 });
 
-test('removes what a killed run left, but not what another is writing', async () => {
+test('removes files left by a killed run, but not those that another run is writing', async () => {
   await standIn(whole);
   await put('vault-20260101T000000Z-a-1.snap.partial', 3);
   await put('vault-20261125T000000Z-b-2.snap.partial', 0);

@@ -33,7 +33,7 @@ function writtenAsCode({ code }: Source): readonly string[] {
   return code.match(/\bcode: [^,}]*?['`]\/(?:secret\b|vault\b|\$\{).*/g) ?? [];
 }
 
-test('no card shows a slash command as code instead of as a command', () => {
+test('no message shows a slash command as code instead of as a command', () => {
   expect(sources.flatMap(writtenAsCode)).toEqual([]);
 });
 
@@ -52,6 +52,6 @@ test.each([
   [notRenamed, "const text = 'Type “/vault status”.';"],
   [betweenBackticks, "const next = 'Run `/secret sync`.';"],
   [betweenBackticks, 'const next = `Run \\`/${name}\\`.`;'],
-])('the rules find what they are for: %#', (rule, text) => {
+])('the rules detect violations: %#', (rule, text) => {
   expect(rule(sourceOf('src/x.ts', text))).toHaveLength(1);
 });

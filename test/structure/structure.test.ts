@@ -35,7 +35,7 @@ const rules: Readonly<Record<string, Rule>> = {
 };
 
 describe('the structure', () => {
-  test('is read whole', () => {
+  test('is read completely', () => {
     expect(bot.length).toBeGreaterThan(100);
     expect(bot.flatMap(({ imports }) => imports).length).toBeGreaterThan(300);
   });
@@ -51,32 +51,32 @@ describe('the structure', () => {
     ).toEqual([]);
   });
 
-  test('no files import each other in a circle', () => {
+  test('there are no import cycles', () => {
     expect(circles([...bot, ...playground])).toEqual([]);
   });
 
-  test('a command that people are shown is run by a test on the real servers', () => {
+  test('every command shown to users is run by a test on the real servers', () => {
     const shown = new Set(bot.flatMap(shownCommands));
     expect([...shown].toSorted()).toEqual(Object.keys(commandCases).toSorted());
   });
 
-  test('base images are named by their digest', () => {
+  test('base images are pinned by digest', () => {
     const images = readFileSync('Dockerfile', 'utf8').match(/^FROM .*/gm) ?? ['none'];
     expect(images.filter((each) => !/@sha256:[0-9a-f]{64}\b/.test(each))).toEqual([]);
   });
 
-  test('a name is exported by one file of the domain', () => {
+  test('each name is exported by only one domain file', () => {
     expect(namesExportedTwice(bot)).toEqual([]);
   });
 
-  test('nobody but tests and its own files imports the playground', () => {
+  test('only tests and the playground itself import the playground', () => {
     expect(
       [...bot, ...scripts].flatMap(({ imports }) => imports.filter((each) => each.startsWith('playground'))),
     ).toEqual([]);
   });
 });
 
-describe('the rules find what they are for', () => {
+describe('the rules detect violations', () => {
   test.each<[string, Rule, string, string]>([
     ['an import up', pointsOneWay, 'src/core/x.ts', "import type { A } from '../ports/a.ts';"],
     ['a re-export of a feature', pointsOneWay, 'src/engine/x.ts', "export * from '../secrets/a.ts';"],
@@ -140,7 +140,7 @@ describe('the rules find what they are for', () => {
       'src/slack/x.ts',
       "import '../core/a.ts';\nimport './b.ts';\nimport 'zod';",
     ],
-  ])('and are content with %s', (_what, rule, path, text) => {
+  ])('and accept %s', (_what, rule, path, text) => {
     expect(rule(sourceOf(path, text))).toEqual([]);
   });
 

@@ -7,7 +7,7 @@ const dryRuns = (received: readonly { readonly method: string; readonly url: str
   received.filter(({ method, url }) => method === 'PATCH' && url.includes('dryRun=All')).length;
 
 describe('the policy guard', () => {
-  test('detects by a dry run that the policy is enforced, and caches the result', async () => {
+  test('detects enforcement with a dry run, and caches the result', async () => {
     const { adapter, received, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const before = standIn.object('ExternalSecret', 'media', 'jellyfin');
     expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toEqual({ state: 'enforced' });
@@ -61,7 +61,7 @@ describe('the policy guard', () => {
     });
   });
 
-  test('reports "unknown" without the right, without an object and without an answer', async () => {
+  test('reports "unknown" if the permission, a test object or a response is missing', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const why = async (kind: 'ExternalSecret' | 'DaemonSet') => {
       const guard = await adapter.cluster.policyStatus(kind, call());
@@ -75,7 +75,7 @@ describe('the policy guard', () => {
     expect(await why('ExternalSecret')).toMatch(/doesn’t have permission to patch externalsecrets in media/);
   });
 
-  test('reports an unreachable API server as that, not as a missing policy', async () => {
+  test('distinguishes an unreachable API server from a missing policy', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.down = true;
     expect(await codeOf(adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
@@ -83,7 +83,7 @@ describe('the policy guard', () => {
     );
   });
 
-  test('reports a rejected token as that, and tests the policy again with the next token', async () => {
+  test('reports a rejected token, and tests the policy again with the next token', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const sync = () => adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call());
     standIn.faults.status = 401;
@@ -108,17 +108,20 @@ describe('the policy guard', () => {
   test.each([
     [false, 'cache-not-ready', 'has loaded'],
     [true, 'policy-not-enforced', 'still exists'],
-  ])('has nothing to test on, with filled caches: %s', async (isReady, code, advice) => {
-    const options = { probes: async () => [], isCacheReady: () => isReady, clock: hastyClock(1) };
-    await expect(
-      new PolicyGuard(options as never).require('Deployment', 'restarting', call()),
-    ).rejects.toMatchObject({
-      code,
-      next: expect.stringContaining(advice),
-    });
-  });
+  ])(
+    'reports that there is no object to test with, once the caches are loaded: %s',
+    async (isReady, code, advice) => {
+      const options = { probes: async () => [], isCacheReady: () => isReady, clock: hastyClock(1) };
+      await expect(
+        new PolicyGuard(options as never).require('Deployment', 'restarting', call()),
+      ).rejects.toMatchObject({
+        code,
+        next: expect.stringContaining(advice),
+      });
+    },
+  );
 
-  test('throws the reason why the call was aborted', async () => {
+  test('throws the abort reason', async () => {
     const { adapter } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const signal = AbortSignal.abort(fault('lease-lost'));
     expect(await codeOf(adapter.cluster.policyStatus('ExternalSecret', { ...call(), signal }))).toBe(

@@ -62,7 +62,7 @@ describe('certificates', () => {
     expect(await adapter.certificates.find(name('media/none'), call())).toBeUndefined();
   });
 
-  test('are reported as not installed without cert-manager, which is no error', async () => {
+  test('are reported as not installed without cert-manager, which is not an error', async () => {
     const { adapter, standIn } = await startCluster();
     standIn.faults.missingGroups.add('cert-manager.io');
     expect(await adapter.certificates.list(call())).toEqual({ state: 'not-installed' });
@@ -70,7 +70,7 @@ describe('certificates', () => {
     expect(await adapter.certificates.find(web, call())).toBeUndefined();
   });
 
-  test('are renewed once, even if requested twice, and the next revision proves it', async () => {
+  test('are renewed once, even if requested twice, and verified by the next revision', async () => {
     const { adapter, found, standIn } = await startIssued();
     const before = standIn.secretValue('media', 'web-tls', 'tls.crt');
     const ticket = ticketOf(found);
@@ -99,7 +99,7 @@ describe('certificates', () => {
     expect((await adapter.certificates.lastRequest(web, call()))?.why).toBe('the issuer refused it');
   });
 
-  test('report what they wait for when the time is up', async () => {
+  test('report what is still pending on timeout', async () => {
     const { adapter, found, standIn } = await startIssued();
     standIn.remove('ClusterIssuer', undefined, 'home');
     const ticket = ticketOf(found);

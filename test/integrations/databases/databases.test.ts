@@ -185,7 +185,7 @@ function startWorld({ objects = {}, labels = {}, data = {}, workloads = [], long
 describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }) => {
   const data = { [key]: '{{ index . "db-password" }}', username: '{{ index . "db-user" }}' };
 
-  test('is found by the Secret that it takes the password from', async () => {
+  test('is found by the Secret that it reads the password from', async () => {
     const { databases, change } = startWorld({
       objects: { [kind]: object },
       labels: { [label]: 'true' },
@@ -205,7 +205,7 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     expect(found?.password).toEqual(properties);
   });
 
-  test('has a line to add where it would not notice a new one', async () => {
+  test('suggests a line to add if it would not notice a new password', async () => {
     const { databases, change } = startWorld({ objects: { [kind]: object }, data });
     const [found] = await databases.databaseUsers(change, call());
     expect(found?.updateBlocker).toMatchObject({
@@ -223,14 +223,14 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     expect(JSON.stringify(outcome)).not.toContain('hunter2');
   });
 
-  test('that is deleted meanwhile is gone', async () => {
+  test('is reported as gone if it is deleted during the wait', async () => {
     const { databases } = startWorld({});
     const user = { kind, ...name('home/paperless'), user: words.user };
     expect(await databases.awaitPassword(user, '646', call(300))).toEqual({ state: 'gone' });
   });
 });
 
-test('a CloudNativePG that catches up with the old password has not set the new one', async () => {
+test('CloudNativePG reconciling the old password does not count as setting the new one', async () => {
   const user = { kind: 'Cluster', ...name('home/paperless'), user: 'paperless' } as const;
   const saying = (status: object) =>
     startWorld({ objects: { Cluster: { ...operators[0]?.object, status } } }).databases;
@@ -253,7 +253,7 @@ test('a messaging-topology-operator that has copied the password is not relied o
   expect(found?.updateBlocker?.fix).toBe('update messaging-topology-operator to 1.20 or newer');
 });
 
-test('a key that every object of JavaScript has is a key like any other', async () => {
+test('a key named after an Object.prototype member is treated like any other', async () => {
   const spec = { passwordSecretKeyRef: { name: 'paperless-db', key: 'constructor' } };
   const { databases, change } = startWorld({
     objects: { 'MariaDB User': { metadata, spec } },
@@ -262,7 +262,7 @@ test('a key that every object of JavaScript has is a key like any other', async 
   expect(await databases.databaseUsers(change, call())).toEqual([]);
 });
 
-test('a reason to refuse is found behind any number of other users', async () => {
+test('a reason to refuse is found after any number of other users', async () => {
   const passwordSecret = { name: 'paperless-db' };
   const roles = Array.from({ length: 30 }, (_, index) => ({ name: `user-${index}`, passwordSecret }));
   const { databases, change } = startWorld({
@@ -279,7 +279,7 @@ test('a reason to refuse is found behind any number of other users', async () =>
   ]);
 });
 
-test('users are found among objects that are too long to be read at once', async () => {
+test('users are found in a list that is too large for one response', async () => {
   const spec = { passwordSecretKeyRef: { name: 'paperless-db', key: 'password' } };
   const { databases, change } = startWorld({
     objects: { 'MariaDB User': { metadata, spec } },
@@ -289,7 +289,7 @@ test('users are found among objects that are too long to be read at once', async
   expect(await databases.databaseUsers(change, call())).toMatchObject([{ user: 'paperless' }]);
 });
 
-test('a name that no Secret can have gets into no record', async () => {
+test('an invalid Secret name is never stored in a record', async () => {
   const roles = [{ name: 'paperless', passwordSecret: { name: 'x'.repeat(300_000) } }];
   const status = managed('694', '646', { paperless: ['the username does not match'] });
   const { databases } = startWorld({
@@ -308,7 +308,7 @@ function server(container: object, spec: object = {}, kind: WorkloadKind = 'Stat
   });
 }
 
-describe('a server that takes its own password', () => {
+describe('a server that reads its own password from a Secret', () => {
   const from = (variable: string, key = 'password') => ({
     image: 'registry.example/any:1',
     env: [{ name: variable, valueFrom: { secretKeyRef: { name: 'paperless-db', key } } }],

@@ -125,7 +125,7 @@ describe('a failure is new', () => {
     expect(newerFailure(seen, seen, markedAt) !== undefined).toBe(counts);
   });
 
-  test('if the count of its Event has gone up, when the time of the mark is unknown', () => {
+  test('if its Event count has increased and the request time is unknown', () => {
     const secret = failing('2026-11-24T01:00:00Z');
     const warning = at('2026-11-24T02:00:09Z');
     const first = { readable: true, secret, warning };
@@ -143,7 +143,7 @@ describe('a failure is new', () => {
   });
 });
 
-test('text from others is shortened to one line', () => {
+test('external text is shortened to one line', () => {
   expect(oneLine('a\n\tb\u202ec\u0000  d')).toBe('a b c d');
   expect(oneLine('x'.repeat(400))).toHaveLength(300);
   expect(oneLine('x'.repeat(400))).toMatch(/…$/);

@@ -10,7 +10,7 @@ async function marked(secretSync: SecretSync, of = jellyfin, mark = 'op-1'): Pro
 }
 
 describe('a sync', () => {
-  test('is requested by one annotation, and proven by the status that answers it', async () => {
+  test('is requested with one annotation, and verified by the resulting status', async () => {
     const { adapter, standIn, vault, received } = await startCluster({
       objects: [manifest('media/jellyfin')],
     });
@@ -35,7 +35,7 @@ describe('a sync', () => {
     });
   });
 
-  test('with the same mark is requested once, and the current status answers its ticket', async () => {
+  test('is requested once per marker, and the current status resolves its ticket', async () => {
     const { adapter, received } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const first = await marked(adapter.secretSync);
     expect(await adapter.secretSync.awaitSync(first, call())).toEqual({ state: 'live' });
@@ -47,7 +47,7 @@ describe('a sync', () => {
     expect(await adapter.secretSync.awaitSync(second, call())).toEqual({ state: 'live' });
   });
 
-  test('is repeated after conflicts, and given up if another mark has appeared', async () => {
+  test('is retried after conflicts, and abandoned if another marker appears', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     await adapter.cluster.policyStatus('ExternalSecret', call());
     standIn.faults.conflict = 2;
@@ -106,7 +106,7 @@ describe('a sync', () => {
     expect(await outcome).toEqual({ state: 'live' });
   });
 
-  test('that fails because Vault can’t be reached is waited for as long as the call lasts', async () => {
+  test('that fails because Vault is unreachable is awaited until the call ends', async () => {
     const { adapter, vault } = await startCluster({
       objects: [manifest('media/jellyfin')],
       options: { timing: { failureGraceMs: 0, fallbackPollMs: 10 } },
@@ -146,7 +146,7 @@ describe('a sync', () => {
     });
   });
 
-  test('that External Secrets ignores is late when the time is up', async () => {
+  test('that External Secrets ignores is reported as late on timeout', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
     const ticket = await marked(adapter.secretSync);
@@ -157,7 +157,7 @@ describe('a sync', () => {
     });
   });
 
-  test('is not proven by a cache that is older than the mark', async () => {
+  test('is not verified from a cache that predates the marker', async () => {
     const { adapter, standIn } = await startCluster({
       objects: [manifest('media/jellyfin')],
       options: { timing: { fallbackPollMs: 5_000 } },
@@ -180,7 +180,7 @@ describe('a sync', () => {
     expect(await waiting).toEqual({ state: 'gone' });
   });
 
-  test('throws the reason of an abort, unless the time was up', async () => {
+  test('throws the abort reason, unless it timed out', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
     const ticket = await marked(adapter.secretSync);
@@ -203,7 +203,7 @@ describe('a sync', () => {
       { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin', property: 'api-key', version: '1' } }] },
       /pins kv\/media\/jellyfin to version 1/,
     ],
-  ])('with %s proves nothing', async (_words, spec, why) => {
+  ])('with %s is unverifiable', async (_words, spec, why) => {
     const { adapter } = await startCluster({ objects: [manifest('media/jellyfin', spec)] });
     const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toEqual({ state: 'unprovable', why: expect.stringMatching(why) as string });

@@ -87,7 +87,7 @@ describe('the path that a key reads', () => {
   });
 });
 
-describe('the folder that a `find` searches', () => {
+describe('the directory that a `find` searches', () => {
   test.each([
     [kv, undefined, ''],
     [kv, 'media', 'media'],

@@ -9,8 +9,8 @@ const own = { ...vaultStore, kind: 'SecretStore', metadata: { name: 'own', names
 const patchesIn = (received: TestCluster['received']) =>
   received.filter(({ method, url }) => method === 'PATCH' && !url.includes('dryRun=All'));
 
-describe('a store that is to be revalidated', () => {
-  test('is annotated once per mark, and is Ready soon after an unseal', async () => {
+describe('store revalidation', () => {
+  test('annotates the store once per marker, and makes it Ready soon after an unseal', async () => {
     const world = await startCluster();
     const { secretSync } = world.adapter;
     const ready = () => secretSync.stores()[0]?.ready;
@@ -32,7 +32,7 @@ describe('a store that is to be revalidated', () => {
     expect(Object.keys(JSON.parse(first?.body ?? ''))).toEqual(['metadata']);
   });
 
-  test('can be namespaced', async () => {
+  test('supports namespaced stores', async () => {
     const { adapter, standIn } = await startCluster({ objects: [own] });
     const [, store] = adapter.secretSync.stores();
     if (store === undefined) throw new Error('there is no second store');
@@ -41,7 +41,7 @@ describe('a store that is to be revalidated', () => {
     expect(annotations).toEqual({ 'chatelaine.dev/look-again': 'one' });
   });
 
-  test('is not annotated while the policy is not enforced, or if it is gone', async () => {
+  test('does not annotate a store that is gone, or while the policy is not enforced', async () => {
     const { adapter, standIn } = await startCluster();
     expect(await codeOf(adapter.secretSync.revalidateStore({ ...vault, name: 'nope' }, 'one', call()))).toBe(
       'kubernetes-missing',

@@ -29,7 +29,7 @@ function readers(of: SecretIndex, text: string): readonly string[] {
   return of.readersOf(path(text)).map(formatObjectName);
 }
 
-test('a store is the bot’s by whichever name of its Service it calls Vault', () => {
+test('recognises a store by any DNS name of the Vault Service', () => {
   const readersBy = (server: string): readonly string[] => {
     const made = new SecretIndex({ ...identity, addresses: ['http://vault.security.svc:8200'] });
     made.putStore(store('vault', { path: 'kv', server }));
@@ -51,7 +51,7 @@ test('a store is the bot’s by whichever name of its Service it calls Vault', (
     expect(readersBy(other)).toEqual([]);
 });
 
-describe('what a generator reads of Vault’s database engine', () => {
+describe('generator reads from the Vault database engine', () => {
   const generator = (from: string, server = 'http://vault.security.svc:8200') =>
     readGenerator({
       metadata: { namespace: 'home', name: 'login' },
@@ -78,7 +78,7 @@ describe('what a generator reads of Vault’s database engine', () => {
     expect(made.all()).toEqual([]);
   });
 
-  test('is only for its own namespace', () => {
+  test('apply only to the generator’s own namespace', () => {
     const made = index(reader('media'));
     made.putGenerator(generator('database/creds/reports'));
     expect(made.all()).toEqual([]);
@@ -86,7 +86,7 @@ describe('what a generator reads of Vault’s database engine', () => {
 });
 
 describe('readers of a path', () => {
-  test('are found however they write it, sorted, each once', () => {
+  test('are found in any notation, sorted and deduplicated', () => {
     const all = index(
       secretSummary('media/jellyfin', {
         spec: data('kv/data/media/jellyfin#api-key', 'kv/media/jellyfin#other'),
@@ -230,7 +230,7 @@ describe('readers of a path', () => {
   });
 });
 
-describe('two logins take turns', () => {
+describe('dual logins are detected', () => {
   const password = '{{ if eq .active "a" }}{{ .a }}{{ else }}{{ .b }}{{ end }}';
   const choosing = (
     template: object,
@@ -268,12 +268,12 @@ describe('two logins take turns', () => {
       { url: `postgres://{{ if eq .active "b" }}two{{ else }}one{{ end }}:${password}@db` },
       ['postgres://one:@db', 'postgres://two:@db'],
     ],
-  ])('where the template has the %s', (_what, template, texts) => {
+  ])('if the template has the %s', (_what, template, texts) => {
     const logins = roles.map((each, at) => ({ ...each, text: texts[at] }));
     expect(turnsOf(choosing(template))).toEqual({ path: 'apps/db', logins });
   });
 
-  test('where Vault says the username, too', () => {
+  test('if Vault also provides the username', () => {
     const usernames = ['a', 'b'].map((each) => ({
       secretKey: `user_${each}`,
       remoteRef: { key: `static-creds/app-${each}`, property: 'username' },
@@ -289,7 +289,7 @@ describe('two logins take turns', () => {
     ['has a choice in another', `{{ if eq .active "a" }}${password}{{ else }}{{ .b }}{{ end }}`],
     ['does more than that', '{{ with . }}{{ index . .active }}{{ end }}'],
     ['does not end', '{{ if eq .active "a" }}{{ .a }}{{ else }}{{ .b }}'],
-  ])('but not where the template %s', (_what, template) => {
+  ])('but not if the template %s', (_what, template) => {
     expect(turnsOf(choosing({ password: template }))).toEqual({ path: 'apps/db', logins: [] });
   });
 
@@ -297,18 +297,18 @@ describe('two logins take turns', () => {
     ['has every value that was read, too', { mergePolicy: 'Merge' }],
     ['has templates that are elsewhere', { templateFrom: [{ configMap: { name: 'settings' } }] }],
     ['may have one of them by another name', { dataFrom: [{ extract: { key: 'static-creds/app-a' } }] }],
-  ])('nor where the Secret %s', (_what, more) => {
+  ])('but not if the Secret %s', (_what, more) => {
     expect(turnsOf(choosing({ password }, [], more))).toEqual({ path: 'apps/db', logins: [] });
   });
 
-  test('and who is switched counts among the readers of that path', () => {
+  test('and the switched ExternalSecret counts as a reader of that path', () => {
     const all = index(choosing({ password }));
     expect(all.possibleReadersOf(path('apps/db')).map(formatObjectName)).toEqual(['home/app']);
     expect(readers(all, 'apps/db')).toEqual([]);
   });
 });
 
-test('before a path is deleted, everybody counts who could mean it, whatever their store', () => {
+test('before a path is deleted, every ExternalSecret that could refer to it counts, whatever its store', () => {
   const through = (name: string, spec: object) => ({
     spec: { secretStoreRef: { kind: 'ClusterSecretStore', name }, ...spec },
   });
@@ -346,7 +346,7 @@ test('before a path is deleted, everybody counts who could mean it, whatever the
   ]);
 });
 
-test('one with tens of thousands of entries is kept as a few, and may read everything', () => {
+test('an ExternalSecret with tens of thousands of entries is truncated, and assumed to read everything', () => {
   const many = Array.from({ length: 20_000 }, (_, at) => `media/x${at}`);
   const summary = secretSummary('a/large', { spec: data(...many) });
   expect(summary.references.length).toBeLessThan(1_000);
@@ -356,7 +356,7 @@ test('one with tens of thousands of entries is kept as a few, and may read every
   expect(readers(all, 'media/x19999')).toEqual(['a/large']);
 });
 
-test('each ExternalSecret of a namespace has its Secret, whatever store it reads, unless it only merges into one', () => {
+test('every ExternalSecret claims its Secret, whatever its store, unless it only merges into it', () => {
   const other = { secretStoreRef: { kind: 'ClusterSecretStore', name: 'onepassword' }, ...data('x') };
   const all = index(
     secretSummary('a/one', { spec: { ...other, target: { name: 'one-secret' } } }),
@@ -386,7 +386,7 @@ test('an ExternalSecret that reads one key from another store has other sources'
   expect(owners).toMatchObject([{ hasOtherSources: true }]);
 });
 
-describe('whether a sync is possible and proves anything', () => {
+describe('whether a sync is possible and verifiable', () => {
   const words = (overrides: Parameters<typeof secretSummary>[1]) => {
     const spec = { ...data('x#p'), ...overrides?.spec };
     const found = index(secretSummary('a/one', { ...overrides, spec })).find(name('a/one'));
@@ -425,11 +425,11 @@ describe('whether a sync is possible and proves anything', () => {
       /ClusterExternalSecret all/,
     ],
     [{ metadata: { deletionTimestamp: '2026-11-24T02:00:00Z' } }, /being deleted/],
-  ])('%o can not be synced', (overrides, why) => {
+  ])('%o can’t be synced', (overrides, why) => {
     expect(words(overrides).unsyncable).toMatch(why);
   });
 
-  test('one that has never synced can be synced once', () => {
+  test('an ExternalSecret that has never synced can be synced once', () => {
     const status = { syncedResourceVersion: undefined };
     expect(words({ spec: { refreshPolicy: 'CreatedOnce' }, status }).unsyncable).toBeUndefined();
   });
@@ -447,7 +447,7 @@ describe('whether a sync is possible and proves anything', () => {
     [ready('SecretMissing'), /Merge/],
     [ready('SecretDeleted'), /the Secret was deleted/],
     [ready('SecretSynced', 'secret retained due to DeletionPolicy=Retain'), /Secret was not updated/],
-  ])('%o proves nothing', (overrides, why) => {
+  ])('%o is unverifiable', (overrides, why) => {
     expect(words(overrides).unprovable).toEqual([expect.stringMatching(why)]);
   });
 });

@@ -17,7 +17,7 @@ test.each([
     { generation: 12, annotations: { note: 'größe ✓\nline' }, labels: {} },
     '12-c62b6cec1c7b589c4e1ca70536187482efc6bf902f80d747a56bd346',
   ],
-])('the status that %o gets', (metadata, expected) => {
+])('computes the status for %o', (metadata, expected) => {
   expect(syncedResourceVersion(metadata)).toBe(expected);
 });
 

@@ -30,7 +30,7 @@ describe('a template', () => {
     ['string literals, which may be names', '{{ .claim | default "old" }}', ['old', 'claim']],
     ['a number with a point', '{{ mul .count 1.5 }}', ['count']],
     ['text alone', 'user: plex.tv', []],
-  ])('names the properties that it uses: %s', (_what, line, takes) => {
+  ])('lists the keys that it uses: %s', (_what, line, takes) => {
     expect(seen(by({ X: line }))).toEqual({ takes, settled: true });
   });
 
@@ -46,7 +46,7 @@ describe('a template', () => {
     ],
     ['it is merged into everything', { template: { data: { X: '{{ .a }}' }, mergePolicy: 'Merge' } }],
     ['External Secrets does not own the Secret alone', { ...by({ X: '{{ .a }}' }), creationPolicy: 'Merge' }],
-  ])('names no properties if %s', (_what, target) => {
+  ])('lists no keys if %s', (_what, target) => {
     expect(seen(target)).toBeUndefined();
   });
 

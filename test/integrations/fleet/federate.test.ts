@@ -40,7 +40,7 @@ test('a cluster that fails during the search counts as a holder', async () => {
 test.each([
   ['is still loading', { ready: false, problems: [] }],
   ['lacks External Secrets', { ready: true, problems: [], unsupported: { wrong: 'it is not installed' } }],
-])('a cluster that %s is unseen', (_, health) => {
+])('a cluster that %s is reported as not checked', (_, health) => {
   const { staging, cluster } = open();
   staging.health = () => ({ externalSecrets: 0, ...health });
   expect(cluster.health().unseen).toEqual(['staging']);

@@ -28,12 +28,12 @@ describe('an ExternalSecret is applied from the reviewed repository', () => {
   const root = kustomization('flux-system/cluster', { inventory: children('media/jellyfin') });
   const app = kustomization('media/jellyfin', { inventory: secrets('media/jellyfin') });
 
-  test('if it is in the inventory of a Kustomization there, or of one that such a Kustomization applies', () => {
+  test('if it is in the inventory of one of that repository’s Kustomizations, or of a nested one', () => {
     expect(sourcesOf('media/jellyfin', [app, root])).toEqual(['flux-system']);
     expect(sourcesOf('media/other', [app, root])).toEqual([]);
   });
 
-  test('but not if a tenant made the Kustomization', () => {
+  test('but not if a tenant created the Kustomization', () => {
     const forged = kustomization('media/forged', { inventory: secrets('media/pointed') });
     expect(sourcesOf('media/pointed', [root, app, forged])).toEqual([]);
     // With a source of their own the answer names their namespace, which a grant for it doesn't accept.
@@ -41,7 +41,7 @@ describe('an ExternalSecret is applied from the reviewed repository', () => {
     expect(sourcesOf('media/pointed', [own], [gitSource('media/copy')])).toEqual(['media']);
   });
 
-  test('but not if a tenant’s own Kustomization, from a source of their own, applies one from the source of everybody', () => {
+  test('but not if a tenant Kustomization with its own source applies one that uses the shared source', () => {
     const own = kustomization('media/own', {
       source: { kind: 'GitRepository', ...objectName('media/copy') },
       inventory: children('media/patched'),
@@ -123,11 +123,14 @@ test.each<[string, boolean, object]>([
       annotations: { 'kustomize.toolkit.fluxcd.io/reconcile': 'disabled' },
     },
   ],
-])('an ExternalSecret is as Flux applied it, if %s: %s', (_words, expected, metadata) => {
-  expect(secretSummary('media/jellyfin', { metadata, spec: data('x') }).isAsApplied).toBe(expected);
-});
+])(
+  'checks whether an ExternalSecret is unchanged since Flux applied it, if %s: %s',
+  (_words, expected, metadata) => {
+    expect(secretSummary('media/jellyfin', { metadata, spec: data('x') }).isAsApplied).toBe(expected);
+  },
+);
 
-test('the cluster knows it of what Flux applies', async () => {
+test('the cluster adapter reports the source of objects that Flux applies', async () => {
   const commit = 'a'.repeat(40);
   const inGit = JSON.stringify(manifest('media/jellyfin'));
   const byOwnStore = (name: string, store: string): string =>

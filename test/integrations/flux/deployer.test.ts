@@ -91,7 +91,7 @@ function marksOf({ standIn }: TestCluster): readonly (string | undefined)[] {
 }
 
 describe('Flux', () => {
-  test('is reported as not installed if the cluster has no such kinds, which is no error', async () => {
+  test('is reported as not installed if the cluster lacks its kinds, which is not an error', async () => {
     const cluster = await startCluster();
     const coverage = async () =>
       (await cluster.adapter.deployer.deployments(call())).coverageOf({ url, branch: 'main', path: 'apps' });
@@ -135,7 +135,7 @@ describe('Flux', () => {
     });
   });
 
-  test('is followed where it reads an artifact that is packed from the repository', () => {
+  test('is tracked if it reads an artifact that is built from the repository', () => {
     const { metadata, spec } = kustomization({
       sourceRef: { kind: 'OCIRepository', name: 'home-ops' },
       components: ['../components/backup'],
@@ -207,7 +207,7 @@ describe('Flux', () => {
     expect(await wait).toEqual({ state: 'applied', commit: commit('b') });
   });
 
-  test('is not asked while it is suspended', async () => {
+  test('gets no request while it is suspended', async () => {
     const cluster = await startFlux({ suspend: true });
     expect(await apply(cluster, commit('b'))).toEqual({
       state: 'suspended',
@@ -229,7 +229,7 @@ describe('Flux', () => {
     });
   });
 
-  test('reports what it waits for when the time is up', async () => {
+  test('reports what is still pending on timeout', async () => {
     const cluster = await startFlux({ dependsOn: [{ name: 'store' }] });
     const outcome = await apply(cluster, commit('a'), { ms: 2_500 });
     expect(outcome).toEqual({
@@ -242,7 +242,7 @@ describe('Flux', () => {
     });
   });
 
-  test('is not asked unless the admission policy is enforced', async () => {
+  test('gets no request unless the admission policy is enforced', async () => {
     const cluster = await startFlux();
     cluster.standIn.faults.noAdmissionPolicy = true;
     cluster.git.commit = commit('b');
@@ -269,7 +269,7 @@ test.each([
   ],
   [`decryption failed for 'jellyfin': cannot parse ${canary}`, 'a file could not be decrypted'],
   [`something new about ${canary}`, 'for details, run `kubectl describe kustomization -n flux-system apps`'],
-])('a failure is told in our own words, never in those of Flux: %s', (message, expected) => {
+])('describes a failure without quoting the Flux message: %s', (message, expected) => {
   const conditions = [{ type: 'Ready', status: 'False', reason: 'ReconciliationFailed', message }];
   const metadata = { name: 'apps', namespace: 'flux-system', uid: 'u' };
   const read = readKustomization({ ...kustomization(), metadata, status: { conditions } });
@@ -277,7 +277,7 @@ test.each([
   expect(JSON.stringify(read)).not.toContain(canary);
 });
 
-test('the Secrets that a Kustomization needs are read, without those that may be missing', () => {
+test('reads the Secrets that a Kustomization requires, and skips optional ones', () => {
   const spec = {
     decryption: { provider: 'sops', secretRef: { name: 'sops-age' } },
     postBuild: {
@@ -292,7 +292,7 @@ test('the Secrets that a Kustomization needs are read, without those that may be
   expect(readKustomization({ ...kustomization(spec), metadata })?.secrets).toEqual(['sops-age', 'variables']);
 });
 
-test('what fails after its source has recovered is given its own time to retry', async () => {
+test('a failure after the source has recovered gets its own retry period', async () => {
   const clock = manualClock();
   const began = clock.monotonic();
   const wanted = commit('b');

@@ -50,7 +50,7 @@ describe('the Kustomization of a file in Git is', () => {
     );
   });
 
-  test('ambiguous if two apply the same folder', () => {
+  test('ambiguous if two apply the same directory', () => {
     const twice = sightOf(
       [kustomization('a/one', { path: 'apps' }), kustomization('b/two', { path: 'apps' })],
       [source],
@@ -58,7 +58,7 @@ describe('the Kustomization of a file in Git is', () => {
     expect(told(fluxDeployments(twice).coverageOf(at('apps/x')))).toBe('a/one and b/two both apply apps');
   });
 
-  test('unknown if the source fetches only other folders', () => {
+  test('unknown if the source fetches only other directories', () => {
     const sparse = sightOf(
       [kustomization('flux-system/all', { path: '' })],
       [gitSource('flux-system/home-ops', { url, folders: ['talos'] })],
@@ -84,7 +84,7 @@ test('an object belongs to the Kustomization that has it in its inventory', () =
   expect(fluxDeployments(both).applierOf({ ...object, name: 'sonarr' })).toBeUndefined();
 });
 
-test('Flux can’t do without the Secrets that it logs in, decrypts and fills in variables with', () => {
+test('Flux requires the Secrets that it uses for authentication, decryption and substitution', () => {
   const status = sightOf(
     [kustomization('flux-system/apps', { secrets: ['sops-age', 'variables'] }), kustomization('media/apps')],
     [gitSource('flux-system/home-ops', { secret: 'deploy-key' })],

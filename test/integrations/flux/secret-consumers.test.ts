@@ -81,11 +81,11 @@ async function rotate({ vault, adapter }: TestCluster, value: string): Promise<v
 const apps: WorkloadName = { kind: 'Kustomization', ...name('media/apps') };
 const release: WorkloadName = { kind: 'HelmRelease', ...name('media/jellyfin') };
 
-describe('a Kustomization that fills in values of a Secret', () => {
+describe('a Kustomization that substitutes values from a Secret', () => {
   const word = ({ standIn }: TestCluster): unknown =>
     standIn.object('ConfigMap', 'media', 'word')?.data?.['word'];
 
-  test('uses it, and has the new value once it has answered the request', async () => {
+  test('uses the Secret, and has the new value once it has handled the request', async () => {
     const cluster = await start(kustomization());
     await until(() => word(cluster) === 'one', 'the first value');
     await until(() => usersOf(cluster).length === 1, 'the cache');
@@ -103,7 +103,7 @@ describe('a Kustomization that fills in values of a Secret', () => {
     await until(() => usersOf(cluster)[0]?.restartMark === 'op-1', 'the cache to have the answer');
   });
 
-  test('has it, too, once it has answered a later request of somebody else', async () => {
+  test('also has the new value once it has handled someone else’s later request', async () => {
     const annotations = { 'reconcile.fluxcd.io/requestedAt': 'by hand' };
     const cluster = await start(kustomization());
     const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
@@ -112,7 +112,7 @@ describe('a Kustomization that fills in values of a Secret', () => {
     expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
   });
 
-  test('says in our own words why it could not be applied', async () => {
+  test('reports why it could not be applied without quoting Flux', async () => {
     const cluster = await start(kustomization());
     cluster.standIn.put(
       kustomization({
@@ -132,7 +132,7 @@ describe('a Kustomization that fills in values of a Secret', () => {
     });
   });
 
-  test('that is suspended would answer with Ready=True, and proves nothing', async () => {
+  test('is unverifiable if suspended, although it would report Ready=True', async () => {
     const cluster = await start(kustomization());
     cluster.standIn.put(kustomization({ suspend: true }));
     const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
@@ -148,8 +148,8 @@ describe('a Kustomization that fills in values of a Secret', () => {
   });
 });
 
-describe('a HelmRelease that takes values from a Secret', () => {
-  test('has the new ones when its values have changed and it is Ready', async () => {
+describe('a HelmRelease that reads values from a Secret', () => {
+  test('is up to date when its values have changed and it is Ready', async () => {
     const cluster = await start(helmRelease(), watched);
     await until(() => usersOf(cluster)[0]?.rolledOutAt !== undefined, 'the first release');
     expect(usersOf(cluster)).toMatchObject([
@@ -166,7 +166,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
     expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
   });
 
-  test('takes only the keys that it names', async () => {
+  test('uses only the keys that it references', async () => {
     const valuesFrom = [
       { kind: 'Secret', name: 'jellyfin' },
       { kind: 'Secret', name: 'jellyfin', valuesKey: 'password', targetPath: 'auth.password' },
@@ -177,7 +177,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
     expect(cluster.adapter.secretSync.externalSecret(name('media/jellyfin'))?.isPlain).toBe(true);
   });
 
-  test('is left to Flux, which without the label of the Secret looks in its own time', async () => {
+  test('is left to Flux, which waits for its interval if the Secret lacks the watch label', async () => {
     const cluster = await start(helmRelease());
     await until(() => usersOf(cluster).length === 1, 'the cache');
     const why = 'Flux will upgrade it at the next reconciliation, within 1h';
@@ -193,7 +193,7 @@ const metadata = { namespace: 'media', name: 'a', uid: 'u', resourceVersion: '1'
 test.each([
   ['an upgrade', 30, '2026-12-01T12:00:00.000Z'],
   ['a look at an interval, though nothing was to be changed', 300, '2026-12-01T15:54:00.000Z'],
-])('a HelmRelease has what its Secrets held at %s', (_, minutes, since) => {
+])('a HelmRelease has the Secret values as of %s', (_, minutes, since) => {
   const now = Date.parse('2026-12-01T12:00:00Z') + minutes * 60_000;
   const marks = { annotationsOf: () => ({}), watchedByFlux: () => false };
   const index = new WorkloadIndex(marks, { now: () => now });
@@ -205,7 +205,7 @@ test.each([
   expect(found?.rolledOutAt).toBe(since);
 });
 
-describe('what somebody wrote into such an object', () => {
+describe('user-supplied content in these objects', () => {
   test('is bounded: names, their number, the digest and the interval', () => {
     const secrets = [
       { kind: 'Secret', name: 'NOT a name' },

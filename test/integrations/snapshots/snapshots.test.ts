@@ -27,7 +27,7 @@ describe('snapshots', () => {
     });
   });
 
-  test('are taken by a Job whose name depends on the mark alone', async () => {
+  test('are taken by a Job whose name depends only on the marker', async () => {
     const { snapshots, standIn } = await open();
     const [first, second] = [
       await snapshots.start('0a1b2c3d', call()),
@@ -55,7 +55,7 @@ describe('snapshots', () => {
     expect((await snapshots.status(call())).runs).toEqual([expect.objectContaining({ state: 'failed' })]);
   });
 
-  test('are late when the time is up, and gone when the Job has been deleted', async () => {
+  test('are reported as late on timeout, and as gone if the Job was deleted', async () => {
     const { snapshots, standIn } = await open();
     const ticket = await snapshots.start('0a1b2c3d', call());
     expect(await snapshots.awaitEnd(ticket, call(1))).toEqual({ state: 'late' });
@@ -88,8 +88,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('the policy guard of snapshots', () => {
-  test('detects by a dry run that the policy is enforced, and caches the result', async () => {
+describe('the snapshot policy guard', () => {
+  test('detects enforcement with a dry run, and caches the result', async () => {
     const { snapshots, received, standIn } = await open();
     expect(await snapshots.policyStatus(call())).toEqual({ state: 'enforced' });
     expect(await snapshots.policyStatus(call())).toEqual({ state: 'enforced' });
@@ -106,7 +106,7 @@ describe('the policy guard of snapshots', () => {
     expect(standIn.objects('Job')).toEqual([]);
   });
 
-  test('reports "unknown" without an answer or a right', async () => {
+  test('reports "unknown" if a response or the permission is missing', async () => {
     const { snapshots, standIn } = await open();
     standIn.faults.down = true;
     expect(await snapshots.policyStatus(call())).toMatchObject({ state: 'unknown' });

@@ -37,7 +37,7 @@ function markOf(standIn: KubernetesStandIn, kind: WorkloadKind): string | undefi
 }
 
 describe('a restart', () => {
-  test.each(kinds)('of a %s takes one annotation, and ends when the new pods are available', async (kind) => {
+  test.each(kinds)('of a %s sets one annotation, and ends when the new pods are available', async (kind) => {
     const { adapter, standIn, received } = await startCluster({ objects: [workload(kind)] });
     const ticket = await adapter.workloads.restart(named(kind), 'op-1', call());
     const outcome = await adapter.workloads.awaitRollout(ticket, call());
@@ -48,7 +48,7 @@ describe('a restart', () => {
     expect(patches[0]?.url).toContain('fieldManager=chatelaine');
   });
 
-  test('with the same mark starts no second rollout', async () => {
+  test('with the same marker starts no second rollout', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
     const first = await adapter.workloads.restart(named('Deployment'), 'op-1', call());
     await adapter.workloads.awaitRollout(first, call());
@@ -58,7 +58,7 @@ describe('a restart', () => {
     expect(standIn.object('Deployment', 'media', 'jellyfin')?.metadata.generation).toBe(2);
   });
 
-  test('does not replace a newer mark, so a replica that was paused halfway does no harm', async () => {
+  test('does not replace a newer marker, so a pod that was paused midway does no harm', async () => {
     let wake: (() => void) | undefined;
     const gate = (moment: string, { method, url, body }: Received): Promise<void> | undefined => {
       const held =
@@ -139,7 +139,7 @@ describe('a restart', () => {
   });
 });
 
-describe('a rollout that somebody else starts', () => {
+describe('a rollout that someone else starts', () => {
   test.each(['Deployment', 'StatefulSet'] as const)('is not mistaken for scaling a %s', async (kind) => {
     const { adapter, standIn } = await startCluster({ objects: [workload(kind)] });
     const current = () => standIn.object(kind, 'media', 'jellyfin');
@@ -154,7 +154,7 @@ describe('a rollout that somebody else starts', () => {
     });
   });
 
-  test('is awaited with a ticket from before', async () => {
+  test('is awaited with an earlier ticket', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
     const ticket = await adapter.workloads.watchRollout(named('Deployment'), call());
     expect(ticket.generation).toBe(2);

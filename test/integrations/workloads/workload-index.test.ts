@@ -282,7 +282,7 @@ describe('who restarts a workload', () => {
     ['StatefulSet', { spec: { updateStrategy: { rollingUpdate: { partition: 1 } } } }, /partition/],
     ['DaemonSet', { spec: { updateStrategy: { type: 'OnDelete' } } }, /OnDelete/],
     ['DaemonSet', { status: { desiredNumberScheduled: 0 } }, /any node/],
-  ])('nobody restarts a %s with %o', (kind, parts, why) => {
+  ])('nothing restarts a %s with %o', (kind, parts, why) => {
     const annotations = { 'reloader.stakater.com/auto': 'true' };
     expect(by(kind, { ...parts, annotations })).toEqual({
       who: 'no',
@@ -351,7 +351,7 @@ describe('a rollout', () => {
     });
   });
 
-  test('that has not begun is distinguished from a slow one', () => {
+  test('that has not started is distinguished from a slow one', () => {
     expect(timedOutRollout({ ...done, generation: 2 }, 3)).toMatchObject({
       message: 'the rollout hasn’t started',
     });
@@ -363,7 +363,7 @@ describe('a rollout', () => {
   });
 });
 
-test('only a complete rollout of a Deployment has a time', () => {
+test('only a completed Deployment rollout has a timestamp', () => {
   const at = '2026-12-01T10:00:00Z';
   const rolledOutAt = (reason: string) => {
     const conditions = [{ type: 'Progressing', status: 'True', reason, lastUpdateTime: at }];

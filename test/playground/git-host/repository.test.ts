@@ -10,7 +10,7 @@ const lines = 'abcdefgh'.split('');
 const listWith = (name: string): string =>
   lines.flatMap((each) => (name.startsWith(each) ? [each, name] : [each])).join('\n');
 
-test('the stand-in merges several pull requests at once', async () => {
+test('the mock merges several pull requests at once', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'merges-'));
   const git = new Repository(folder, () => 0);
   const commit = (path: string, text: string, parent?: string): string => {

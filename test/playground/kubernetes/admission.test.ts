@@ -75,7 +75,7 @@ const inTemplate = (part: object): object => ({ spec: { template: part } });
 test.each([
   [policyName, policyMessages],
   [snapshotPolicyName, snapshotMessages],
-])('the words are those of the policy %s', async (policy, messages) => {
+])('uses the same messages as the policy %s', async (policy, messages) => {
   const manifests = await readManifests(join(import.meta.dirname, '../../../manifests/chatelaine.yaml'));
   const manifest = manifests.find(
     ({ kind, metadata }) => kind === 'ValidatingAdmissionPolicy' && metadata.name === policy,
@@ -186,7 +186,7 @@ test.each([
     inTemplate({ metadata: { annotations: { kept: 'y' } } }),
     policyMessages.podAnnotations,
   ],
-])('the bot may not change %s', async (_what, path, patch, message) => {
+])('the bot can’t change %s', async (_what, path, patch, message) => {
   for (const query of ['', '?dryRun=All']) {
     const { status, body } = await call(world.kubernetes, 'PATCH', path + query, patch);
     expect(status).toBe(422);
@@ -227,11 +227,11 @@ test.each([
     `${certificate}/status`,
     { status: { conditions: [readyCondition, issuing] } },
   ],
-])('the bot may change %s', async (_what, path, patch) => {
+])('the bot can change %s', async (_what, path, patch) => {
   expect(await call(world.kubernetes, 'PATCH', path, patch)).toMatchObject({ status: 200 });
 });
 
-test('a dry run answers the object as it would be, and leaves it', async () => {
+test('a dry run returns the resulting object without storing it', async () => {
   const patch = { metadata: { annotations: { 'force-sync': 'dry' } } };
   const { body } = await call(world.kubernetes, 'PATCH', `${secret}?dryRun=All`, patch);
   expect(body.metadata.annotations['force-sync']).toBe('dry');
@@ -239,7 +239,7 @@ test('a dry run answers the object as it would be, and leaves it', async () => {
   expect(annotations['force-sync']).not.toBe('dry');
 });
 
-test('without the policy, by fault or by removal, nothing of it is refused', async () => {
+test('nothing is refused if the policy is disabled by a fault or removed', async () => {
   const { kubernetes } = world;
   const forbidden = { metadata: { annotations: { other: '1' } } };
   const tried = async (): Promise<number> =>
@@ -258,7 +258,7 @@ test('without the policy, by fault or by removal, nothing of it is refused', asy
   expect(await tried()).toBe(200);
 });
 
-test('an administrator is not concerned', async () => {
+test('the policy does not apply to an administrator', async () => {
   const answer = await callAsAdmin(world.kubernetes, 'PATCH', secret, {
     metadata: { annotations: { other: '1' } },
   });

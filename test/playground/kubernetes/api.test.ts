@@ -30,8 +30,8 @@ function lease(name: string, spec: object = {}, metadata: object = {}): object {
   return { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name, ...metadata }, spec };
 }
 
-describe('what is refused, and how', () => {
-  test('a wrong token is 401, and none is nobody', async () => {
+describe('error responses', () => {
+  test('returns 401 for a wrong token, and treats a missing token as anonymous', async () => {
     const status = {
       kind: 'Status',
       status: 'Failure',
@@ -49,7 +49,7 @@ describe('what is refused, and how', () => {
     });
   });
 
-  test('what no Role gives is 403, and says who, what and where', async () => {
+  test('returns 403 with the user, action and namespace if no Role allows a request', async () => {
     expect(await bot('GET', '/api/v1/namespaces/media/secrets/jellyfin')).toMatchObject({
       status: 403,
       body: {
@@ -78,12 +78,12 @@ describe('what is refused, and how', () => {
     ['DELETE', leases],
     ['POST', '/apis/authentication.k8s.io/v1/tokenreviews'],
     ['GET', '/apis/rbac.authorization.k8s.io/v1/clusterroles'],
-  ])('the bot may not %s %s', async (method, path) => {
+  ])('the bot can’t %s %s', async (method, path) => {
     const body = method === 'GET' ? undefined : {};
     expect(await bot(method, path, body)).toMatchObject({ status: 403, body: { reason: 'Forbidden' } });
   });
 
-  test('what is not there is 404, in the words for each case', async () => {
+  test('returns 404 with the matching message for each kind of missing resource', async () => {
     expect((await admin('GET', '/api/v1/namespaces/media/secrets/none')).body).toEqual({
       kind: 'Status',
       apiVersion: 'v1',
@@ -147,13 +147,13 @@ describe('what is refused, and how', () => {
     ],
     ['another kind', { ...lease('a'), kind: 'Secret' }, 400, 'cannot be handled as a Lease'],
     ['no JSON', '{', 400, 'unrecognized'],
-  ])('a Lease with %s that is not allowed', async (_what, body, status, message) => {
+  ])('rejects a Lease with an invalid %s', async (_what, body, status, message) => {
     const answer = await bot('POST', leases, body);
     expect(answer.status).toBe(status);
     expect(answer.body.message).toContain(message);
   });
 
-  test('an ExternalSecret without what its definition requires', async () => {
+  test('rejects an ExternalSecret that lacks required fields', async () => {
     const body = externalSecret('bad', { data: [{ secretKey: 'x' }] });
     expect((await admin('POST', externalSecrets, body)).body).toMatchObject({
       message: 'ExternalSecret.external-secrets.io "bad" is invalid: spec.data[0].remoteRef: Required value',
@@ -165,7 +165,7 @@ describe('what is refused, and how', () => {
 });
 
 describe('writes', () => {
-  test('a Lease lives by its versions', async () => {
+  test('Lease writes are checked against the resource version', async () => {
     const made = await bot('POST', leases, lease('one', { holderIdentity: 'a' }));
     expect(made.status).toBe(201);
     expect(await bot('POST', leases, lease('one'))).toMatchObject({
@@ -213,7 +213,7 @@ describe('writes', () => {
     expect(await bot('DELETE', `${leases}/one`, fresh)).toMatchObject({ status: 404 });
   });
 
-  test('a PUT of a Lease that is gone is a conflict with a version, and makes it without one', async () => {
+  test('a PUT of a deleted Lease conflicts with a version, and creates the Lease without one', async () => {
     const versioned = lease('gone', {}, { resourceVersion: '5' });
     expect(await bot('PUT', `${leases}/gone`, versioned)).toMatchObject({
       status: 409,
@@ -222,14 +222,14 @@ describe('writes', () => {
     expect(await bot('PUT', `${leases}/gone`, lease('gone'))).toMatchObject({ status: 201 });
   });
 
-  test('generateName, and a name that a dry run did not take', async () => {
+  test('supports generateName, and a dry run does not reserve a name', async () => {
     expect(await bot('POST', `${leases}?dryRun=All`, lease('dry'))).toMatchObject({ status: 201 });
     expect(await bot('GET', `${leases}/dry`)).toMatchObject({ status: 404 });
     const made = await bot('POST', leases, { kind: 'Lease', metadata: { generateName: 'gen-' }, spec: {} });
     expect(made.body.metadata.name).toMatch(/^gen-[a-z0-9]{5}$/);
   });
 
-  test('a merge patch counts the generation for the spec only, and a repeated one changes nothing', async () => {
+  test('a merge patch increments the generation only for spec changes, and is idempotent', async () => {
     const path = `${externalSecrets}/sonarr`;
     const before = (await admin('GET', path)).body.metadata;
     const patch = { metadata: { annotations: { 'force-sync': 'a' } } };
@@ -254,7 +254,7 @@ describe('writes', () => {
     });
   });
 
-  test('patches by their types: a strategic one is not for custom resources', async () => {
+  test('checks the patch type, and rejects strategic merge patches for custom resources', async () => {
     const path = `${externalSecrets}/jellyfin`;
     const patch = { metadata: { annotations: { 'force-sync': '1' } } };
     const strategic = 'application/strategic-merge-patch+json';
@@ -271,7 +271,7 @@ describe('writes', () => {
     expect(applied.body.metadata.annotations).toEqual({ 'force-sync': '3' });
   });
 
-  test('status is a subresource: a write to the object leaves it, a write to it leaves the object', async () => {
+  test('status is a subresource, so writes to the object and to its status don’t affect each other', async () => {
     const path = `${externalSecrets}/jellyfin`;
     const written = await admin('PATCH', path, { status: { refreshTime: 'never' } });
     expect(written.body.status.refreshTime).not.toBe('never');
@@ -283,7 +283,7 @@ describe('writes', () => {
 });
 
 describe('lists', () => {
-  test('in pages, with what is left, at the version of the first', async () => {
+  test('are paginated with a remaining count, at the version of the first page', async () => {
     const first = (await bot('GET', `${externalSecrets}?limit=1`)).body;
     expect(first).toMatchObject({ kind: 'ExternalSecretList', metadata: { remainingItemCount: 1 } });
     expect(first.items.map((item: { metadata: { name: string } }) => item.metadata.name)).toEqual([
@@ -300,7 +300,7 @@ describe('lists', () => {
     expect(later).toMatchObject({ status: 504, body: { reason: 'Timeout' } });
   });
 
-  test('items of a built-in kind come without their kind, those of a custom one with it', async () => {
+  test('omit the kind for built-in items, but include it for custom resources', async () => {
     const accounts = (await bot('GET', '/api/v1/namespaces/chatelaine/serviceaccounts')).body;
     expect(accounts.kind).toBe('ServiceAccountList');
     expect(accounts.items.length).toBeGreaterThan(0);
@@ -323,7 +323,7 @@ describe('lists', () => {
     expect(body.items.map((item: { metadata: { name: string } }) => item.metadata.name)).toEqual(names);
   });
 
-  test('selectors that the server does not know are 400', async () => {
+  test('return 400 for unknown selectors', async () => {
     expect((await bot('GET', `${externalSecrets}?fieldSelector=spec.x%3D1`)).body.message).toBe(
       'field label not supported: spec.x',
     );
@@ -331,8 +331,8 @@ describe('lists', () => {
   });
 });
 
-describe('beside objects', () => {
-  test('version and health need no token, discovery needs one', async () => {
+describe('other endpoints', () => {
+  test('version and health need no token, but discovery does', async () => {
     const none = { authorization: '' };
     expect((await bot('GET', '/version', undefined, none)).body.gitVersion).toBe('v1.34.4');
     expect((await bot('GET', '/readyz', undefined, none)).body).toBe('ok');
@@ -345,7 +345,7 @@ describe('beside objects', () => {
     );
   });
 
-  test('a token is asked for, reviewed, and good for its audience only', async () => {
+  test('a token can be requested and reviewed, and is valid only for its audience', async () => {
     const request = { kind: 'TokenRequest', spec: { audiences: ['vault'] } };
     const path = '/api/v1/namespaces/chatelaine/serviceaccounts/chatelaine/token';
     const { status, body } = await admin('POST', path, request);
@@ -371,7 +371,7 @@ describe('beside objects', () => {
     });
   });
 
-  test('the bot may ask what it may', async () => {
+  test('the bot can review its own permissions', async () => {
     const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
     const ask = async (resource: string): Promise<unknown> => {
       const spec = { resourceAttributes: { verb: 'list', group: '', resource } };

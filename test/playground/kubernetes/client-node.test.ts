@@ -53,7 +53,7 @@ test('an informer fills its cache, follows changes and survives a dropped watch'
   }
 });
 
-test('force-sync by merge patch brings the new value, and the status proves it', async () => {
+test('a force-sync merge patch delivers the new value, and the status confirms it', async () => {
   world = await startWorld([externalSecret('jellyfin', { target: { name: 'jellyfin-secret' } })]);
   const { kubernetes, vault } = world;
   expect(kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe('first');

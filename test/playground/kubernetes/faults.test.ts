@@ -16,7 +16,7 @@ afterEach(() => world.kubernetes.close());
 const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name: 'a' }, spec: {} };
 const mark = { metadata: { annotations: { 'force-sync': 'a' } } };
 
-test('denied: 403 for everything, in the real form', async () => {
+test('denied: returns a realistic 403 for every request', async () => {
   world = await startWorld();
   world.kubernetes.faults.denied = true;
   expect(await call(world.kubernetes, 'GET', externalSecrets)).toMatchObject({
@@ -26,7 +26,7 @@ test('denied: 403 for everything, in the real form', async () => {
   expect(await call(world.kubernetes, 'POST', leases, lease)).toMatchObject({ status: 403 });
 });
 
-test('conflict: so many writes, then no more', async () => {
+test('conflict: fails only the given number of writes', async () => {
   world = await startWorld([externalSecret('jellyfin')]);
   world.kubernetes.faults.conflict = 1;
   const path = `${externalSecrets}/jellyfin`;
@@ -37,7 +37,7 @@ test('conflict: so many writes, then no more', async () => {
   expect(await call(world.kubernetes, 'PATCH', path, mark)).toMatchObject({ status: 200 });
 });
 
-test('leaseWritesFail: Leases can be read, writes of them are 500, all else is well', async () => {
+test('leaseWritesFail: returns 500 for Lease writes, and serves everything else', async () => {
   world = await startWorld([externalSecret('jellyfin')]);
   expect(await call(world.kubernetes, 'POST', leases, lease)).toMatchObject({ status: 201 });
   world.kubernetes.faults.leaseWritesFail = true;
@@ -55,7 +55,7 @@ test('leaseWritesFail: Leases can be read, writes of them are 500, all else is w
   });
 });
 
-test('what was received is recorded whole, and can be held before and after', async () => {
+test('records each request in full, and can pause before or after handling it', async () => {
   const received: Received[] = [];
   const moments: string[] = [];
   world = await startWorld([externalSecret('jellyfin')], {
@@ -74,7 +74,7 @@ test('what was received is recorded whole, and can be held before and after', as
   expect(moments).toEqual(['received', 'done']);
 });
 
-test('an administrator who takes the Role away takes the right', async () => {
+test('deleting the Role revokes the permission', async () => {
   world = await startWorld();
   expect(await call(world.kubernetes, 'GET', externalSecrets)).toMatchObject({ status: 200 });
   await callAsAdmin(

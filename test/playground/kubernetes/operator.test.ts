@@ -56,7 +56,7 @@ function remote(remoteRef: object): object {
 }
 
 describe('a sync', () => {
-  test('what is there at the start is synced, with the fields that the real one sets', async () => {
+  test('syncs the initial objects, and sets the same fields as the real operator', async () => {
     world = await startWorld([
       externalSecret('jellyfin', {}, { annotations: { note: 'x' }, labels: { app: 'j' } }),
     ]);
@@ -84,7 +84,7 @@ describe('a sync', () => {
     ]);
   });
 
-  test('the annotation brings the new value; the annotation is copied to the Secret', async () => {
+  test('is triggered by the annotation, which is copied to the Secret', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     world.vault.write('media/jellyfin', { 'api-key': 'second' });
     expect(secret()).toBe('first');
@@ -95,7 +95,7 @@ describe('a sync', () => {
     expect(annotations?.['force-sync']).toBe('operation-1');
   });
 
-  test('a change while a reconcile is under way: the older one conflicts, the newer one is proven', async () => {
+  test('conflicts if the object changes during a reconcile, and the newer request is verified', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     const { kubernetes, vault } = world;
     const proven: unknown[] = [];
@@ -115,13 +115,13 @@ describe('a sync', () => {
     expect(proven).not.toContain(first);
   });
 
-  test('after its interval it is refreshed by itself', async () => {
+  test('runs automatically after the refresh interval', async () => {
     world = await startWorld([externalSecret('jellyfin', { refreshInterval: '1s' })]);
     world.vault.write('media/jellyfin', { 'api-key': 'second' });
     await until(() => secret() === 'second');
   });
 
-  test('a Secret that somebody edits or deletes is put right', async () => {
+  test('restores a Secret that was edited or deleted', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     const path = '/api/v1/namespaces/media/secrets/jellyfin';
     await callAsAdmin(world.kubernetes, 'PATCH', path, { data: { 'api-key': 'aGFuZA==' } });
@@ -131,7 +131,7 @@ describe('a sync', () => {
     await until(() => secret() === 'first');
   });
 
-  test('an ExternalSecret that goes takes its Secret with it', async () => {
+  test('deletes the Secret when its ExternalSecret is deleted', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     const answer = await callAsAdmin(world.kubernetes, 'DELETE', `${externalSecrets}/jellyfin`);
     expect(answer.body.metadata.deletionTimestamp).toBeDefined();
@@ -140,7 +140,7 @@ describe('a sync', () => {
   });
 });
 
-describe('what it reads', () => {
+describe('reading from Vault', () => {
   test.each([
     ['kv/data/media/jellyfin'],
     ['kv/media/jellyfin'],
@@ -149,12 +149,12 @@ describe('what it reads', () => {
     ['kv//media/jellyfin'],
     ['kv/data/media/x/../jellyfin'],
     ['media/jellyfin/'],
-  ])('the key %s names the secret', async (key) => {
+  ])('resolves the key %s to the secret', async (key) => {
     world = await startWorld([externalSecret('jellyfin', remote({ key, property: 'api-key' }))]);
     expect(secret()).toBe('first');
   });
 
-  test('a key that begins with data/ does not', async () => {
+  test('does not resolve a key that starts with data/', async () => {
     world = await startWorld([
       externalSecret('jellyfin', remote({ key: 'data/media/jellyfin', property: 'api-key' })),
     ]);
@@ -162,12 +162,12 @@ describe('what it reads', () => {
     expect(world.vault.reads).toContain('kv/data/data/media/jellyfin');
   });
 
-  test('without a property the whole secret as JSON', async () => {
+  test('returns the whole secret as JSON if no property is set', async () => {
     world = await startWorld([externalSecret('jellyfin', remote({ key: 'media/jellyfin' }))]);
     expect(JSON.parse(secret() ?? '')).toEqual({ 'api-key': 'first', other: 'sibling' });
   });
 
-  test('extract with a template, whose metadata is what the Secret gets', async () => {
+  test('supports extract with a template, and applies the template metadata to the Secret', async () => {
     const template = { data: { KEY: 'key={{ index . "api-key" }}', OTHER: '{{ .other }}!' } };
     world = await startWorld([
       externalSecret(
@@ -183,13 +183,13 @@ describe('what it reads', () => {
     expect(made?.metadata.annotations).not.toHaveProperty('note');
   });
 
-  test('find takes whole secrets by their names', async () => {
+  test('find selects whole secrets by name', async () => {
     const find = { path: 'media', name: { regexp: 'jelly.*$' } };
     world = await startWorld([externalSecret('jellyfin', { data: [], dataFrom: [{ find }] })]);
     expect(JSON.parse(secret('jellyfin', 'media_jellyfin') ?? '')).toMatchObject({ 'api-key': 'first' });
   });
 
-  test('a store without a path takes the first segment as the mount', async () => {
+  test('a store without a path uses the first segment as the mount', async () => {
     const spec = { provider: { vault: { server: 'http://vault', version: 'v2' } } };
     const own = { ...clusterSecretStore, metadata: { name: 'bare' }, spec };
     const secretStoreRef = { kind: 'ClusterSecretStore', name: 'bare' };
@@ -203,7 +203,7 @@ describe('what it reads', () => {
     expect(secret()).toBe('first');
   });
 
-  test('a SecretStore is looked for where the ExternalSecret is', async () => {
+  test('a SecretStore is looked up in the namespace of the ExternalSecret', async () => {
     const own: Manifest = {
       ...clusterSecretStore,
       kind: 'SecretStore',
@@ -259,7 +259,7 @@ describe('failures: Ready=False, an Event, and neither field of the status advan
     });
   });
 
-  test('one that was well keeps what it had, and the Event counts up', async () => {
+  test('a previously healthy ExternalSecret keeps its Secret, and the Event count increases', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     const before = es().status;
     world.vault.delete('media/jellyfin');
@@ -275,7 +275,7 @@ describe('failures: Ready=False, an Event, and neither field of the status advan
     await until(() => secret() === 'back');
   });
 
-  test('a template that asks for what is not there', async () => {
+  test('a template that refers to a missing key', async () => {
     const target = { template: { data: { X: '{{ .nope }}' } } };
     world = await startWorld([externalSecret('jellyfin', { target })]);
     expect(ready()).toMatchObject({ status: 'False', message: 'could not update secret' });
@@ -292,7 +292,7 @@ describe('failures: Ready=False, an Event, and neither field of the status advan
     });
   });
 
-  test('Vault refuses', async () => {
+  test('Vault denies access', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     world.kubernetes.faults.storeDenied = true;
     await force('a');
@@ -301,7 +301,7 @@ describe('failures: Ready=False, an Event, and neither field of the status advan
   });
 });
 
-describe('where Ready proves nothing, or never comes', () => {
+describe('cases in which Ready is misleading or never reached', () => {
   async function forced(spec: object): Promise<void> {
     world = await startWorld([externalSecret('jellyfin', spec)]);
     world.vault.write('media/jellyfin', { 'api-key': 'second' });
@@ -327,13 +327,13 @@ describe('where Ready proves nothing, or never comes', () => {
     expect(secret()).toBe('first');
   });
 
-  test('creationPolicy None makes no Secret', async () => {
+  test('creationPolicy None creates no Secret', async () => {
     await forced({ target: { creationPolicy: 'None' } });
     expect(ready()).toMatchObject({ reason: 'SecretSynced' });
     expect(world.kubernetes.object('Secret', 'media', 'jellyfin')).toBeUndefined();
   });
 
-  test('Merge without its target is SecretMissing, and merges into one that comes', async () => {
+  test('Merge reports SecretMissing without its target, and merges once the target exists', async () => {
     await forced({ target: { creationPolicy: 'Merge', name: 'chart' } });
     expect(ready()).toMatchObject({ status: 'True', reason: 'SecretMissing' });
     world.kubernetes.put({
@@ -347,7 +347,7 @@ describe('where Ready proves nothing, or never comes', () => {
     expect(ready()).toMatchObject({ reason: 'SecretSynced' });
   });
 
-  test('deletionPolicy Delete takes the Secret away with what it reads', async () => {
+  test('deletionPolicy Delete deletes the Secret when its source is deleted', async () => {
     world = await startWorld([externalSecret('jellyfin', { target: { deletionPolicy: 'Delete' } })]);
     expect(secret()).toBe('first');
     world.vault.delete('media/jellyfin');
@@ -372,12 +372,12 @@ describe('where Ready proves nothing, or never comes', () => {
     expect(world.vault.reads.length).toBe(reads + 1);
   });
 
-  test('OnChange heeds it', async () => {
+  test('OnChange honours the annotation', async () => {
     await forced({ refreshPolicy: 'OnChange', refreshInterval: '0' });
     expect(secret()).toBe('second');
   });
 
-  test('one that is frozen goes on when it is let go', async () => {
+  test('a frozen ExternalSecret resumes when it is released', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     world.kubernetes.faults.frozenExternalSecrets.add('media/jellyfin');
     world.vault.write('media/jellyfin', { 'api-key': 'second' });
@@ -416,7 +416,7 @@ describe('where Ready proves nothing, or never comes', () => {
 });
 
 describe('a sealed Vault', () => {
-  test('fails the ExternalSecrets, then the store; an unseal alone heals neither', async () => {
+  test('fails the ExternalSecrets, then the store; an unseal alone recovers neither', async () => {
     world = await startWorld([externalSecret('jellyfin')]);
     const store = (): unknown => world.kubernetes.object('ClusterSecretStore', undefined, 'vault')?.status;
     expect(store()).toMatchObject({
@@ -453,7 +453,7 @@ describe('a sealed Vault', () => {
     await until(() => isSynced(expected));
   });
 
-  test('heals by itself when the store is checked again', async () => {
+  test('recovers automatically when the store is revalidated', async () => {
     world = await startWorld([externalSecret('jellyfin')], {
       timing: { reconcileMs: 5, spreadMs: 0, backoffMs: 20, storeRetryMs: 50 },
     });

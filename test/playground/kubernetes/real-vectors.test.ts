@@ -25,7 +25,7 @@ test.each([
   expect(syncedVersion(withMetadata(metadata))).toBe(expected);
 });
 
-test('the hash of a Secret and the label of its owner', () => {
+test('computes the Secret hash and the owner label', () => {
   expect(dataHash({ k: Buffer.from('one').toString('base64') })).toBe(
     'edd315f3ae8a65875ca93fa4af4c6f9c0721984abfc9fac1fc224c4d',
   );

@@ -18,7 +18,7 @@ function notReady(): readonly string[] {
     .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
 }
 
-test('the homelab fits the Vault that it is played with: all is synced but what is meant to fail', async () => {
+test('the homelab matches its Vault, so everything syncs except the intended failures', async () => {
   const vault = new SyncedVault();
   for (const { path, properties, version } of homelab) {
     const data = Object.fromEntries(Object.keys(properties).map((name) => [name, `value of ${name}`]));
@@ -36,7 +36,7 @@ test('the homelab fits the Vault that it is played with: all is synced but what 
   expect(plex.map(({ metadata }) => metadata.namespace)).toEqual(['home', 'media']);
 });
 
-test('synthetic secrets are synced without a read, and follow when asked', async () => {
+test('synthetic secrets are synced without a read, and refresh on request', async () => {
   const vault = new SyncedVault();
   const seed = { objects: [clusterSecretStore, ...seedSynthetic(200).objects] };
   kubernetes = await startKubernetes({ vault, seed, timing: quick });

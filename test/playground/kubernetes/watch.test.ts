@@ -57,7 +57,7 @@ async function versionOf(kubernetes: KubernetesStandIn): Promise<string> {
   return (await call(kubernetes, 'GET', externalSecrets)).body.metadata.resourceVersion as string;
 }
 
-test('from a version on: changes alone, in order, those before it not again', async () => {
+test('streams only the changes after a given version, in order', async () => {
   world = await startWorld([externalSecret('jellyfin')]);
   const { kubernetes } = world;
   const version = await versionOf(kubernetes);
@@ -71,14 +71,14 @@ test('from a version on: changes alone, in order, those before it not again', as
   expect(versions).toEqual(versions.toSorted((a, b) => a - b));
 });
 
-test('without a version: what is there first', async () => {
+test('streams the existing objects first if no version is given', async () => {
   world = await startWorld([externalSecret('jellyfin'), externalSecret('sonarr')]);
   const { seen } = follow(world.kubernetes, 'fieldSelector=metadata.name%3Dsonarr');
   await until(() => seen.length === 1);
   expect(shown(seen)).toEqual(['ADDED sonarr']);
 });
 
-test('a selector turns changes into comings and goings', async () => {
+test('reports objects that enter or leave a selector as added or deleted', async () => {
   world = await startWorld();
   const { kubernetes } = world;
   const path = '/apis/apps/v1/deployments';
@@ -97,7 +97,7 @@ test('a selector turns changes into comings and goings', async () => {
   await until(() => shown(seen).includes('DELETED a'));
 });
 
-test('bookmarks tell the version, where they are asked for', async () => {
+test('sends bookmarks with the version if they are requested', async () => {
   world = await startWorld([], { timing: { bookmarkMs: 10 } });
   const { kubernetes } = world;
   const version = await versionOf(kubernetes);
@@ -109,7 +109,7 @@ test('bookmarks tell the version, where they are asked for', async () => {
   expect(silent.seen).toEqual([]);
 });
 
-test('a version that is gone is told within the stream, and the watch ends', async () => {
+test('reports an expired version in the stream, and ends the watch', async () => {
   world = await startWorld();
   const { kubernetes } = world;
   const old = follow(kubernetes, 'resourceVersion=1');
@@ -125,7 +125,7 @@ test('a version that is gone is told within the stream, and the watch ends', asy
   await until(() => next.seen.length > 0);
 });
 
-test('timeoutSeconds ends it; a number that is none is refused', async () => {
+test('ends after timeoutSeconds, and rejects an invalid number', async () => {
   world = await startWorld();
   const { kubernetes } = world;
   const { ended } = follow(kubernetes, 'timeoutSeconds=1');
@@ -135,7 +135,7 @@ test('timeoutSeconds ends it; a number that is none is refused', async () => {
   });
 });
 
-test('dropped watches and a server that is down end open streams', async () => {
+test('ends open streams when watches are dropped or the server goes down', async () => {
   world = await startWorld([externalSecret('jellyfin')]);
   const { kubernetes } = world;
   const first = follow(kubernetes, '');

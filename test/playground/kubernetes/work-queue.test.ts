@@ -5,7 +5,7 @@ import { until } from './support.ts';
 let queue: WorkQueue;
 afterEach(() => queue.close());
 
-test('a key in work is not worked on twice at the same time, and one added meanwhile comes again', async () => {
+test('never processes a key concurrently, and requeues one that is added during processing', async () => {
   const begun: string[] = [];
   const ends: (() => void)[] = [];
   queue = new WorkQueue(2, (key) => {
@@ -29,7 +29,7 @@ test('a key in work is not worked on twice at the same time, and one added meanw
   expect(begun).toHaveLength(4);
 });
 
-test('of two times the earlier wins, and after a close nothing comes', async () => {
+test('uses the earlier of two scheduled times, and processes nothing after closing', async () => {
   const begun: string[] = [];
   queue = new WorkQueue(1, (key) => {
     begun.push(key);

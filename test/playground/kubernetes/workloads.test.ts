@@ -45,7 +45,7 @@ const progressing = (status: KubeObject['status']): unknown =>
     ({ type }) => type === 'Progressing',
   )?.reason;
 
-test('a Deployment: observed, one new pod, all of them', async () => {
+test('a Deployment rollout is observed, then updates one pod, then all of them', async () => {
   world = await startWorld([workload('Deployment', {}, { replicas: 2 })]);
   const whole = { replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2 };
   expect(app('Deployment').status).toMatchObject({ observedGeneration: 1, ...whole });
@@ -65,7 +65,7 @@ test('a Deployment: observed, one new pod, all of them', async () => {
   expect(app('Deployment').metadata.annotations?.['deployment.kubernetes.io/revision']).toBe('2');
 });
 
-test('a StatefulSet ends with one revision, a DaemonSet with all nodes', async () => {
+test('a StatefulSet ends on one revision, and a DaemonSet updates all nodes', async () => {
   world = await startWorld([workload('StatefulSet', {}, { replicas: 2 }), workload('DaemonSet')]);
   const before = app('StatefulSet').status;
   const seen = statuses('StatefulSet');
@@ -87,7 +87,7 @@ test('a StatefulSet ends with one revision, a DaemonSet with all nodes', async (
   await until(() => app('DaemonSet').status?.['updatedNumberScheduled'] === 3);
 });
 
-test('OnDelete and a paused Deployment observe and wait', async () => {
+test('OnDelete and a paused Deployment observe the change without rolling out', async () => {
   world = await startWorld([
     workload('StatefulSet', {}, { updateStrategy: { type: 'OnDelete' } }),
     workload('Deployment', {}, { paused: true }),
@@ -102,7 +102,7 @@ test('OnDelete and a paused Deployment observe and wait', async () => {
   await until(() => app('Deployment').status?.['updatedReplicas'] === 1);
 });
 
-test('a rollout that is stuck says so after its deadline, and goes on when it can', async () => {
+test('a stuck rollout is reported after its deadline, and resumes when it can', async () => {
   world = await startWorld([workload('Deployment')]);
   world.kubernetes.faults.stuckRollouts.add('media/app');
   await restart('Deployment');
@@ -121,7 +121,7 @@ test.each([
   ['a Secret by its name', { 'secret.reloader.stakater.com/reload': 'other, jellyfin' }, true],
   ['another Secret', { 'secret.reloader.stakater.com/reload': 'other' }, false],
   ['nothing', {}, false],
-])('Reloader restarts what asks for %s', async (_what, annotations, restarts) => {
+])('Reloader restarts a workload that opts in with %s', async (_what, annotations, restarts) => {
   world = await startWorld([externalSecret('jellyfin'), workload('Deployment', { annotations })]);
   const { kubernetes, vault } = world;
   vault.write('media/jellyfin', { 'api-key': 'second' });

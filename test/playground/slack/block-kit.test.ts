@@ -23,7 +23,7 @@ function refusal(check: () => unknown): SlackError {
 }
 
 describe('the blocks of a message', () => {
-  it('answers as Slack does: the form of the words and the pointer', () => {
+  it('reports errors in Slack’s format, with a JSON pointer', () => {
     expect(refusal(() => checkMessageBlocks([section(long(3001))]))).toMatchObject({
       message: 'invalid_blocks',
       extra: {
@@ -138,7 +138,7 @@ describe('the blocks of a message', () => {
     expect(errors.join('\n')).toContain(problem);
   });
 
-  it('takes what just fits', () => {
+  it('accepts content at the limit', () => {
     const full = [
       { type: 'header', text: plain(long(150)) },
       section(long(3000)),
@@ -148,19 +148,19 @@ describe('the blocks of a message', () => {
     expect(checkMessageBlocks(full)).toHaveLength(4);
   });
 
-  it('refuses a sum of texts that is too long, though each one fits', () => {
+  it('refuses texts whose total length is too long, although each one fits', () => {
     const blocks = Array.from({ length: 4 }, () => section(long(2900)));
     expect(refusal(() => checkMessageBlocks(blocks)).message).toBe('msg_blocks_too_long');
   });
 
-  it('gives ids to blocks and elements that have none', () => {
+  it('assigns IDs to blocks and elements that have none', () => {
     const [block] = checkMessageBlocks([actions({ type: 'button', text: plain('Go') })]);
     const [element] = (block?.['elements'] ?? []) as readonly { readonly action_id?: string }[];
     expect(block?.block_id).toMatch(/.+/);
     expect(element?.action_id).toMatch(/.+/);
   });
 
-  it('refuses or takes whatever comes, and never breaks', () => {
+  it('accepts or refuses any input without crashing', () => {
     fc.assert(
       fc.property(
         fc.array(
@@ -229,7 +229,7 @@ describe('a view', () => {
     expect(problems(given)).toContain(problem);
   });
 
-  it('is completed with what Slack adds', () => {
+  it('is completed with the fields that Slack adds', () => {
     expect(checkView(view())).toMatchObject({ private_metadata: '', callback_id: '' });
   });
 });

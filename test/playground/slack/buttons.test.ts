@@ -55,7 +55,7 @@ async function post(
   return { channel, ts: String(body['ts'] ?? body['message_ts']) };
 }
 
-it('a press brings who, where, the message and the value', async () => {
+it('sends the user, channel, message and value with a click', async () => {
   const message = await post();
   expect((await slack.press({ user, message, actionId: 'history' })).kind).toBe('acknowledged');
   expect(pressed[0]).toMatchObject({
@@ -67,14 +67,14 @@ it('a press brings who, where, the message and the value', async () => {
   });
 });
 
-it('somebody of another workspace can press, and is told apart by the team of the user', async () => {
+it('accepts a click from another workspace, and identifies it by the user’s team', async () => {
   const message = await post();
   await slack.press({ user: people.stranger, message, actionId: 'history' });
   expect(pressed[0]?.user.team_id).toBe('T0ELSEWHR');
   expect(pressed[0]?.team?.id).toBe('T0HOMELAB');
 });
 
-it('the payload of an ephemeral message holds no message, and only its reader can press', async () => {
+it('omits an ephemeral message from the payload, and lets only its recipient click', async () => {
   const message = await post('chat.postEphemeral', { user });
   await slack.press({ user, message, actionId: 'history' });
   expect(pressed[0]?.container['is_ephemeral']).toBe(true);
@@ -84,7 +84,7 @@ it('the payload of an ephemeral message holds no message, and only its reader ca
   );
 });
 
-it('a button that an edit took away can not be pressed', async () => {
+it('rejects a click on a button that an edit removed', async () => {
   const message = await post();
   await callApi(slack, 'chat.update', { args: { ...message, text: '✅ done' } });
   await expect(slack.press({ user, message, actionId: 'history' })).rejects.toThrow(
@@ -99,12 +99,12 @@ it('delivers a click that raced with an edit of the message', async () => {
   expect(pressed[0]?.actions[0]?.value).toBe('secret history');
 });
 
-it('an app that does not answer is seen as such', async () => {
+it('reports an app that does not respond', async () => {
   const message = await post();
   expect((await slack.press({ user, message, actionId: 'silent' })).kind).toBe('operation_timeout');
 });
 
-it('a response_url edits, adds and deletes, five times in all', async () => {
+it('a response_url can edit, add and delete messages, five times in total', async () => {
   const message = await post();
   await slack.press({ user, message, actionId: 'history' });
   const url = pressed[0]?.response_url;
@@ -124,6 +124,6 @@ it('a response_url edits, adds and deletes, five times in all', async () => {
   });
 });
 
-it('a response_url that nobody handed out is none', async () => {
+it('rejects an unknown response_url', async () => {
   expect((await respond(`${slack.url}/actions/T1/1/x`, { text: 'x' })).status).toBe(404);
 });

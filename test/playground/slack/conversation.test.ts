@@ -21,7 +21,7 @@ async function start(define: (app: App) => void, options: SlackOptions = {}): Pr
 const robin = { user: people.requester, channel: channels.platform };
 
 describe('a slash command', () => {
-  it('reaches a Bolt app with who, where and what, and shows the acknowledgement to that person alone', async () => {
+  it('reaches a Bolt app with the user, channel and text, and shows the acknowledgement only to that user', async () => {
     const heard: Record<string, unknown>[] = [];
     const slack = await start((app) => {
       app.command('/secret', async ({ ack, command }) => {
@@ -42,7 +42,7 @@ describe('a slash command', () => {
     expect(slack.conversation(people.admin, channels.platform)).toHaveLength(0);
   });
 
-  it('that is not acknowledged within three seconds fails for the person, though the app works on', async () => {
+  it('fails for the user if it is not acknowledged within three seconds, although the app continues', async () => {
     let release = (): void => undefined;
     const slack = await start(
       (app) => {
@@ -76,7 +76,7 @@ describe('a slash command', () => {
     expect(seen.shown?.notice).toBe('dispatch_failed');
   });
 
-  it('that no app has is refused by Slack itself', async () => {
+  it('is refused by Slack if no app registered it', async () => {
     const slack = await startSlack();
     closing.push(() => slack.close());
     expect((await slack.say({ ...robin, text: '/nothing here' })).shown?.text).toBe(
@@ -84,7 +84,7 @@ describe('a slash command', () => {
     );
   });
 
-  it('answered in the channel publishes what was typed', async () => {
+  it('is shown in the channel if the response is public', async () => {
     const slack = await start((app) => {
       app.command('/secret', async ({ ack, respond }) => {
         await ack();
@@ -112,7 +112,7 @@ describe('a slash command', () => {
   });
 });
 
-it('a card is waited for until it is final', async () => {
+it('waits until a message reaches its final state', async () => {
   const slack = await start((app) => {
     app.command('/secret', async ({ ack, client, command }) => {
       await ack();
@@ -132,7 +132,7 @@ it('a card is waited for until it is final', async () => {
 });
 
 describe('the transcript', () => {
-  it('holds every byte that Slack received, over HTTP and over WebSockets', async () => {
+  it('contains every byte that Slack received, over HTTP and over WebSockets', async () => {
     const received: Received[] = [];
     const slack = await start(
       (app) => {

@@ -95,7 +95,7 @@ describe('a trigger', () => {
     );
   });
 
-  it('is too old after three seconds', async () => {
+  it('expires after three seconds', async () => {
     const trigger_id = await trigger();
     const past = performance.now() + 320;
     await expect.poll(() => performance.now() > past).toBe(true);
@@ -104,7 +104,7 @@ describe('a trigger', () => {
 });
 
 describe('a modal', () => {
-  it('is filled in by searching, and submitted with what was chosen', async () => {
+  it('is filled in by searching, and submitted with the selection', async () => {
     await open();
     const found = await slack.suggest({ user, actionId: 'target', value: 'media' });
     expect(found.options.map((option) => option.value)).toEqual(['media/jellyfin', 'media/sonarr']);
@@ -117,7 +117,7 @@ describe('a modal', () => {
     });
   });
 
-  it('can only be given what the app suggests', async () => {
+  it('accepts only the options that the app suggests', async () => {
     await open();
     await expect(slack.submit({ user, values: { target: 'kube-system/root' } })).rejects.toThrow(
       'does not offer',
@@ -136,7 +136,7 @@ describe('a modal', () => {
     expect(submitted).toHaveLength(0);
   });
 
-  it('shows the errors that the app answers, at their fields', async () => {
+  it('shows the app’s validation errors at their fields', async () => {
     answer = (ack) =>
       ack({ response_action: 'errors', errors: { secret: 'A database has it too.' } } as never);
     await open();
@@ -147,14 +147,14 @@ describe('a modal', () => {
   it.each([
     ['update', { response_action: 'update', view: modal([], { title: plain('Working') }) }, 'Working'],
     ['nothing', undefined, undefined],
-  ])('goes on with %s', async (_name, response, title) => {
+  ])('continues with %s', async (_name, response, title) => {
     answer = (ack) => ack(response as never);
     await open();
     await slack.submit({ user, values: { target: 'media/sonarr' } });
     expect(slack.modal(user)?.definition.title?.text).toBe(title);
   });
 
-  it('says that there was trouble when the app does not answer, and stays open', async () => {
+  it('shows an error and stays open if the app does not respond', async () => {
     answer = () => Promise.resolve();
     await open();
     const seen = await slack.submit({ user, values: { target: 'media/sonarr' } });
@@ -163,7 +163,7 @@ describe('a modal', () => {
 });
 
 describe('updating a view', () => {
-  it('takes the newest hash only', async () => {
+  it('accepts only the newest hash', async () => {
     const { body } = await open();
     const { id: view_id, hash } = body['view'] as { id: string; hash: string };
     expect((await call('views.update', { view_id, hash, view: modal() })).body.ok).toBe(true);
@@ -171,7 +171,7 @@ describe('updating a view', () => {
     expect((await call('views.update', { view_id: 'V0GONE', view: modal() })).body.error).toBe('not_found');
   });
 
-  it('keeps what was put in where the field stays, and drops it where the block is another', async () => {
+  it('keeps the input of an unchanged field, and drops it if the block changes', async () => {
     const { body } = await open();
     const { id: view_id } = body['view'] as { id: string };
     await slack.press({ user, actionId: 'target', value: 'media/sonarr', values: { n: '20' } });

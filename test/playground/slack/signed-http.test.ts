@@ -36,14 +36,14 @@ async function start(): Promise<{ slack: SlackStandIn; requestUrl: string; heard
 const say = (slack: SlackStandIn) =>
   slack.say({ user: people.requester, channel: channels.platform, text: '/secret list media' });
 
-it('brings commands by signed requests, and shows the answer', async () => {
+it('delivers commands as signed requests, and shows the response', async () => {
   const { slack, requestUrl, heard } = await start();
   slack.deliverTo({ requestUrl, signingSecret: ids.signingSecret });
   expect((await say(slack)).shown?.text).toBe('· heard list media');
   expect(heard).toEqual(['list media']);
 });
 
-it('signs so that a receiver with another secret, or another day, refuses', async () => {
+it('signs requests so that a receiver with another secret or date rejects them', async () => {
   const { slack, requestUrl, heard } = await start();
   slack.deliverTo({ requestUrl, signingSecret: 'another secret' });
   expect((await say(slack)).kind).toBe('dispatch_failed');
@@ -60,7 +60,7 @@ it('verifies a request URL as Slack does when it is set', async () => {
   });
 });
 
-it('fails for the person when nobody listens', async () => {
+it('shows the user an error if nothing is listening', async () => {
   const { slack } = await start();
   slack.deliverTo({ requestUrl: 'http://127.0.0.1:1/', signingSecret: ids.signingSecret });
   expect((await say(slack)).kind).toBe('dispatch_failed');

@@ -47,14 +47,14 @@ const say = (slack: SlackStandIn) =>
   slack.say({ user: people.requester, channel: channels.platform, text: '/secret list' });
 
 describe('a connection', () => {
-  it('is greeted with how many there are, and is counted', async () => {
+  it('is counted, and greeted with the number of connections', async () => {
     const slack = await start();
     expect((await (await connect(slack)).next('hello'))['num_connections']).toBe(1);
     expect((await (await connect(slack)).next('hello'))['num_connections']).toBe(2);
     expect(slack.connections).toBe(2);
   });
 
-  it('needs an app token, and a ticket that nobody used', async () => {
+  it('needs an app token and an unused ticket', async () => {
     const slack = await start();
     expect((await callApi(slack, 'apps.connections.open')).body.error).toBe('not_allowed_token_type');
     const { body } = await callApi(slack, 'apps.connections.open', { token: app.appToken });
@@ -64,7 +64,7 @@ describe('a connection', () => {
     await expect(once(second, 'open')).rejects.toThrow('404');
   });
 
-  it('is refused beyond ten', async () => {
+  it('is refused if ten are already open', async () => {
     const slack = await start();
     const peers = [];
     for (let count = 0; count < 11; count += 1) peers.push(await connect(slack));
@@ -72,7 +72,7 @@ describe('a connection', () => {
     expect(slack.connections).toBe(10);
   });
 
-  it('is told to go, and the close handshake is completed', async () => {
+  it('receives a disconnect request, and completes the close handshake', async () => {
     const slack = await start();
     const peer = await connect(slack);
     await peer.next('hello');
@@ -93,7 +93,7 @@ describe('a connection', () => {
     expect(code).toBe(1006);
   });
 
-  it('can not be opened while that is switched off', async () => {
+  it('can’t be opened while connections are disabled', async () => {
     const slack = await start();
     slack.faults.refuseOpen = true;
     const { body } = await callApi(slack, 'apps.connections.open', { token: app.appToken });
@@ -102,7 +102,7 @@ describe('a connection', () => {
 });
 
 describe('an envelope', () => {
-  it('goes to one connection, any of them', async () => {
+  it('is sent to exactly one connection', async () => {
     const slack = await start();
     const peers = [await connect(slack), await connect(slack)];
     for (const peer of peers) await peer.next('hello');
@@ -135,7 +135,7 @@ describe('an envelope', () => {
     },
   );
 
-  it('that is lost with its connection times out for the person', async () => {
+  it('times out for the user if it is lost with its connection', async () => {
     const slack = await start();
     const peer = await connect(slack);
     await peer.next('hello');
@@ -147,7 +147,7 @@ describe('an envelope', () => {
 });
 
 describe('an event', () => {
-  it('comes only to an app that is subscribed, and again until it is acknowledged', async () => {
+  it('is sent only to a subscribed app, and retried until it is acknowledged', async () => {
     const slack = await start({
       timeScale: 0.001,
       seed: { ...homelab, app: { ...homelab.app, events: ['app_mention'] } },

@@ -15,8 +15,8 @@ const post = async (args: object = {}) => {
   return { channel: channels.platform, ts: String(answer.body['ts']) };
 };
 
-describe('the door', () => {
-  it.each(['json', 'form', 'form with token'] as const)('takes a body as %s', async (as) => {
+describe('request handling', () => {
+  it.each(['json', 'form', 'form with token'] as const)('accepts a body as %s', async (as) => {
     const blocks = [{ type: 'divider' }];
     const answer = await callApi(slack, 'chat.postMessage', {
       args: { channel: channels.platform, text: 'hello', blocks },
@@ -33,11 +33,11 @@ describe('the door', () => {
     expect((await callApi(slack, 'auth.test', { token })).body).toEqual({ ok: false, error });
   });
 
-  it('knows no other method', async () => {
+  it('rejects unknown methods', async () => {
     expect((await call('chat.shout')).body).toMatchObject({ ok: false, error: 'unknown_method' });
   });
 
-  it('answers missing_scope with what is needed', async () => {
+  it('returns missing_scope with the required scope', async () => {
     const strict = await startSlack({
       seed: { ...homelab, app: { ...homelab.app, scopes: ['chat:write'] } },
     });
@@ -51,7 +51,7 @@ describe('the door', () => {
   });
 });
 
-describe('people', () => {
+describe('users', () => {
   it.each([
     [people.requester, { deleted: false, is_bot: false, is_restricted: false, team_id: 'T0HOMELAB' }],
     [people.admin, { is_admin: true }],
@@ -59,11 +59,11 @@ describe('people', () => {
     [people.deactivated, { deleted: true }],
     [people.stranger, { is_stranger: true, team_id: 'T0ELSEWHR' }],
     [people.otherBot, { is_bot: true }],
-  ])('users.info tells what %s is', async (user, expected) => {
+  ])('users.info describes %s', async (user, expected) => {
     expect((await call('users.info', { user })).body['user']).toMatchObject(expected);
   });
 
-  it('knows nobody else', async () => {
+  it('rejects unknown users', async () => {
     expect((await call('users.info', { user: 'U0NOBODY1' })).body.error).toBe('user_not_found');
   });
 });
@@ -83,7 +83,7 @@ describe('messages', () => {
     });
   });
 
-  it('reach one person directly by their id', async () => {
+  it('can be sent directly to a user by ID', async () => {
     const { body } = await call('chat.postMessage', { channel: people.viewer, text: 'only us' });
     const opened = await call('conversations.open', { users: people.viewer });
     expect(body['channel']).toBe((opened.body['channel'] as { id: string }).id);
@@ -93,7 +93,7 @@ describe('messages', () => {
     expect(slack.conversation(people.admin, String(body['channel']))).toEqual([]);
   });
 
-  it('are edited in place, and keep every state', async () => {
+  it('are edited in place, and every version is kept', async () => {
     const at = await post({ text: '🔄 working', blocks: [{ type: 'divider' }] });
     await call('chat.update', { ...at, text: '✅ done' });
     const message = slack.history.find((each) => each.ts === at.ts);
@@ -103,13 +103,13 @@ describe('messages', () => {
     ]);
   });
 
-  it('can be updated with 4,000 characters, and not with more', async () => {
+  it('can be updated with at most 4,000 characters', async () => {
     const at = await post();
     expect((await call('chat.update', { ...at, text: 'x'.repeat(4000) })).body.ok).toBe(true);
     expect((await call('chat.update', { ...at, text: 'x'.repeat(4001) })).body.error).toBe('msg_too_long');
   });
 
-  it('for one person can neither be updated nor deleted', async () => {
+  it('that are ephemeral can be neither updated nor deleted', async () => {
     const args = { channel: channels.platform, user: people.viewer, text: 'psst' };
     const { body } = await call('chat.postEphemeral', args);
     const at = { channel: channels.platform, ts: String(body['message_ts']) };
@@ -119,7 +119,7 @@ describe('messages', () => {
     expect((await call('chat.postEphemeral', strangers)).body.error).toBe('user_not_in_channel');
   });
 
-  it('of people are not the app’s to change', async () => {
+  it('from users can’t be changed by the app', async () => {
     await slack.say({ user: people.admin, channel: channels.media, text: 'mine' });
     const ts = slack.conversation(people.admin, channels.media).at(-1)?.ts;
     const at = { channel: channels.media, ts };
@@ -129,7 +129,7 @@ describe('messages', () => {
 });
 
 describe('faults', () => {
-  it('loses the answer of a post that was done', async () => {
+  it('loses the response to a successful post', async () => {
     const before = slack.history.length;
     slack.faults.loseAnswer = 1;
     await expect(call('chat.postMessage', { channel: channels.platform, text: 'lost' })).rejects.toThrow(
@@ -139,7 +139,7 @@ describe('faults', () => {
     expect((await call('auth.test')).body.ok).toBe(true);
   });
 
-  it('answers 429 for the next calls', async () => {
+  it('returns 429 for the next calls', async () => {
     Object.assign(slack.faults, { rateLimited: 1, retryAfter: 7 });
     expect(await call('auth.test')).toMatchObject({
       status: 429,
@@ -158,7 +158,7 @@ describe('faults', () => {
   });
 });
 
-it('counts posts by channel, lets a short burst through, and says when to come again', async () => {
+it('rate-limits posts per channel, allows a short burst, and says when to retry', async () => {
   const limited = await startSlack();
   const say = (channel: string) => callApi(limited, 'chat.postMessage', { args: { channel, text: 'x' } });
   const statuses = [];

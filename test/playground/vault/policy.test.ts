@@ -24,7 +24,7 @@ describe('a policy', () => {
     expect(allows(hcl, capability, path)).toBe(expected);
   });
 
-  test('lets only the parameters through that it names', () => {
+  test('allows only the parameters that it lists', () => {
     const hcl =
       'path "kv/metadata/*" {\n  capabilities = ["patch"]\n  allowed_parameters = { "custom_metadata" = [] }\n}';
     expect(allows(hcl, 'patch', 'kv/metadata/x', ['custom_metadata'])).toBe(true);
@@ -35,7 +35,7 @@ describe('a policy', () => {
     'path "x" { capabilities = ["read"]',
     'path "x" { capabilities = ["read"] min_wrapping_ttl = "1s" }',
     'something else',
-  ])('that is not understood is refused, not passed over: %s', (hcl) => {
+  ])('with unsupported syntax is rejected, not ignored: %s', (hcl) => {
     expect(() => parsePolicy(hcl)).toThrow(/^policy: /);
   });
 

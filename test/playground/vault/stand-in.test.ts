@@ -33,7 +33,7 @@ async function ask(
 
 const replica = (index: number): string => standIn.replicas[index]?.url ?? '';
 
-test('begins with a homelab whose facts the bot can read', () => {
+test('starts with a homelab whose metadata the bot can read', () => {
   expect(standIn.list()).toHaveLength(homelab.length);
   expect(standIn.read('media/jellyfin')?.version).toBe(7);
   const keys = PropertyName.array().parse(['db-password', 'secret-key']);
@@ -50,7 +50,7 @@ test('begins with a homelab whose facts the bot can read', () => {
   ]);
 });
 
-test('draws other values at each start, and another for each version', async () => {
+test('generates different values at each start and for each version', async () => {
   const other = await startVault({ seed: homelab });
   const drawn = [standIn, other].map((each) => each.read('media/jellyfin')?.data['api-key']);
   const old = await ask('GET', 'kv/data/media/jellyfin?version=6');
@@ -58,7 +58,7 @@ test('draws other values at each start, and another for each version', async () 
   await other.close();
 });
 
-test('has somebody else write, and tells of it', () => {
+test('simulates and reports a write by someone else', () => {
   const seen: unknown[] = [];
   const stop = standIn.onChange((change) => seen.push(change));
   expect(standIn.write('media/jellyfin', { 'api-key': 'x' }, 'U0ADA0001')).toBe(8);
@@ -74,7 +74,7 @@ test('reads a deleted secret as deleted', async () => {
   expect(standIn.read('media/never')).toBeUndefined();
 });
 
-test('standbys answer in the place of the active one, and may lag', async () => {
+test('standbys respond instead of the active node, and may lag', async () => {
   standIn.faults.standbyLag = 60_000;
   standIn.write('media/jellyfin', { 'api-key': 'new' }, 'somebody');
   const versionAt = async (at: string): Promise<number> =>
@@ -86,7 +86,7 @@ test('standbys answer in the place of the active one, and may lag', async () => 
   expect(await versionAt(replica(1))).toBe(8);
 });
 
-test('elects another leader, and none without a majority', async () => {
+test('elects a new leader only if there is a majority', async () => {
   const health = async (index: number): Promise<number> =>
     (await ask('GET', 'sys/health', undefined, replica(index))).status;
   expect((await ask('PUT', 'sys/seal', undefined, replica(1))).status).toBe(500);
@@ -98,7 +98,7 @@ test('elects another leader, and none without a majority', async () => {
   expect([await health(0), await health(1), await health(2)]).toEqual([503, 503, 429]);
 });
 
-test('is unsealed by three different genuine shares, and throws all away where one is not', async () => {
+test('is unsealed by three distinct valid unseal keys, and resets after an invalid one', async () => {
   const [one = '', two = '', three = ''] = standIn.unsealKeys;
   standIn.seal('vault-0');
   const give = async (key: string): Promise<number> =>
@@ -112,7 +112,7 @@ test('is unsealed by three different genuine shares, and throws all away where o
   expect(standIn.sealed()).toEqual([]);
 });
 
-test('loses the answer to a write that it has done', async () => {
+test('loses the response to a successful write', async () => {
   standIn.faults.loseAnswer = 1;
   const write = { options: { cas: 7 }, data: { 'api-key': 'x' } };
   await expect(ask('PATCH', 'kv/data/media/jellyfin', write)).rejects.toThrow();
@@ -120,7 +120,7 @@ test('loses the answer to a write that it has done', async () => {
   expect(standIn.faults.loseAnswer).toBe(0);
 });
 
-test('is slow and down as a whole', async () => {
+test('can be slow or down on all nodes', async () => {
   standIn.faults.down = true;
   await expect(ask('GET', 'sys/health')).rejects.toThrow();
   await expect(ask('GET', 'sys/health', undefined, replica(2))).rejects.toThrow();

@@ -36,8 +36,8 @@ const facts: ProposalFacts = {
   generatedBy: '0.1.0',
 };
 
-describe('the texts of a proposal', () => {
-  test('pull request and commit', async () => {
+describe('proposal text', () => {
+  test('describes the pull request and the commit', async () => {
     const { title, body, message } = describeProposal(facts);
     expect(title).toBe('Add the secret media/jellyfin');
     await expect(body).toMatchFileSnapshot('goldens/proposal.md');

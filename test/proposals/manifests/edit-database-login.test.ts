@@ -79,7 +79,7 @@ const copied = `      mergePolicy: Merge
         username: paperless
         password: "{{ .DBPASS }}"`;
 
-describe('a Secret gets what it lacks', () => {
+describe('adds the missing fields to a Secret', () => {
   test.each([
     ['without a template', externalSecret(''), `  target:\n    template:\n${copied}\n${label}`],
     [
@@ -122,7 +122,7 @@ const complete = externalSecret(
   `  target:\n    name: paperless-secret\n    template:\n      data:\n        username: paperless\n        password: "{{ .DBPASS }}"\n${label}\n`,
 );
 
-describe('a Cluster declares the user', () => {
+describe('declares the user in a Cluster', () => {
   const role = `      - name: paperless
         login: true
         passwordSecret:
@@ -183,7 +183,7 @@ test.each([
   await expect(adopt(text)).rejects.toMatchObject({ wrong: expect.stringContaining(why) });
 });
 
-test('a role that takes its password from another Secret is left alone', async () => {
+test('a role that reads its password from another Secret is left unchanged', async () => {
   const text = cluster(
     '  managed:\n    roles:\n      - name: paperless\n        passwordSecret:\n          name: other\n',
   );

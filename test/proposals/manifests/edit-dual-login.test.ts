@@ -43,7 +43,7 @@ async function convertToDualLogin(text: string): Promise<string> {
   return changed !== undefined && 'text' in changed ? changed.text : '';
 }
 
-test('its template chooses wherever it had the login', async () => {
+test('replaces each use of the login in the template with a switch', async () => {
   const template = `    template:
       data:
         # Both in one.
@@ -88,7 +88,7 @@ test('its template chooses wherever it had the login', async () => {
   `);
 });
 
-test('without a template it gets one, so that the Secret has the same keys as before', async () => {
+test('adds a template if there is none, so that the Secret keeps the same keys', async () => {
   expect(await convertToDualLogin(externalSecret(''))).toMatchInlineSnapshot(`
     "apiVersion: external-secrets.io/v1
     kind: ExternalSecret
@@ -130,7 +130,7 @@ test.each([
   ['does more than to name it', `    template: { data: { x: '{{ if .password }}y{{ end }}' } }\n`, ''],
   ['adds to what is read', `    template:\n      mergePolicy: Merge\n      data:\n        x: y\n`, ''],
   ['leaves room for more', '', `  dataFrom:\n    - extract:\n        key: static-creds/other\n`],
-])('is left to a person where the template %s', async (_what, template, more) => {
+])('requires a manual edit if the template %s', async (_what, template, more) => {
   await expect(convertToDualLogin(externalSecret(template, more))).rejects.toMatchObject({
     code: 'manifest-not-editable',
   });

@@ -44,13 +44,13 @@ const added = (text: string, ...properties: readonly string[]) =>
 const removed = (text: string, ...properties: readonly string[]) =>
   manifests().removeProperties(snapshotOf({ [file]: text }), change(...properties));
 
-describe('adding a property to an ExternalSecret', () => {
+describe('adding a key to an ExternalSecret', () => {
   test('with data, appends an entry, and writes the remote key like the others', async () => {
     const text = textIn(await added(byData, 'db-password', 'token'), file);
     await expect(text).toMatchFileSnapshot('goldens/added-to-data.yaml');
   });
 
-  test('which it reads already, under whatever key, changes nothing: only its value is missing', async () => {
+  test('changes nothing if it already reads the key under any name, because only the value is missing', async () => {
     const text = `${head}  data:
     - secretKey: SMTP_PASSWORD
       remoteRef:
@@ -133,7 +133,7 @@ describe('adding a property to an ExternalSecret', () => {
     );
   });
 
-  test('changes nothing if the property exists', async () => {
+  test('changes nothing if the key exists', async () => {
     expect((await added(byData, 'api-key')).files).toEqual([]);
     expect((await added(byExtract, 'API_KEY')).files).toEqual([]);
   });
@@ -175,7 +175,7 @@ test('an added entry names the same store as others of its path', async () => {
   expect(entry.sourceRef).toEqual({ storeRef: { kind: 'ClusterSecretStore', name: 'vault' } });
 });
 
-test('a value that is entered after the merge is noted if others depend on it', async () => {
+test('adds a note if others depend on a value that is entered after the merge', async () => {
   const [pending] = change('token').properties.map((each) => ({ ...each, isValuePending: true }));
   const snapshot = snapshotOf({ [file]: byData }, { holdsUp: ['flux-system/apps', 'media/web'] });
   const plan = (properties: PropertyChange['properties']) =>
@@ -186,7 +186,7 @@ test('a value that is entered after the merge is noted if others depend on it', 
   ]);
 });
 
-describe('an ExternalSecret that renames what it reads', () => {
+describe('an ExternalSecret that rewrites key names', () => {
   const renaming = (rewrite: string): string =>
     byExtract.replace(
       '  - extract:\n      key: media/jellyfin\n',
@@ -194,7 +194,7 @@ describe('an ExternalSecret that renames what it reads', () => {
     );
   const prefixed = renaming('[{regexp: {source: "(.*)", target: "app_$1"}}]').replaceAll('{{ .', '{{ .app_');
 
-  test('gets a line with the new name, which is exactly undone', async () => {
+  test('gets a line with the new name, which removal undoes exactly', async () => {
     const text = textIn(await added(prefixed, 'TOKEN', 'db-password'), file);
     expect(text).toContain(
       "        TOKEN: '{{ .app_TOKEN }}'\n        db-password: '{{ index . \"app_db-password\" }}'\n",
@@ -224,7 +224,7 @@ describe('an ExternalSecret that renames what it reads', () => {
     });
   });
 
-  test('is read as Flux leaves it, where Flux fills in variables', async () => {
+  test('is read as it would be after Flux substitutes variables', async () => {
     const add = (target: string) =>
       manifests().addProperties(
         snapshotOf(
@@ -238,7 +238,7 @@ describe('an ExternalSecret that renames what it reads', () => {
   });
 });
 
-test('a property is not added or removed under a name that another path of the ExternalSecret has', async () => {
+test('a key is not added or removed if another path of the ExternalSecret provides the same name', async () => {
   const two = `${byExtract}  - extract:\n      key: shared/smtp\n`;
   const request = {
     ...change('PASSWORD'),
@@ -253,7 +253,7 @@ test('a property is not added or removed under a name that another path of the E
   });
 });
 
-describe('removing a property from an ExternalSecret', () => {
+describe('removing a key from an ExternalSecret', () => {
   test('restores the exact text from before it was added', async () => {
     for (const text of [byData, byExtract, byData.replaceAll('\n', '\r\n'), byExtract.trimEnd()]) {
       const after = textIn(await added(text, 'db-password', 'TOKEN'), file);
@@ -261,7 +261,7 @@ describe('removing a property from an ExternalSecret', () => {
     }
   });
 
-  test('leaves other properties and their comments', async () => {
+  test('keeps other keys and their comments', async () => {
     const after = textIn(await added(byData, 'token'), file);
     const text = textIn(await removed(after, 'api-key'), file);
     expect(text).toContain('    # for the API\n    - secretKey: token\n');
@@ -281,7 +281,7 @@ describe('removing a property from an ExternalSecret', () => {
     await expect(removed(text, property)).rejects.toMatchObject({ code });
   });
 
-  test('changes nothing and says so if nothing names the property', async () => {
+  test('changes nothing and says so if nothing refers to the key', async () => {
     expect(await removed(byData, 'other')).toMatchObject({
       files: [],
       notes: [`${file} doesn’t refer to other.`],
@@ -299,7 +299,7 @@ describe('removing a whole object', () => {
     [listing]: 'resources:\n  - ./externalsecret.yaml # secrets\n  - ./helmrelease.yaml\n',
   };
 
-  test('removes its file and its entry, and notes who still mentions its Secret', async () => {
+  test('removes its file and its entry, and notes remaining references to its Secret', async () => {
     const plan = await manifests().remove(snapshotOf(whole), name);
     expect(plan.files).toEqual([
       { path: file, remove: true },
@@ -323,7 +323,7 @@ describe('removing a whole object', () => {
     }
   });
 
-  test('never takes one of the same name in another namespace, which a kustomization above it sets', async () => {
+  test('never removes a namesake in another namespace that a parent kustomization sets', async () => {
     const home = 'kubernetes/apps/home';
     const files = {
       [`${home}/kustomization.yaml`]: 'namespace: home\nresources: [./jellyfin/app]\n',
@@ -361,7 +361,7 @@ describe('removing a whole object', () => {
     });
   });
 
-  test('is refused if its file makes objects of several namespaces', async () => {
+  test('is refused if its file creates objects in several namespaces', async () => {
     const files = {
       'kubernetes/apps/shared/kustomization.yaml': 'resources:\n  - ./externalsecret.yaml\n  - ./a.yaml\n',
       'kubernetes/apps/shared/externalsecret.yaml': byData,
@@ -446,7 +446,7 @@ describe('with generated files', () => {
     })
     .filter(({ properties }) => properties.every((each) => typeof parse(each) === 'string'));
 
-  test('adding only adds the property, is idempotent, and is exactly undone by removing', async () => {
+  test('adding only adds the key, is idempotent, and is exactly undone by removing', async () => {
     await fc.assert(
       fc.asyncProperty(files, property, async ({ text, properties }, fresh) => {
         fc.pre(!properties.includes(fresh) && typeof parse(fresh) === 'string');

@@ -69,11 +69,11 @@ const removing =
   (made, snapshot) =>
     made.remove(snapshot, { kind: 'ExternalSecret', target: objectName(name) });
 
-describe('where each app has a folder', () => {
+describe('if each app has a directory', () => {
   test.each([
     ['named by a variable', 'media/jellyfin'],
     ['named otherwise than its folder', 'media/n8n-secrets'],
-  ])('an ExternalSecret is found that is %s', async (_, name) => {
+  ])('finds an ExternalSecret that is %s', async (_, name) => {
     const path = name.replace('-secrets', '');
     expect((await changesOf(folderPerApp, adding(name, path))).changes).toEqual([
       [`~ ExternalSecret ${name}`],
@@ -81,7 +81,7 @@ describe('where each app has a folder', () => {
     expect((await changesOf(folderPerApp, removing(name))).changes).toEqual([[`- ExternalSecret ${name}`]]);
   });
 
-  test('a second secret of an app goes beside the first, written like that', async () => {
+  test('an app’s second secret goes next to the first, in the same style', async () => {
     const { changes, files, notes } = await changesOf(folderPerApp, making('media/jellyfin-db'));
     expect(changes).toEqual([['+ ExternalSecret media/jellyfin-db']]);
     const folder = 'kubernetes/apps/media/jellyfin/app';
@@ -91,7 +91,7 @@ describe('where each app has a folder', () => {
     ]);
   });
 
-  test('what a component makes for several namespaces is left alone, and the reason says so', async () => {
+  test('an object that a component creates in several namespaces is left unchanged, with an explanation', async () => {
     await expect(changesOf(folderPerApp, adding('media/alerts', 'shared/alerts'))).rejects.toMatchObject({
       code: 'manifest-not-editable',
       doing: 'changing kubernetes/components/common/alerts.yaml',
@@ -100,7 +100,7 @@ describe('where each app has a folder', () => {
     });
   });
 
-  test('an encrypted Secret is found wherever it is, and so is a file of Talos', async () => {
+  test('an encrypted Secret or a Talos file is found in any directory', async () => {
     const snapshot = await snapshotOf(folderPerApp);
     const find = (name: string) => manifests().find(snapshot, { kind: 'Secret', target: objectName(name) });
     expect(await find('home/cluster-secrets')).toMatchObject({
@@ -116,7 +116,7 @@ describe('where each app has a folder', () => {
     expect(await find('talos/other')).toBeUndefined();
   });
 
-  test('a Secret that Flux needs to begin with goes to bootstrap/, and no Kustomization lists it', async () => {
+  test('a Secret that Flux needs for bootstrapping goes to bootstrap/, and no Kustomization lists it', async () => {
     const text = folderPerApp.files['bootstrap/sops-age.sops.yaml'] ?? '';
     const { changes, files, notes } = await changesOf(folderPerApp, (made, snapshot) =>
       made.newEncryptedSecret(snapshot, {
@@ -135,7 +135,7 @@ describe('where each app has a folder', () => {
   });
 });
 
-test('where all apps of a namespace share a folder, a new secret goes beside its app', async () => {
+test('if all apps in a namespace share a directory, a new secret goes next to its app', async () => {
   const { changes, files } = await changesOf(folderPerNamespace, making('media/sonarr'));
   expect(changes).toEqual([['+ ExternalSecret media/sonarr']]);
   expect(files).toEqual(['cluster/media/externalsecret.yaml', 'cluster/media/kustomization.yaml']);
@@ -147,7 +147,7 @@ test('where all apps of a namespace share a folder, a new secret goes beside its
   ]);
 });
 
-test('where several clusters share a base, the pull request says which others change', async () => {
+test('if several clusters share a base, the pull request lists the other affected clusters', async () => {
   const { changes, notes } = await changesOf(sharedBase, adding('media/jellyfin', 'media/jellyfin'));
   expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
   expect(notes).toEqual([
@@ -155,17 +155,17 @@ test('where several clusters share a base, the pull request says which others ch
   ]);
 });
 
-describe('where the apps of each cluster refer to a shared base', () => {
+describe('if each cluster’s apps refer to a shared base', () => {
   const note = (file: string): string =>
     `This change also affects another cluster, because apps/base/media/${file} is also deployed by apps/garage/kustomization.yaml.`;
 
-  test('what is there is changed where it is, and the pull request says which others change', async () => {
+  test('an existing secret is edited in place, and the pull request lists the other affected clusters', async () => {
     const { changes, notes } = await changesOf(overlays, adding('media/jellyfin', 'media/jellyfin'));
     expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
     expect(notes).toEqual([note('jellyfin-secret.yaml')]);
   });
 
-  test('a new secret goes beside its app, with the same words', async () => {
+  test('a new secret goes next to its app, with the same note', async () => {
     const { changes, notes, files } = await changesOf(overlays, making('media/sonarr'));
     expect(files).toEqual([
       'apps/base/media/sonarr/externalsecret.yaml',
@@ -176,7 +176,7 @@ describe('where the apps of each cluster refer to a shared base', () => {
   });
 });
 
-test('the file by which a person has Flux begin speaks of no other cluster', async () => {
+test('a Flux bootstrap file gets no note about other clusters', async () => {
   const begin = `apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata: { name: flux-system, namespace: flux-system }
@@ -190,13 +190,13 @@ spec: { path: ./cluster }
   ]);
 });
 
-describe('where apps add components', () => {
-  test('a component of one app is changed', async () => {
+describe('if apps include components', () => {
+  test('a component that one app uses is changed', async () => {
     const { changes } = await changesOf(componentPerApp, adding('media/sonarr-once', 'media/once'));
     expect(changes).toEqual([['~ ExternalSecret media/sonarr-once']]);
   });
 
-  test('one of several apps is left alone', async () => {
+  test('a component that several apps use is left unchanged', async () => {
     for (const plan of [adding('media/sonarr-backup', 'shared/backup'), removing('media/sonarr-backup')])
       await expect(changesOf(componentPerApp, plan)).rejects.toMatchObject({
         wrong:

@@ -124,7 +124,7 @@ describe('a new encrypted Secret', () => {
     expect(plan.notes).toEqual([]);
   });
 
-  test('gets its own file beside another one', async () => {
+  test('gets its own file next to an existing one', async () => {
     const files = { [`${folder}/secret.sops.yaml`]: encrypted('other') };
     const plan = await manifests().newEncryptedSecret(snapshotOf(files), ask(encrypted()));
     expect(plan.object.path).toBe(`${folder}/secret-jellyfin.sops.yaml`);

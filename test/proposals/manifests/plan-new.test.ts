@@ -47,7 +47,7 @@ describe('a new ExternalSecret', () => {
     expect(plan.notes).toEqual([]);
   });
 
-  test('with extract, has a template that names its properties', async () => {
+  test('with extract, has a template that lists its keys', async () => {
     const ask = { ...requestFor('API_KEY', 'db-password'), how: 'extract' as const };
     const plan = await manifests().newExternalSecret(snapshotOf({}), ask);
     await expect(textIn(plan, file)).toMatchFileSnapshot('goldens/extract.yaml');
@@ -109,7 +109,7 @@ describe('a new ExternalSecret', () => {
     expect(textIn(plan, file)).toContain('key: kv/data/media/jellyfin');
   });
 
-  test('gets its own file beside another ExternalSecret', async () => {
+  test('gets its own file next to another ExternalSecret', async () => {
     const files = { [file]: neighbour, [listing]: 'resources:\n  - ./externalsecret.yaml\n' };
     const plan = await manifests().newExternalSecret(snapshotOf(files), requestFor('api-key'));
     expect(plan.object.path).toBe(`${folder}/externalsecret-jellyfin.yaml`);
@@ -118,7 +118,7 @@ describe('a new ExternalSecret', () => {
     );
   });
 
-  test('is listed in a parent folder if only that has a list', async () => {
+  test('is listed in a parent directory if only the parent has a kustomization', async () => {
     const above = 'kubernetes/apps/media/kustomization.yaml';
     const files = { [above]: 'namespace: media\nresources:\n  - ./jellyfin/app/helmrelease.yaml\n' };
     const plan = await manifests().newExternalSecret(
@@ -132,7 +132,7 @@ describe('a new ExternalSecret', () => {
     expect(parse(textIn(plan, file)).metadata).toEqual({ name: 'jellyfin' });
   });
 
-  test('notes if nothing is known to build the folder', async () => {
+  test('adds a note if nothing is known to build the directory', async () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
       `Chatelaine checked for name conflicts only in ${folder}.`,

@@ -17,7 +17,7 @@ const files = {
   'c/binary.yaml': '',
 };
 
-test('every file counts that refers to a path, and every one that can’t be read and may', async () => {
+test('counts every file that refers to a path, and every unreadable file that might', async () => {
   const all = repositoryOf(files);
   const repository: RepositoryView = {
     listFolder: async (path) => (path === 'c d' ? undefined : all.listFolder(path)),

@@ -22,6 +22,11 @@ export function wordsWithContext(cluster: ClusterName, words: string): string {
   return rewriteWords(words, (code) => commandWithContext(cluster, code));
 }
 
+/** Like `wordsWithContext`, for advice that is shown as plain text, where kubectl commands may lack backticks. */
+export function adviceWithContext(cluster: ClusterName, advice: string): string {
+  return advice.replace(/\bkubectl [^`]*/g, (command) => commandWithContext(cluster, command));
+}
+
 export function textWithContext(cluster: ClusterName, text: Text): Text {
   return rewriteCode(text, (code) => commandWithContext(cluster, code));
 }

@@ -163,7 +163,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     kubernetes.put({ ...applied, spec: parse(withoutLabel).spec });
 
     const refused = await ask(world, '/secret adopt staging:home/paperless db-password');
-    expect(refused.text).toContain('no secret of that name');
+    expect(refused.text).toContain('There is no secret');
     const adopt = async () => (await ask(world, '/secret adopt home/paperless db-password')).text;
     await expect
       .poll(adopt, { timeout: 30_000 })
@@ -180,5 +180,5 @@ test('--mount selects a mount, and is refused if the secret reads another', asyn
   const remove = async (mount: string) =>
     (await ask(world, `/secret remove staging:media/jellyfin --mount ${mount}`)).text;
   expect(await remove('kv')).toMatch(/doesn’t read from the mount kv[^]*--mount vault:staging/);
-  expect(await remove('staging')).toContain('staging/media/jellyfin: deleted after the merge');
+  expect(await remove('staging')).toMatch(/In Vault +staging\/media\/jellyfin/);
 });

@@ -103,7 +103,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): FailedS
       state: 'failed',
       reason: ready.reason,
       message: ready.message,
-      fix: `Check the events: \`${command}\``,
+      fix: `Check the events: ${command}`,
     };
   }
   return {

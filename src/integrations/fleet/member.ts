@@ -5,7 +5,7 @@
 
 import { inCluster, withoutCluster } from '../../core/cluster-names.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
-import { wordsWithContext } from '../../core/kube-context.ts';
+import { adviceWithContext } from '../../core/kube-context.ts';
 import type { ClusterName } from '../../core/names.ts';
 import type { Certificates } from '../../ports/certificates.ts';
 import type { Cluster } from '../../ports/cluster.ts';
@@ -67,8 +67,8 @@ export class Member {
     const { fix, message } = failure;
     return {
       ...failure,
-      ...(fix && { fix: wordsWithContext(this.name, fix) }),
-      ...(message && { message: wordsWithContext(this.name, message) }),
+      ...(fix && { fix: adviceWithContext(this.name, fix) }),
+      ...(message && { message: adviceWithContext(this.name, message) }),
     };
   }
 

@@ -69,7 +69,10 @@ test('a restart never goes to a guessed cluster', async () => {
 test('the commands that a failure suggests select its cluster', async () => {
   const { staging, secretSync, workloads } = open('production');
   const name = { namespace: 'staging:media', name: 'jellyfin' };
-  const [advice, shown] = ['Run `kubectl get events`', 'Run `kubectl --context staging get events`'];
+  const [advice, shown] = [
+    'Run `kubectl get a` or kubectl get b',
+    'Run `kubectl --context staging get a` or kubectl --context staging get b',
+  ];
   Object.assign(staging, {
     failures: async () => [{ ...name, fix: advice }],
     awaitSync: async () => ({ state: 'failed', message: 'failed', fix: advice }),

@@ -212,7 +212,7 @@ describe('a sole admin', () => {
     expect(house.messages.flat().filter(({ state }) => state === 'warning')).toEqual([]);
   });
 
-  test('who is configured as such only after the merge unblocks the proposal that awaited approval', async () => {
+  test('can unblock an unapproved merge by changing the approval setting afterwards', async () => {
     const before = await proposed(add);
     before.gitHost.merge(1, 'ada');
     applied(before);

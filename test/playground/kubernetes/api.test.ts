@@ -147,7 +147,7 @@ describe('error responses', () => {
     ],
     ['another kind', { ...lease('a'), kind: 'Secret' }, 400, 'cannot be handled as a Lease'],
     ['no JSON', '{', 400, 'unrecognized'],
-  ])('rejects a Lease with an invalid %s', async (_what, body, status, message) => {
+  ])('rejects an invalid Lease: %s', async (_what, body, status, message) => {
     const answer = await bot('POST', leases, body);
     expect(answer.status).toBe(status);
     expect(answer.body.message).toContain(message);

@@ -121,7 +121,7 @@ test.each([
   ['a Secret by its name', { 'secret.reloader.stakater.com/reload': 'other, jellyfin' }, true],
   ['another Secret', { 'secret.reloader.stakater.com/reload': 'other' }, false],
   ['nothing', {}, false],
-])('Reloader restarts a workload that opts in with %s', async (_what, annotations, restarts) => {
+])('Reloader decides whether to restart a workload annotated to watch %s', async (_what, annotations, restarts) => {
   world = await startWorld([externalSecret('jellyfin'), workload('Deployment', { annotations })]);
   const { kubernetes, vault } = world;
   vault.write('media/jellyfin', { 'api-key': 'second' });

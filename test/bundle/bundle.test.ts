@@ -16,7 +16,7 @@ interface Ended {
   readonly err: string;
 }
 
-/** Runs Node somewhere, with nothing of this project in its environment. */
+/** Runs Node in a directory, without any of this project's environment variables. */
 function run(argv: readonly string[], cwd: string): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [...argv], {
@@ -39,7 +39,7 @@ function run(argv: readonly string[], cwd: string): Promise<Ended> {
 beforeAll(async () => {
   bundle = await buildBundle();
   const built = dirname(bundle.program);
-  // Elsewhere, so that no node_modules above it can help.
+  // Use a directory outside the project, so that imports can't resolve to its node_modules.
   for (const name of readdirSync(built)) copyFileSync(join(built, name), join(alone, name));
 });
 

@@ -5,7 +5,10 @@ import { readSigningKeys } from '../../src/signing-keys.ts';
 
 const [old = '', next = '', typed = '', ofAgents = ''] = ['a', 'b', 'c', 'd'].map((each) => each.repeat(64));
 
-/** The keys of a process with these files; by default the bot's are where manifests/ mounts them. */
+/**
+ * Loads the keys of a process with these files. By default, the bot's keys are where manifests/
+ * mounts them.
+ */
 function keysOf(reader: Signer, files: Readonly<Record<string, string>>, signing = '') {
   const text = `vault: { address: "http://vault:8200", auth: { tokenFile: /token } }\n${signing}`;
   const readFile = (path: string): string => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { replaceAllAsGo } from '../../src/core/go-regexp.ts';
 import { rewrites } from '../contract/external-secrets/rewrites.ts';
 
-// The contract with External Secrets has the real one do the same.
+// The External Secrets contract checks the same cases against the real operator.
 test.each(rewrites)('replaces like Go: $steps gives $makes', ({ steps, makes }) => {
   const made = steps.reduce<string | undefined>(
     (name, [source, target]) => replaceAllAsGo(name ?? 'refused', source, target),

@@ -24,7 +24,7 @@ const runs = ['{', '{{', '/', ' ', '0', 'a', '"', '`', '.', '\n', '@', '_', 'a,'
 
 const metadata = { namespace: 'media', name: 'sonarr', uid: 'u', resourceVersion: '1' };
 
-/** An ExternalSecret with the text wherever its author may write one. */
+/** An ExternalSecret with the text in every field that accepts free text. */
 function externalSecret(text: string): object {
   const remoteRef = { key: text, property: text, version: text };
   return {
@@ -45,7 +45,7 @@ function externalSecret(text: string): object {
 
 const identity = { addresses: ['http://vault.security.svc:8200'], namespace: '', mount: 'kv' };
 
-/** What every replica keeps of an object. */
+/** The data that each bot pod caches for an object. */
 const cached: Readonly<Record<string, (text: string) => unknown>> = {
   'an ExternalSecret': (text) => {
     const summary = readExternalSecret(externalSecret(text));
@@ -101,7 +101,7 @@ const readers: typeof cached = {
 };
 
 describe.each(Object.entries(readers))('%s', (_name, read) => {
-  // Otherwise a fixture that is refused at once would pass all the others.
+  // Otherwise a fixture that is rejected immediately would pass all the other tests.
   test('accepts ordinary text', () => {
     expect(read('a')).toBeDefined();
   });
@@ -111,10 +111,10 @@ describe.each(Object.entries(readers))('%s', (_name, read) => {
     try {
       read(text);
     } catch {
-      // Refused is as good as read.
+      // Rejecting the input is also acceptable.
     }
     const { user, system } = process.cpuUsage(start);
-    // Quadratic time would be minutes.
+    // Quadratic time would take minutes.
     expect((user + system) / 1_000).toBeLessThan(2_000);
   });
 });

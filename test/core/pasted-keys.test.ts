@@ -13,7 +13,10 @@ import { fieldsOf } from '../../src/dispatcher/fields.ts';
 import { refusalForPastedKeys } from '../../src/dispatcher/raw-arguments.ts';
 import { openHouse } from '../support/house.ts';
 
-/** As random as a share: fast-check prefers runs of equal bytes, which no Shamir share has. */
+/**
+ * As random as an unseal key. fast-check prefers runs of equal bytes, which real Shamir shares
+ * don't have.
+ */
 const random = fc
   .tuple(fc.constantFrom(32, 33), fc.integer({ min: 1, max: 2 ** 31 }))
   .map(([length, seed]) => {

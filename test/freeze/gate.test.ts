@@ -47,7 +47,7 @@ function impatientClock(): Clock {
   };
 }
 
-/** Freezes like another replica, through the Lease alone. */
+/** Sets a freeze as another pod would, by writing only the Lease. */
 function freezeWorld(world: World, scope: FreezeScope = everything): void {
   const freeze: Freeze = {
     scope,
@@ -66,7 +66,7 @@ function wordsOf(card: Card | undefined): string {
   return [card?.title ?? '', ...(card?.lines ?? []), ...steps].map(plainText).join('\n');
 }
 
-/** The readers are asked while it is recorded who wrote the version. */
+/** The ExternalSecrets are synced while the version's author is being recorded. */
 const sideBySide = /^(?:force-sync|annotate|metadata)/;
 
 async function undisturbed(): Promise<readonly string[]> {
@@ -107,12 +107,13 @@ describe('a freeze in the middle of a rotation', () => {
       });
       const card = await startRotation(a);
       await a.operations.close();
-      // Once the Lease was asked again, no effect began; of what is done side by side, the others had been let through.
+      // No change started after the Lease was read again, except concurrent ones that had already
+      // been allowed.
       const asked = a.calls.findIndex((call, index) => index >= at && call === 'lease get freeze');
       const after = asked < 0 ? [] : a.calls.slice(asked).filter((call) => effect.test(call));
       expect(after.filter((call) => !sideBySide.test(call))).toEqual([]);
       expect(after.length).toBeLessThanOrEqual(2);
-      // And before that only what its own look had let through.
+      // Before that, only changes that had passed their own freeze check started.
       const before = a.calls.slice(at, asked < 0 ? undefined : asked).filter((each) => effect.test(each));
       expect(before.length).toBeLessThanOrEqual(call === 'lease get freeze' ? 3 : mostBeside(call));
       expect(phaseOf(world)).toBe('closed');
@@ -121,7 +122,10 @@ describe('a freeze in the middle of a rotation', () => {
     },
   );
 
-  /** What is done side by side may have been let through at the same moment: the other reader, the record, the other workload. */
+  /**
+   * Concurrent changes may have been allowed at the same moment: the other ExternalSecret, the
+   * metadata and the other workload.
+   */
   function mostBeside(call: string): number {
     if (sideBySide.test(call)) return 2;
     return call.startsWith('await-rollout') ? 1 : 0;
@@ -158,7 +162,7 @@ describe('a freeze in the middle of a step', () => {
   const name = (text: string, index: number): ResourceName => `${text}-${index}` as ResourceName;
   const media = 'media' as Namespace;
 
-  /** Freezes at the first call that begins with a word, and returns how many of them were made in all. */
+  /** Freezes at the first call with a given prefix, and returns the total number of such calls. */
   async function madeOf(
     word: string,
     change: Partial<KvRotationState>,

@@ -99,7 +99,10 @@ test('an unseal key is refused wherever it is typed, and never stored', async ()
   }
 });
 
-/** Repeats the command until the answer has these words, since an alert in the channel can be taken for the answer. */
+/**
+ * Repeats the command until the response contains this text, because an alert in the channel can be
+ * mistaken for the response.
+ */
 async function answered(line: string, words: string): Promise<string> {
   let text = '';
   const says = async (): Promise<boolean> => {

@@ -30,7 +30,10 @@ const causes = {
   },
 } as const;
 
-/** `media/jellyfin renamed 3`: it fails by that cause since three minutes past the start. */
+/**
+ * `media/jellyfin renamed 3` means that it has failed with that cause since three minutes after the
+ * start.
+ */
 function failure(text: string): SyncFailure {
   const [name = '', cause = 'renamed', since = '0'] = text.split(' ');
   const why = causes[cause as keyof typeof causes];
@@ -245,7 +248,7 @@ describe('a failure', () => {
       }
     }
     expect(state.incidents.map(({ number, changes }) => [number, changes])).toEqual([[1, 1_999]]);
-    // 66 hours and 40 minutes: nine in each quarter of an hour at most.
+    // The flaps last 66 hours and 40 minutes, with at most nine entries per quarter of an hour.
     expect(entries).toBeLessThanOrEqual(268 * 9);
     expect(FailureState.parse(JSON.parse(JSON.stringify(state)))).toEqual(state);
   });

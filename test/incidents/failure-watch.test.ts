@@ -28,7 +28,7 @@ const saying = (text: string, message = 0) =>
 
 test('failing ExternalSecrets get one message per cause, which is edited in place until they recover', async () => {
   world.startReplica('first');
-  // One that was merged and waits for its first value is no failure.
+  // A merged ExternalSecret that is waiting for its first value is not a failure.
   world.cluster.failed = [failing('media/jellyfin'), failing('media/merged')];
   await saying('media/jellyfin can’t be synced\nPermission denied');
   world.cluster.failed = [failing('media/jellyfin'), failing('home/homarr')];

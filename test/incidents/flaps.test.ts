@@ -8,7 +8,7 @@ let world: WatchWorld;
 
 afterEach(() => world.close());
 
-/** Three replicas, of which one is sealed and unsealed in turn, from one poll to the next. It ends sealed. */
+/** Three nodes, one of which is sealed and unsealed at alternate polls. It ends up sealed. */
 class FlappingVault {
   left = 2 * flaps;
 

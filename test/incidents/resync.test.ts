@@ -96,7 +96,7 @@ async function sealAll(fails: readonly string[] = names): Promise<void> {
   cluster.fail(fails);
 }
 
-/** Waits until a replica has saved that all was well. */
+/** Waits until a pod has saved a healthy state. */
 const seenWell = () =>
   waitFor(
     () => JSON.stringify(world.leases.real.stored.get('incident-seals'))?.includes('active') ?? false,

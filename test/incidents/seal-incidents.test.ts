@@ -31,7 +31,7 @@ function replica(name: string, state: State, given = 0): Replica {
   };
 }
 
-/** Three replicas by a letter each: Active, Standby, sEaled, Unreachable, Not initialised. */
+/** Three nodes, with one letter each: Active, Standby, sEaled, Unreachable, Not initialised. */
 function three(letters: string, given = 0): readonly Replica[] {
   const states: Record<string, State> = {
     A: 'active',
@@ -45,7 +45,9 @@ function three(letters: string, given = 0): readonly Replica[] {
     .map((letter, index) => replica(`vault-${index}`, states[letter] ?? 'active', given));
 }
 
-/** A night: each line is a minute past 02:14 and what is seen then. */
+/**
+ * Simulates a night. Each line has the minutes after 02:14, and the state observed at that time.
+ */
 function night(
   seen: readonly (readonly [minutes: number, letters: string, given?: number])[],
   due?: SecretsDue,
@@ -65,7 +67,7 @@ function night(
   );
 }
 
-/** A night in which another Vault's key unseals the replicas, a minute each. */
+/** A night in which another Vault auto-unseals the nodes, one per minute. */
 function withTransitKey(seen: readonly string[]): SealState {
   const replicas = (letters: string): readonly Replica[] =>
     three(letters).map((each) => ({
@@ -80,7 +82,7 @@ function withTransitKey(seen: readonly string[]): SealState {
   );
 }
 
-/** The same, with what healing saw by then. */
+/** The same night, with the resync results so far. */
 function healedAt(state: SealState, minutes: number, seen: Partial<ResyncObservation>): SealState {
   const open = state.incidents[0];
   if (open?.healing === undefined) throw new Error('nothing is being healed');
@@ -94,7 +96,7 @@ const unsealed = night([
   [2, 'ASS'],
 ]);
 const failing = ['media/jellyfin', 'home/homarr', 'home/paperless'];
-/** In the middle of the healing: one of three is back. */
+/** In the middle of the resync: one of three has recovered. */
 const inMidst = healedAt(healedAt(unsealed, 2, { failing, endedAt: undefined }), 2, {
   failing: failing.slice(1),
   endedAt: undefined,
@@ -274,7 +276,8 @@ describe('an incident', () => {
       }
     }
     expect([...numbers]).toEqual([1]);
-    // 8 hours and 20 minutes: nine in each quarter of an hour at most, and the calls for help.
+    // The flaps last 8 hours and 20 minutes, with at most nine entries per quarter of an hour, plus
+    // the mentions.
     expect(entries).toBeLessThan(34 * 9 + 20);
     expect(state.incidents[0]?.changes).toBe(1_999);
     state = healedAt(state, 501, {});

@@ -35,7 +35,7 @@ describe('a seal alert', () => {
       '@ada You hold an unseal key, and 3 keys are required, so contact 2 more key holders',
     );
     await inThread('Vault is sealed and can’t serve secrets');
-    // Once, and where the channel sees it.
+    // Posted once, and visible in the channel.
     expect(world.messages[0]?.thread.filter((each) => JSON.stringify(each).includes('"ada"'))).toHaveLength(
       1,
     );

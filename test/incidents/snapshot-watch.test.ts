@@ -65,14 +65,17 @@ class World {
     if (this.slackDown) throw fault('slack-unreachable');
   }
 
-  /** Waits for some checks, so many hours after the start. By the last of them, the effects of the first are complete. */
+  /**
+   * Advances to this many hours after the start, and waits for enough checks that the first one has
+   * taken full effect.
+   */
   async at(hours: number): Promise<void> {
     this.#now = start + hours * hour;
     const before = this.snapshots.checks;
     await waitFor(() => this.snapshots.checks >= before + 5, 'five checks', 5_000);
   }
 
-  /** Starts a replica, which replaces the previous one. */
+  /** Starts a bot pod, which replaces the previous one. */
   watch(role: 'leader' | 'follower' = 'leader'): SnapshotWatch {
     this.stop();
     this.#stop = new AbortController();
@@ -157,7 +160,7 @@ describe('snapshot monitoring', () => {
     world.watch();
     await world.at(0);
     await world.at(0.1);
-    // After 13 h they are late as well: that they have to be resumed is still what helps.
+    // After 13 h the snapshots are also late, but the advice is still to resume them.
     await world.at(13);
     expect(JSON.stringify(world.messages[0]?.cards.at(-1))).toContain('kubectl patch cronjob');
     world.snapshots.sight = good(-1);

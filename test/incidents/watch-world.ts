@@ -25,12 +25,15 @@ export interface Message {
   readonly at: number;
 }
 
-/** Vault's stand-in, a channel and Leases in memory, each of which can be down, and any number of replicas of the watch. */
+/**
+ * A mock Vault, an in-memory channel and in-memory Leases, each of which can be down, and any
+ * number of pods that run the watch.
+ */
 export interface WatchWorld {
   readonly vault: VaultStandIn;
   readonly leases: AbsentLeases;
   readonly messages: readonly Message[];
-  /** Shared by all replicas. */
+  /** Shared by all pods. */
   readonly cluster: FakeCluster;
   slackDown: boolean;
   /** Slack waits for this before it accepts a new message. */
@@ -47,7 +50,7 @@ export interface WatchWorld {
 export class AbsentLeases implements Leases {
   readonly real = new FakeLeases();
   away = false;
-  /** Changes to Leases with this prefix succeed, but their answers are lost. */
+  /** Changes to Leases with this prefix succeed, but their responses are lost. */
   losing: string | undefined;
 
   create(...args: Parameters<Leases['create']>) {
@@ -75,7 +78,7 @@ export class AbsentLeases implements Leases {
 }
 
 export interface WatchWorldOptions {
-  /** Replaces Vault's stand-in. */
+  /** Replaces the mock Vault. */
   readonly watched?: Pick<Vault, 'replicas'>;
   readonly calmMs?: number;
   readonly pollMs?: number;
@@ -158,7 +161,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
   return world;
 }
 
-/** Once the replica is dead, the `asked` methods fail. */
+/** Once the pod is dead, the `asked` methods fail. */
 function guardedBy<T extends object>(isDead: () => boolean, target: T, asked: readonly (keyof T)[]): T {
   return new Proxy(target, {
     get(of, key) {

@@ -43,7 +43,7 @@ async function open(...options: [Parameters<typeof openLaptop>[1]?]): Promise<La
   return laptop;
 }
 
-/** What a person types who has all at hand. */
+/** The replies of a user who has all the required information. */
 function replies(): Readonly<Record<string, string>> {
   return {
     'bot token': app.botToken,
@@ -57,7 +57,7 @@ function replies(): Readonly<Record<string, string>> {
 
 const folder = 'kubernetes/apps/chatelaine/chatelaine';
 
-/** What the chart has below `config` by itself. */
+/** The chart's default values under `config`. */
 const chartDefaults = {
   slack: {
     botToken: { file: '/var/run/secrets/slack/bot-token' },
@@ -123,7 +123,7 @@ describe('in a repository with a directory per app', () => {
       'Secret chatelaine-tokens',
     ]);
 
-    // As linters of such repositories want it.
+    // YAML linters in such repositories require this.
     const written = files.get(`${folder}/app/helmrelease.yaml`);
     expect(written).toMatch(/^ +- \{ name: vault-0, address: \S+ \}$/m);
     expect(written).toMatch(/^ +may: \[read, .*\w\]$/m);
@@ -166,7 +166,7 @@ test('the doctor finds nothing wrong with the generated files', async () => {
   await laptop.init(replies());
   const written = parse((await laptop.files()).get(`${folder}/app/helmrelease.yaml`) ?? '') as Release;
   const here = world.configuration as Readonly<Record<string, object>>;
-  // Only addresses and tokens are those of the stand-ins.
+  // Only the URLs and tokens are replaced with those of the mocks.
   const { slack, vault, kubernetes, signing } = here;
   const { address, auth } = here['git'] as { readonly address: string; readonly auth: object };
   const { config } = written.spec.values;
@@ -268,7 +268,8 @@ describe('non-interactive mode', () => {
     expect(configuration.groups).toEqual({ 'platform-admins': [people.admin, people.requester] });
     expect(configuration.git?.approval).not.toBe('anybody');
     expect(configuration.git?.people).toEqual({ [people.admin]: ['ada'], [people.requester]: ['robin'] });
-    // The namespace is there: its list names the new folder, and nothing else is added beside it.
+    // The namespace exists, so its kustomization lists the new directory, and nothing else is added
+    // next to it.
     expect(files.get('kubernetes/apps/security/kustomization.yaml')).toContain('- ./chatelaine/ks.yaml\n');
     expect(buildFolder({ commit: 'a'.repeat(40), files }, 'kubernetes/apps/security')).toContainEqual(
       expect.objectContaining({

@@ -29,7 +29,10 @@ spec:
   sourceRef: { kind: GitRepository, name: home }
 `;
 
-/** Flux as it applies these folders from the repository, with or without the age key. An entry is PATH or NAME=PATH. */
+/**
+ * Flux objects that apply these directories from the repository, with or without the age key. An
+ * entry is PATH or NAME=PATH.
+ */
 function fluxOf(paths: readonly string[], decrypts = true): FluxStatus {
   const at = { namespace: 'flux-system', name: 'home' };
   const ready = { status: 'True', reason: '', message: '' };
@@ -137,7 +140,7 @@ describe('if several clusters share a repository', () => {
       'clusters/home/apps/chatelaine/chatelaine/deploy/kustomization.yaml',
       'clusters/home/apps/chatelaine/chatelaine/deploy/ocirepository.yaml',
       'clusters/home/apps/chatelaine/chatelaine/flux.yaml',
-      // A component makes the namespace, as for the others.
+      // A component creates the namespace, as it does for the others.
       'clusters/home/apps/chatelaine/kustomization.yaml',
     ]);
     const folder = 'clusters/home/apps/chatelaine';

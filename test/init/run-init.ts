@@ -14,11 +14,11 @@ import { hastyClock } from '../support/hasty-clock.ts';
 export interface Laptop {
   readonly clone: string;
   readonly kubeconfig: string;
-  /** Every file of the clone but Git's own, by path. */
+  /** Every file in the clone except Git's own, by path. */
   files(): Promise<ReadonlyMap<string, string>>;
-  /** Runs `chatelaine init`; `replies` has what the person types, by a part of the question. */
+  /** Runs `chatelaine init`. `replies` maps a part of each question to the user's reply. */
   init(replies: Readonly<Record<string, string>>, options?: RunOptions): Promise<Ran>;
-  /** The same with `--yes`, and these answers in a file. */
+  /** Runs `chatelaine init --yes` with these answers in a file. */
   answer(answers: object, options?: RunOptions): Promise<Ran>;
   write(path: string, text: string): Promise<void>;
   remove(): Promise<void>;
@@ -29,7 +29,7 @@ export interface RunOptions extends Partial<Pick<InstallOptions, 'env' | 'signal
 }
 
 export interface Ran {
-  /** Undefined if it ended with an error for people, which is in the text then. */
+  /** Undefined if it ended with a user-facing error, which is then in the text. */
   readonly code: number | undefined;
   readonly text: string;
   /** The questions that were asked, in order. */
@@ -63,7 +63,7 @@ export async function openLaptop(world: World, options: LaptopOptions = {}): Pro
     init: (replies, run = {}) => initialise(world, { clone, kubeconfig, replies, run }),
     async answer(answers, run = {}) {
       await writeFile(join(home, 'answers.yaml'), stringify(answers));
-      // As seen from the clone, which npm's own folder isn't.
+      // The command is shown relative to the clone, not to npm's working directory.
       const words = ['--yes', '--answers', '../answers.yaml'];
       return initialise(world, { clone, kubeconfig, replies: {}, run: { ...run, words } });
     },
@@ -98,11 +98,11 @@ async function initialise(world: World, { clone, kubeconfig, replies, run }: Ses
     const lines = text.slice(text.lastIndexOf('\n\n')).trim().split('\n');
     const question = /^ *✗/.test(lines[0] ?? '') ? (asked.at(-1) ?? '') : (lines[0] ?? '');
     asked.push(question);
-    // Several replies to one question are between bars.
+    // Multiple replies to one question are separated by `|`.
     const found = Object.entries(replies).find(([part]) => question.includes(part))?.[1] ?? '';
     const before = asked.filter((each) => each === question).length - 1;
     const reply = found.split('|')[before] ?? found.split('|').at(-1) ?? '';
-    // Whoever is asked the same for ever gives up.
+    // Give up if the same question keeps being asked.
     if (reply === 'Ctrl-D' || asked.length > 40) input.end();
     else input.write(`${reply}\n`);
   };
@@ -132,7 +132,7 @@ async function initialise(world: World, { clone, kubeconfig, replies, run }: Ses
   }
 }
 
-/** The pods that Vault's chart makes, which the homelab's seed leaves out. */
+/** The pods that the Vault chart creates, which the homelab seed omits. */
 export function addVaultPods({ kubernetes, vault }: World): void {
   for (const [index, { name }] of vault.replicas.entries()) {
     kubernetes.put({

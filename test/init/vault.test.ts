@@ -22,7 +22,7 @@ const words = ['vault'];
 
 const asRoot = () => ({ words, env: { BAO_ADDR: world.vault.url, BAO_TOKEN: world.vault.rootToken } });
 
-/** What stands at a path of Vault, for the root. */
+/** Reads a Vault path with the root token. */
 async function setting(path: string, body?: object): Promise<unknown> {
   const answer = await fetch(`${world.vault.url}/v1/${path}`, {
     method: body === undefined ? 'GET' : 'POST',

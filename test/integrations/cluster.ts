@@ -29,7 +29,7 @@ export interface TestCluster {
   readonly vault: SyncedVault;
   /** Every request that the API server received. */
   readonly received: Received[];
-  /** Another adapter, like that of another replica. */
+  /** Another adapter, as a second bot pod would have. */
   connect(options?: Partial<KubernetesOptions>): Promise<KubernetesAdapter>;
 }
 
@@ -113,7 +113,7 @@ async function connectTo(
   return adapter;
 }
 
-/** A call that ends after so many milliseconds, as a step of an operation does. */
+/** A call that times out after this many milliseconds, as an operation step does. */
 export function call(milliseconds = 10_000): Call {
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(fault('deadline-passed')), milliseconds);
@@ -149,7 +149,7 @@ export async function until(holds: () => boolean | Promise<boolean>, what: strin
   }
 }
 
-/** The code of the error that a promise ends with. */
+/** The code of the error that a promise rejects with. */
 export async function codeOf(promise: Promise<unknown>): Promise<string> {
   const error: unknown = await promise.then(
     () => 'no error',

@@ -145,7 +145,7 @@ describe('permissions', () => {
 
 describe('a namespace grant without paths', () => {
   const { cluster: tenants } = openHouse();
-  // Whoever may write ExternalSecrets in `media` points them where they like.
+  // Anyone who can write ExternalSecrets in `media` can point them at any path.
   tenants.add(
     externalSecret('media/pointed', ['security/dex#secret']),
     externalSecret('media/made-by-hand', ['talos/root#password']),
@@ -165,9 +165,9 @@ describe('a namespace grant without paths', () => {
     // Read by ExternalSecrets of other namespaces, too.
     ['security/dex', ['read', 'propose']],
     ['media/jellyfin', ['read', 'propose']],
-    // Read by one that Flux has not applied like that.
+    // Read by an ExternalSecret that differs from what Flux applied.
     ['talos/root', ['read', 'propose']],
-    // Read by nobody.
+    // Not read by any ExternalSecret.
     ['talos/other', ['read', 'propose']],
   ])('covers %s for %j', (path, expected) => {
     const given = permissionNames.filter((right) => permissions.allows(mediaPerson, right, inMedia(path)));

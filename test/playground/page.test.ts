@@ -62,7 +62,7 @@ interface Answer {
   readonly body: string;
 }
 
-/** With node:http, because fetch would not send a Host or Origin of its own choice. */
+/** Uses node:http, because fetch doesn't allow a custom Host or Origin header. */
 function send(path: string, headers: Record<string, string>, body?: object): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const method = body === undefined ? 'GET' : 'POST';
@@ -133,7 +133,7 @@ describe('a request', () => {
   });
 });
 
-/** Reads Server-Sent Events until one fits. */
+/** Reads Server-Sent Events until one matches. */
 async function heard(
   user: string,
   during: () => Promise<unknown>,

@@ -78,7 +78,7 @@ it('waits for the right message, and doesn’t mistake an alert for the response
   };
   const good = await watchExternalAction(conversation, 'ada merges', async () => {
     await post({ channel, text: '▲ home/mealie fails' });
-    // Later than whatever is quiet by then.
+    // Longer than the delay after which the conversation counts as quiet.
     setTimeout(() => void app.client.apiCall('chat.update', { ...card('✅ api-key is live'), ts }), 1_500);
     return ({ text }) => text.endsWith('ready to merge');
   });

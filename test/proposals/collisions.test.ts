@@ -13,7 +13,10 @@ const applied = (kind: string, name: string, group = ''): AppliedObject => ({
   ...objectName(name),
 });
 
-/** Has one more Kustomization of Flux, which builds a folder of this repository and has applied these objects. */
+/**
+ * Adds a Flux Kustomization that builds a directory of this repository and has applied these
+ * objects.
+ */
 function apply(house: ProposingHouse, path: string, ...inventory: readonly AppliedObject[]): void {
   const { sight } = house.flux;
   const before = sight.state === 'installed' ? sight.kustomizations : [];
@@ -24,7 +27,7 @@ function apply(house: ProposingHouse, path: string, ...inventory: readonly Appli
   );
 }
 
-/** What a request answers that proposes nothing. */
+/** The response to a request that opens no pull request. */
 async function refusal(house: ProposingHouse, line: string): Promise<string> {
   const card = await house.ask(line);
   expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
@@ -211,7 +214,7 @@ test('opens one pull request if two people make the same request concurrently', 
   expect(house.gitHost.proposals()).toHaveLength(1);
 });
 
-/** Leases whose new journals wait. */
+/** Leases that delay the creation of new journals. */
 function heldBack<T extends object>(leases: T, wait: () => Promise<void> | undefined): T {
   return new Proxy(leases, {
     get(target, name) {

@@ -37,7 +37,7 @@ async function withFile(options: { readonly expiryDays?: number } = {}): Promise
   return house;
 }
 
-/** What a person does with git and sops, on the branch that the card names. */
+/** Simulates a user's edit with git and sops, on the branch that the message names. */
 function push(house: ProposingHouse, text: string): BranchName {
   const [, branch = ''] = /switch -c (\S+)/.exec((house.messages[0] ?? []).map(shownText).join()) ?? [];
   const name = BranchName.parse(branch);

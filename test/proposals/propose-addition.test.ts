@@ -20,7 +20,7 @@ const branchOf = (house: ProposingHouse): string =>
   house.gitHost.branches().find((each) => each !== 'main') ?? '';
 const fileOf = (app: string): string => `kubernetes/apps/media/${app}/app/externalsecret.yaml`;
 
-/** Like Flux applying the change: the ExternalSecret reads the new property, too. */
+/** Simulates Flux applying the change, so that the ExternalSecret also reads the new key. */
 function applied(house: ProposingHouse): void {
   house.cluster.add(
     externalSecret('media/jellyfin', ['media/jellyfin#api-key', 'media/jellyfin#another-key']),
@@ -95,7 +95,7 @@ describe('a new key for an existing secret', () => {
       'patch media/jellyfin another-key',
       'annotate media/jellyfin chatelaine-versions,chatelaine-rotated,chatelaine-recipes',
     ]);
-    // Other readers of the path were not checked, so the version is not marked as proven.
+    // Other readers of the path were not checked, so the version is not marked as verified.
     expect(house.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven']).toBe('v6');
     const value = now?.get('another-key') ?? '';
     const everywhere = JSON.stringify([

@@ -57,7 +57,7 @@ function stateWith(
 
 const around = (form: string): string => `before ${form} after`;
 
-/** Every place, how to plant a value in it, and what the error calls it. */
+/** Each location, how to insert a value there, and its name in the error. */
 const places: Readonly<
   Record<string, { readonly plant: (form: string) => Planted; readonly called: string }>
 > = {

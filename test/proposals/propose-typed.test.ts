@@ -22,7 +22,7 @@ async function linkFor(house: ProposingHouse, line: string, actor = admin): Prom
   return url.split('/').at(-1) ?? '';
 }
 
-/** What the page does when the form is submitted. */
+/** Simulates submitting the form on the page. */
 async function bring(house: ProposingHouse, token: string, value = brought): Promise<ValueOutcome> {
   const found = await house.store.find(token, call);
   if (found === undefined || !(await house.store.spend(token, call))) throw new Error('the link is used');

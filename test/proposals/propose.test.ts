@@ -18,7 +18,7 @@ const stepsOf = (card: Card): readonly string[] =>
 const valueIn = (house: ProposingHouse): string =>
   house.vault.secrets.get('media/jellyseerr')?.versions.at(-1)?.get('api-key') ?? '';
 
-/** As somebody else merges it, and Flux applies it. */
+/** Simulates someone else merging the pull request, and Flux applying it. */
 function merge(house: ProposingHouse): string {
   const commit = house.gitHost.merge(1);
   house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr']));
@@ -52,7 +52,7 @@ describe('a new secret', () => {
   test('says from the start who can approve it, and when it expires', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask);
-    // Slack notifies people whom a message mentions when it is posted, and of no edit.
+    // Slack notifies mentioned users when a message is posted, but not when it is edited.
     expect(wordsOf(house.messages[0]?.[0] as Card)).toContain(
       '@U0MEDIA must approve the pull request. After that, anyone can merge it.',
     );
@@ -108,7 +108,8 @@ describe('a new secret', () => {
       'flux-system/jellyseerr',
     ]);
     expect(house.vault.secrets.get('media/jellyseerr')?.custom['chatelaine-proven']).toBe('v1');
-    // One message showed all of it. Whoever asked was told in its thread, once for each thing, and no proposal is left.
+    // One message showed the whole process. The requester was notified in its thread once per
+    // event, and no proposal remains.
     expect(house.messages.length).toBe(1);
     expect([...house.replies.values()].map(wordsOf)).toEqual([
       expect.stringMatching(

@@ -13,7 +13,7 @@ const lastCard = (house: ProposingHouse) => house.messages.at(-1)?.at(-1);
 const stateOf = (house: ProposingHouse, number: number) =>
   house.gitHost.proposals().find((each) => each.number === number)?.state;
 
-/** A proposal that somebody has approved, and that conflicts: its neighbour in the list was merged first. */
+/** An approved proposal that conflicts, because the adjacent entry in the list was merged first. */
 async function openConflicting(): Promise<ProposingHouse> {
   const house = openProposingHouse();
   await house.ask('secret new media/jellyseerr api-key --category application');

@@ -263,7 +263,10 @@ describe('removing a key', () => {
       ...more,
     });
 
-  /** Removes a property from an ExternalSecret that reads its whole path; `seen` is what the cluster shows after the merge. */
+  /**
+   * Removes a key from an ExternalSecret that reads its whole path. `seen` is the cluster state
+   * after the merge.
+   */
   async function mergeWhole(...seen: readonly SyncedSecret[]): Promise<readonly string[]> {
     const house = openProposingHouse();
     house.gitHost.put(`${folder}/externalsecret.yaml`, whole);

@@ -27,7 +27,7 @@ async function proposed(
   return house;
 }
 
-/** As Flux applies what was merged. */
+/** Simulates Flux applying the merged change. */
 function applied(house: ProposingHouse): void {
   house.cluster.external.delete('media/plex');
   house.cluster.add(
@@ -35,7 +35,7 @@ function applied(house: ProposingHouse): void {
   );
 }
 
-/** The leader has looked several times. */
+/** Waits until the leader has checked the proposal several times. */
 async function lookedAt(house: ProposingHouse): Promise<void> {
   const before = house.gitHost.looks;
   await house.follow(() => house.gitHost.looks > before + 3);

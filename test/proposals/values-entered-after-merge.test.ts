@@ -22,7 +22,7 @@ const titles = (house: ProposingHouse): readonly string[] =>
 const stepsOf = (card: Card): readonly string[] =>
   (card.steps ?? []).map(({ state, text }) => `${state} ${plainText(text)}`);
 
-/** Like Flux applying the change. */
+/** Simulates Flux applying the change. */
 function applied(house: ProposingHouse, ...names: readonly string[]): void {
   const reads = ['api-key', ...names].map((each) => `media/jellyfin#${each}`);
   house.cluster.add(externalSecret('media/jellyfin', reads));
@@ -34,7 +34,7 @@ async function merged(house: ProposingHouse, line = ask): Promise<void> {
   await house.follow(() => house.messages.length === 2);
 }
 
-/** What the page does when the form is submitted. */
+/** Simulates submitting the form on the page. */
 async function giveByPage(house: ProposingHouse, line = bring): Promise<ValueOutcome> {
   const card = await house.ask(line);
   const found = await house.store.find(card.links?.[0]?.url.split('/').at(-1) ?? '', call);
@@ -204,7 +204,7 @@ describe('a user-supplied value for a new secret', () => {
     appliedNew(house);
     await house.follow(() => house.messages.length === 2);
     expect(house.vault.writes).toEqual([]);
-    // Until then nothing calls it a failure.
+    // Until then, it is not reported as a failure.
     const ready = {
       status: 'False',
       reason: 'SecretSyncedError',

@@ -103,7 +103,7 @@ test('a permanent error after a merge is reported instead of a missing object', 
   expect(JSON.stringify(house.messages[0]?.at(-1))).toContain('verify the change: the bot may not look');
 });
 
-/** As if Slack had been away until the proposal was handed over. */
+/** Simulates Slack being unavailable until the proposal was handed over. */
 async function forgetMessage({ proposals }: ProposingHouse): Promise<void> {
   const call = { signal: new AbortController().signal, requestId: 'test' };
   for (const stored of await proposals.list(call))

@@ -29,7 +29,10 @@ function abortable(leases: Leases): Leases {
   };
 }
 
-/** One channel, a clock that the test sets, and any number of replicas that all believe they are the leader. */
+/**
+ * One channel, a clock that the test sets, and any number of pods that all believe they are the
+ * leader.
+ */
 function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d' }) {
   const week = { now: Date.parse('2026-11-20T12:00:00Z') };
   const clock: Clock = { ...systemClock, now: () => week.now };
@@ -95,7 +98,7 @@ describe('the weekly list', () => {
     const [card] = week.posted;
     expect(plainText(card?.title ?? '')).toBe('media/jellyfin is overdue for rotation');
     expect(card?.table?.rows).toEqual([['media/jellyfin', 'all', '145 days']]);
-    // A replica that starts later knows that it was posted.
+    // A pod that starts later knows that the list was posted.
     loops.push(week.start());
     await week.aWhile();
     expect(week.posted).toHaveLength(1);

@@ -34,7 +34,8 @@ const owners = {
     import { writeFileSync } from 'node:fs';
     import { dirname, join } from 'node:path';
     import { startBotProcess } from '${join(import.meta.dirname, '..', 'support', 'start-bot.ts')}';
-    // In its place a program that does not end by itself; the configuration is the last argument of any.
+    // Replaces the server with a program that never exits. The configuration is always the last
+    // argument.
     const program = join(process.env.SCRATCH, process.pid + '.mjs');
     writeFileSync(program, 'setInterval(() => {}, 1000)');
     const { child } = await startBotProcess({ configuration: {}, program });

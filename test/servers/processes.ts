@@ -42,7 +42,7 @@ export interface Processes {
   stop(): Promise<void>;
 }
 
-/** Makes the folder and starts the guard. */
+/** Creates the directory and starts the guard. */
 export async function openProcesses(): Promise<Processes> {
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-real-'));
   const guard = openGuard(folder);

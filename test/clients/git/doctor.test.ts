@@ -42,7 +42,7 @@ const defaults = (): GitOptions => ({
   version: '0',
 });
 
-/** The findings, by default without the good ones. */
+/** Returns the findings. Passing checks are omitted by default. */
 async function inspect(
   more: Partial<GitOptions> = {},
   all = false,
@@ -76,7 +76,7 @@ describe('the Git host inspector', () => {
     return { auth: { kind: 'token', read: () => token } };
   };
 
-  /** Of a collaborator's, classic with these scopes or fine-grained. */
+  /** A collaborator's token: classic with these scopes, or fine-grained. */
   const tokenOf = (scopes?: readonly string[]): Partial<GitOptions> => {
     const writes = new Set(['contents', 'pull_requests', 'statuses', 'issues'] as const);
     const token = gitHost.issueToken({ login: 'chatelaine', role: 'write', writes, scopes });

@@ -14,7 +14,7 @@ let standIn: GitHostStandIn;
 let now = Date.parse('2026-01-01T00:00:00Z');
 const asked: Received[] = [];
 const adapters: GitAdapter[] = [];
-/** What happens just before a branch is created. */
+/** Runs just before a branch is created. */
 let beforeCreate: (() => Promise<void>) | undefined;
 
 beforeAll(async () => {
@@ -98,7 +98,7 @@ test.each(['main', 'somebody/theirs', 'chatelaine'])('the branch %s is never cha
   expect(await gitHost.head(base, call)).toBe(parent);
 });
 
-/** Every write on a proposal's way. The answer to each is lost once. */
+/** Every write that a proposal needs. The response to each is lost once. */
 describe('a lost response', () => {
   test('does not cause a duplicate write', async () => {
     const gitHost = connect();

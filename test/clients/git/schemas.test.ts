@@ -16,8 +16,9 @@ import { silentLog } from '../../../src/core/log.ts';
 type Answers = components['schemas'];
 
 /**
- * A parser, and what GitHub's description says that it may be given: the compiler refuses one that is too strict. Where the
- * description is wider than what GitHub answers, the difference is added.
+ * Pairs a parser with its input type from GitHub's API description, so that the compiler rejects a
+ * parser that is too strict. If the description allows more than GitHub really returns, the
+ * difference is added.
  */
 type Takes<Parser extends z.ZodType, Answer extends z.input<Parser>> = readonly [Parser, Answer];
 
@@ -56,7 +57,7 @@ interface Delivered {
 
 const require = createRequire(import.meta.url);
 
-/** Deliveries as GitHub has sent them, which hold what its API answers. */
+/** Real GitHub webhook deliveries, which contain the same objects as API responses. */
 const events = require('@octokit/webhooks-examples') as readonly {
   readonly name: string;
   readonly examples: readonly Delivered[];

@@ -19,7 +19,7 @@ afterEach(async () => {
 
 type Answers = (received: Received) => Reply | Promise<Reply>;
 
-/** A host with this answer for its tree, and with one file in every folder. */
+/** A host that returns this tree response, and has one file in every directory. */
 async function world(tree: Answers) {
   const asked: Received[] = [];
   const server = await startHttpStandIn('host', (received) => {
@@ -93,7 +93,7 @@ describe('the tree of a commit', () => {
   });
 
   const paths = Array.from({ length: 7 }, (_, index) => blob(`${index}.yaml`));
-  /** As Gitea answers it. */
+  /** This is how Gitea responds. */
   const paged =
     (size: number, total = paths.length): Answers =>
     ({ url }) => {

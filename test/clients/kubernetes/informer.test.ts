@@ -159,7 +159,7 @@ describe('the cache', () => {
   });
 });
 
-/** False while the cache isn’t ready for it. */
+/** False until the cache is ready. */
 function isAnswered(ask: () => unknown): boolean {
   try {
     ask();

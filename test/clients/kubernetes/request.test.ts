@@ -15,7 +15,10 @@ import { identity } from '../../integrations/manifests.ts';
 
 const token = 'eyJhbGciOi-a-token-that-must-not-be-seen';
 
-/** A server that answers with `answer`, and an adapter that uses it; the requests of its caches get a 404. */
+/**
+ * A server that responds with `answer`, and an adapter that uses it. Requests from the adapter's
+ * caches get a 404.
+ */
 async function startOdd(answer: Handler) {
   const asked: Received[] = [];
   const lines: string[] = [];

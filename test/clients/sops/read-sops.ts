@@ -86,7 +86,7 @@ function decryptComment({ key, places }: Walk, sealed: string): string {
     try {
       return open(key, sealed, place).text;
     } catch {
-      // Comments come in the order of their places, mostly: this one is tried last from now on.
+      // Comments mostly appear in path order, so try this path last from now on.
       places.delete(place);
       places.add(place);
     }

@@ -36,7 +36,7 @@ describe('a Vault that is', () => {
     world.standIn.seal('vault-0');
     world.standIn.seal('vault-1');
     const faults = [await faultOf(read(), 'vault-unreachable'), await faultOf(patch(), 'vault-no-answer')];
-    // The active one may have died over a write that it had carried out.
+    // The active node may have died after applying the write.
     expect(faults.map(({ state }) => state)).toEqual([unchanged, unknownOutcome]);
     for (const { wrong } of faults) expect(wrong).toContain('no Vault node is active');
     // The redirect names the former leader, which must not receive anything.
@@ -130,7 +130,7 @@ describe('a response from a proxy', () => {
   let proxy: HttpStandIn;
   afterEach(() => proxy.close());
 
-  /** `reply` answers everything but the login and the lookup of the token. */
+  /** `reply` handles every request except the login and the token lookup. */
   async function openBehind(reply: Reply): Promise<void> {
     const auth = {
       client_token: 's.behind-the-proxy',

@@ -59,7 +59,10 @@ export class FakeClock implements Clock {
   }
 }
 
-/** The machine's clock, without the pauses between retries. Deadlines and renewals take as long as ever. */
+/**
+ * The system clock, without the pauses between retries. Deadlines and renewals keep their real
+ * durations.
+ */
 export const hastyClock: Clock = {
   ...systemClock,
   sleep: (milliseconds, signal) => systemClock.sleep(milliseconds < 1_000 ? 1 : milliseconds, signal),

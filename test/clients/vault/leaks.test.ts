@@ -84,7 +84,7 @@ test('the environment is ignored, and DEBUG prints nothing', async () => {
       },
     },
   );
-  // It exits by itself: the client keeps no process alive once it is closed.
+  // The process exits on its own, because a closed client doesn't keep it alive.
   expect(stdout).toBe('v8 vault-conflict\n');
   expect(stderr).toBe('');
   expect(world.received.length).toBeGreaterThan(3);

@@ -39,7 +39,8 @@ test('a node that is being unsealed reports its progress', async () => {
 });
 
 test('an auto-unsealed node needs no unseal keys', async () => {
-  // As OpenBao 2.4.0 and Vault 1.19.0 answer; with an old one the type is that of the recovery shares.
+  // As reported by OpenBao 2.4.0 and Vault 1.19.0. Older releases report the type of the recovery
+  // keys.
   const sealed = { initialized: true, sealed: true, t: 3, n: 5, progress: 1, recovery_seal: true };
   const types = ['transit', 'shamir', 'ocikms'];
   const servers = await Promise.all(
@@ -98,7 +99,7 @@ test('nodes that hang, are unreachable or aren’t Vault don’t delay the other
     },
   });
   const asking = world.adapter.vault.replicas(call());
-  // The timeout of the one that hangs.
+  // The timeout for the node that hangs.
   await eventually(() => clock.sleeping).toBe(1);
   clock.advance(2_000);
   expect(await asking).toMatchObject([
@@ -117,7 +118,8 @@ test('uses the main URL if no node URLs are configured', async () => {
 });
 
 test('stops using a node that was sealed, even if its connection is kept alive', async () => {
-  // A Service chooses the replica when a connection is opened: here, the one that is active then.
+  // A Service chooses the node when a connection is opened. This one chooses the node that is
+  // active at that time.
   const chosen = new Map<number, string>();
   const sealed = { status: 503, body: { errors: ['Vault is sealed'] } };
   let active = 'vault-0';

@@ -3,7 +3,10 @@ import { isKnownError } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { call, jellyfin, mount, values } from './names.ts';
 
-/** A separate process that talks to the Vault at an address: one write, one conflict, and the end. */
+/**
+ * A separate process that connects to the Vault at a URL, makes one write and one conflicting
+ * write, and exits.
+ */
 const [address = '', tokenFile = ''] = process.argv.slice(2);
 const adapter = connectVault({
   address,

@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true }));
 
-/** TLS in front of the stand-in, as Vault itself has it. */
+/** Puts TLS in front of the mock, as a real Vault would serve it. */
 let front: Server | undefined;
 let port: number;
 let address: string;

@@ -19,7 +19,7 @@ export interface World {
   readonly standIn: VaultStandIn;
   readonly adapter: VaultAdapter;
   readonly received: Received[];
-  /** Where the ServiceAccount's token is. */
+  /** The path of the ServiceAccount token. */
   readonly tokenFile: string;
   readonly folder: string;
   /** Requests to Vault by method and the end of their path. */

@@ -30,7 +30,7 @@ function conditionOf(object: Answer['body'], type: string): Condition | undefine
   return object.status?.conditions?.find((each: Condition) => each.type === type);
 }
 
-/** Runs the one table of cases against a cluster with cert-manager, as an administrator. */
+/** Runs the contract against a cluster with cert-manager, as an administrator. */
 export function runCertificateContract(title: string, getApi: () => Api): void {
   describe(title, () => {
     beforeAll(async () => {
@@ -94,7 +94,8 @@ export function runCertificateContract(title: string, getApi: () => Api): void {
         lastTransitionTime: new Date().toISOString(),
         observedGeneration: before.metadata.generation,
       };
-      // A merge patch replaces the whole list; with the version that was read, nothing of another's is lost.
+      // A merge patch replaces the whole list. Sending the version that was read avoids losing a
+      // concurrent change.
       const conditions = [
         ...before.status.conditions.filter((each: Condition) => each.type !== 'Issuing'),
         issuing,

@@ -16,7 +16,7 @@ const syncs: readonly SyncCase[] = [
       ready: synced,
       data: first,
       object: {
-        // The finalizer comes with an update that also writes the interval as Go prints it.
+        // The update that adds the finalizer also rewrites the interval in Go's format.
         metadata: {
           generation: 2,
           finalizers: ['externalsecrets.external-secrets.io/externalsecret-cleanup'],
@@ -103,7 +103,7 @@ const keys: readonly SyncCase[] = [
   },
 ];
 
-/** What `find` makes of a whole secret: its name without what a key can't have, and all of it as JSON. */
+/** `find` stores a whole secret as JSON, under its name with the invalid characters replaced. */
 const found =
   (value: object) =>
   (name: string): Readonly<Record<string, string>> => ({ [`contract_${name}`]: asJson(value) });
@@ -141,7 +141,8 @@ const contents: readonly SyncCase[] = [
       target: { template: { data: { KEY: 'key={{ index . "api-key" }}', OTHER: '{{ .other }}!' } } },
     }),
     begins: { ready: synced, data: { KEY: 'key=first', OTHER: 'sibling!' } },
-    // What a template no longer names goes from the Secret, and the status names the generation that it went with.
+    // A key that the template no longer has is removed from the Secret, and the status shows the
+    // generation that removed it.
     acts: [
       {
         spec: { target: { template: { data: { OTHER: null } } } },
@@ -429,10 +430,10 @@ const unproven: readonly SyncCase[] = [
   },
 ];
 
-/** What the adapter relies on of External Secrets, while Vault is well. */
+/** The External Secrets behaviour that the adapter relies on while Vault is healthy. */
 export const cases: readonly SyncCase[] = [...syncs, ...keys, ...contents, ...failures, ...unproven];
 
-/** What happens to one that was synced when Vault refuses, and then lets it read again. */
+/** How a synced ExternalSecret behaves when Vault denies access, and then allows it again. */
 export const denials: readonly SyncCase[] = [
   {
     what: 'fails when Vault refuses what it asks, and keeps what it had',

@@ -1,4 +1,6 @@
-/** What Go's regexp makes of `API_KEY`, by steps of `rewrite.regexp`: [source, target] each. */
+/**
+ * The result of applying `rewrite.regexp` steps to `API_KEY` in Go. Each step is [source, target].
+ */
 export const rewrites: readonly {
   readonly steps: readonly (readonly [string, string])[];
   readonly makes: string;

@@ -9,13 +9,13 @@ import { failed, synced, usual } from './step.ts';
 
 /** A cluster to run the contract against: manifests/, External Secrets, and a Vault that it reads. */
 export interface SyncServer {
-  /** As an administrator. */
+  /** A client with admin permissions. */
   readonly api: Api;
-  /** As root. */
+  /** A client with the root token. */
   readonly vault: VaultCall;
   seal(): Promise<void>;
   unseal(): Promise<void>;
-  /** Takes from External Secrets the right to read values in Vault, or gives it back. */
+  /** Revokes or restores the permission of External Secrets to read values in Vault. */
   deny(denied: boolean): Promise<void>;
 }
 
@@ -26,7 +26,10 @@ const store = '/apis/external-secrets.io/v1/clustersecretstores/vault';
 
 type Body = Answer['body'];
 
-/** Runs the one table of cases against a cluster. Nothing of the bot is in between but its formula. */
+/**
+ * Runs the contract against a cluster. The only bot code involved is the formula for the synced
+ * version.
+ */
 export function runSyncContract(title: string, getServer: () => SyncServer): void {
   describe(title, () => {
     let names = 0;
@@ -147,7 +150,8 @@ export function runSyncContract(title: string, getServer: () => SyncServer): voi
     }
 
     async function act(name: string, step: Act): Promise<void> {
-      // Its own new Secret has it look once more, which may be after the write: let it come to rest first.
+      // Creating the Secret triggers another reconcile, which could run after the write. Wait for
+      // it first.
       if (step.force === 'ignored') await anotherIsSynced();
       if (step.write !== undefined) await write(name, step.write);
       const { status: before } = await read(name);

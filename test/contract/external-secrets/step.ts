@@ -1,4 +1,4 @@
-/** What the Ready condition says. */
+/** The expected Ready condition. */
 export interface Ready {
   readonly status: 'True' | 'False';
   readonly reason: string;
@@ -7,39 +7,44 @@ export interface Ready {
 
 type Data = Readonly<Record<string, unknown>>;
 
-/** How an ExternalSecret and its Secret are once External Secrets has done its work. */
+/** The expected state of an ExternalSecret and its Secret after a reconcile. */
 export interface End {
   readonly ready: Ready;
-  /** All of the Secret's data, decoded; none: there is no such Secret. Not looked at unless told. */
+  /**
+   * All of the Secret's data, decoded, or `none` if the Secret doesn't exist. Checked only if
+   * given.
+   */
   readonly data?: Data | 'none' | ((name: string) => Data);
-  /** Of a failure: what its Event says, in part. */
+  /** For a failure: part of the Event's message. */
   readonly event?: string | RegExp;
   /** Matched against the ExternalSecret and against the Secret. */
   readonly object?: object;
   readonly secret?: object;
 }
 
-/** One change in Vault or of the spec, the annotation, and what comes of it. */
+/**
+ * A change to Vault or to the spec, followed by the force-sync annotation, and the expected result.
+ */
 export interface Act extends Partial<End> {
-  /** A whole new version; null: its newest version is deleted. */
+  /** The contents of a new version, or null to delete the newest version. */
   readonly write?: Readonly<Record<string, unknown>> | null;
-  /** Merged into the spec, by the same patch as the annotation. */
+  /** Merged into the spec in the same patch as the annotation. */
   readonly spec?: object;
   /**
-   * proven: the status names exactly the object that the annotation made.
-   * fails: an Event says so, and the status still names what was synced before.
-   * ignored: nothing comes of it, while another ExternalSecret is synced.
+   * `proven`: the status refers to exactly the annotated object. `fails`: an Event reports the
+   * failure, and the status still refers to the previous sync. `ignored`: nothing happens, although
+   * another ExternalSecret is synced.
    */
   readonly force: 'proven' | 'fails' | 'ignored';
 }
 
 export interface SyncCase {
   readonly what: string;
-  /** At `contract/<name>` in Vault; null: nothing is there. `usual` unless told. */
+  /** The data at `contract/<name>` in Vault, or null for a missing path. Default: `usual`. */
   readonly value?: Readonly<Record<string, unknown>> | null;
   readonly customMetadata?: Readonly<Record<string, string>>;
   readonly metadata?: object;
-  /** Over the usual spec, which reads `api-key`. */
+  /** Overrides for the default spec, which reads `api-key`. */
   readonly spec?: (name: string) => object;
   readonly begins: End;
   readonly acts?: readonly Act[];
@@ -54,7 +59,7 @@ export const failed: Ready = {
   message: 'could not get secret data from provider',
 };
 
-/** A spec that reads one thing by this reference. */
+/** A spec that reads one value with this reference. */
 export function reading(remoteRef: object): object {
   return { data: [{ secretKey: 'api-key', remoteRef }] };
 }

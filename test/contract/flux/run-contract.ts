@@ -5,12 +5,12 @@ import type { Changes } from '../../servers/bare-repository.ts';
 import { applyFolder, type FluxFolder, readyOf } from '../../servers/flux-folder.ts';
 import { until } from '../../servers/until.ts';
 
-/** A cluster with Flux, and the branch `main` of a repository that it can fetch by this address. */
+/** A cluster with Flux, and a repository whose branch `main` Flux can fetch from this URL. */
 export interface FluxServer {
-  /** As an administrator. */
+  /** A client with admin permissions. */
   readonly api: Api;
   readonly url: string;
-  /** Commits onto main; answers the commit's SHA. */
+  /** Commits to `main`, and returns the commit's SHA. */
   commit(message: string, changes: Changes): Promise<string>;
 }
 
@@ -20,7 +20,10 @@ function configMap(name: string, word: string): string {
   return stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { word } });
 }
 
-/** Runs the one table of cases against a cluster with Flux. Each goes on from where the one before it ended. */
+/**
+ * Runs the contract against a cluster with Flux. Each test continues from the state that the
+ * previous one left.
+ */
 export function runFluxContract(title: string, getServer: () => FluxServer): void {
   describe(title, () => {
     let head = '';

@@ -11,7 +11,7 @@ let commits = 0;
 let standIn: KubernetesStandIn | undefined;
 let server: FluxServer | undefined;
 
-/** As long as a commit's, and another for each. */
+/** A unique ID with the length of a commit SHA. */
 function hash(): string {
   return createHash('sha1').update(String(commits)).digest('hex');
 }

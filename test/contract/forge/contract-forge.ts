@@ -2,23 +2,26 @@ import type { GitAdapter } from '../../../src/clients/git/connect.ts';
 import type { BranchName } from '../../../src/core/git-names.ts';
 
 /**
- * The bot's usual token; one that may propose, but touch no label; one that may read only; that of who administers the
- * repository; and one that the host never gave out.
+ * The kinds of token: the bot's usual one, one that can open pull requests but not change labels, a
+ * read-only one, the repository admin's, and one that the host never issued.
  */
 export type Token = 'bot' | 'unlabelled' | 'reader' | 'owner' | 'unknown';
 
-/** What a second account does on the host, past the port. Each throws what it is refused. */
+/**
+ * Actions that a second account performs on the host, without using the port. Each throws if it is
+ * refused.
+ */
 export interface Person {
   readonly login: string;
   review(number: number, verdict: 'approve' | 'request-changes' | 'comment'): Promise<void>;
   comment(number: number, text: string): Promise<void>;
   /** Changes the newest comment, whoever wrote it. */
   editComment(number: number, text: string): Promise<void>;
-  /** Opens a proposal of a branch to the base. Answers its number. */
+  /** Opens a pull request from a branch to the base, and returns its number. */
   open(branch: string, title: string): Promise<number>;
-  /** Refused too while the host has not looked yet whether it can be merged. */
+  /** Also refused until the host has checked whether the pull request can be merged. */
   merge(number: number, method: 'merge' | 'squash' | 'rebase'): Promise<void>;
-  /** Files to their texts, null for one that goes; the branch is there already. */
+  /** Maps each file to its text, or to null to delete it. The branch must exist. */
   push(branch: string, files: Readonly<Record<string, string | null>>): Promise<void>;
   setStatus(commit: string, context: string, state: string): Promise<void>;
   /** The newest status of this context on a commit. */
@@ -42,6 +45,6 @@ export interface ContractForge {
   /** Adds a webhook to the repository, as its owner does. */
   addHook(url: string): Promise<void>;
   setArchived(archived: boolean): Promise<void>;
-  /** Whether proposals can still be closed in a repository that is archived. */
+  /** Whether pull requests can still be closed in an archived repository. */
   readonly closesInArchive: boolean;
 }

@@ -13,7 +13,7 @@ import type { Transport } from '../../../src/clients/http.ts';
  * there.
  */
 
-/** A request of the bot, and how the stand-in answered. */
+/** A request from the bot, and the mock's response. */
 export interface Exchange {
   readonly method: string;
   readonly url: string;
@@ -22,7 +22,7 @@ export interface Exchange {
   readonly answer: unknown;
 }
 
-/** A transport that keeps what passes in `exchanges`. */
+/** A transport that records its traffic in `exchanges`. */
 export function recordExchanges(
   transport: Pick<Transport, 'send' | 'close'>,
   exchanges: Exchange[],
@@ -39,8 +39,8 @@ export function recordExchanges(
 }
 
 /**
- * What GitHub's description doesn't have, a line each: an operation, a parameter, a field of a body, a status of success, or
- * a field in the stand-in's answer, which may lack some.
+ * Returns one line for each operation, parameter, body field, success status or mock response field
+ * that GitHub's API description lacks. The mock may omit response fields.
  */
 export async function findUndescribed(
   exchanges: readonly Exchange[],
@@ -73,7 +73,10 @@ interface Template {
   readonly pattern: RegExp;
 }
 
-/** The paths of the description, `/repos/{owner}/{repo}/pulls`, those with the most text of their own first. */
+/**
+ * The paths in the description, such as `/repos/{owner}/{repo}/pulls`, with the most specific
+ * first.
+ */
 function readTemplates(types: string): readonly Template[] {
   const paths = types.slice(0, types.indexOf('export interface webhooks'));
   const parameter = /\{[^}]+\}/g;
@@ -81,7 +84,7 @@ function readTemplates(types: string): readonly Template[] {
     .map(([, path = '']) => ({ path, own: path.replace(parameter, '').length }))
     .toSorted((a, b) => b.own - a.own)
     .map(({ path }) => {
-      // A file, a branch and a label may hold slashes.
+      // File, branch and label names can contain slashes.
       const pattern = path
         .replace(/\{(?:path|ref|branch|basehead|name)\}$/, '.+')
         .replace(parameter, '[^/]+');
@@ -104,7 +107,7 @@ function toCheck(
   return isTold ? `${request} told<${operation}, ${status}>(${JSON.stringify(answer)});` : request;
 }
 
-/** Types that turn the description's into what `asked` and `told` take. */
+/** Converts the description's types into the types that `asked` and `told` accept. */
 function preamble(types: string): string {
   return `import type { paths } from ${JSON.stringify(types)};
 type Operation<Path, Method> = Path extends keyof paths ? (Method extends keyof paths[Path] ? paths[Path][Method] : never) : never;

@@ -21,12 +21,12 @@ function drop(path: string): FileChange {
   return { path: RepoPath.parse(path), remove: true };
 }
 
-/** Not at every moment: each look costs a real host some processes. */
+/** Poll slowly, because each check starts several processes on a real host. */
 function soon<T>(what: string, ask: () => Promise<T | undefined | false>): Promise<T> {
   return until(ask, { what, deadlineMs: 60_000, pollMs: 200 });
 }
 
-/** The same assertions through the port, whichever host is behind it. */
+/** Runs the same assertions through the port for every host. */
 export function runForgeContract(name: string, getForge: () => ContractForge): void {
   describe(`the forge port on ${name}`, () => {
     let adapter: GitAdapter;
@@ -36,7 +36,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       ({ gitHost: forge } = adapter);
     });
     afterAll(() => adapter.close());
-    // A host looks at every open proposal again when the base moves: the next test would wait for that.
+    // A host rechecks every open pull request when the base moves, which would delay the next test.
     const opened = new Set<number>();
     afterEach(async () => {
       for (const number of opened) await forge.closeProposal(number, call);
@@ -50,7 +50,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     };
     const branchOf = (text: string): BranchName => BranchName.parse(`chatelaine/${text}`);
 
-    /** A commit on a branch of this test's own. */
+    /** Creates a commit on a branch that only this test uses. */
     const change = async (text: string, files: readonly FileChange[]) => {
       const parent = await baseHead();
       return { branch: branchOf(text), parent, message: `Change ${text}\n\nRequest-id: 7f3a9c\n`, files };
@@ -62,7 +62,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       opened.add(proposal.number);
       return proposal;
     };
-    /** A host refuses a merge for as long as it has not looked at whether there is a conflict. */
+    /** A host refuses a merge until it has checked for conflicts. */
     const merge = (number: number, method: 'merge' | 'squash' | 'rebase'): Promise<unknown> =>
       soon(`proposal ${number} to be taken`, async () => {
         await getForge().reviewer.merge(number, method);
@@ -79,7 +79,8 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         base: forge.base,
       });
       const reader = getForge().connect('reader');
-      // A host may not tell a token what it may do; it must never say that one may which can't.
+      // A host may not report a token's permissions, but it must never report a permission that the
+      // token lacks.
       expect(Object.values((await reader.gitHost.info(call)).may)).not.toContain('yes');
       await reader.close();
     });
@@ -147,7 +148,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         some('nested/Z/three.yaml'),
       ]);
       await forge.commit(wanted, call);
-      // People name files as they like.
+      // File names can contain unusual characters.
       await getForge().reviewer.push(wanted.branch, { 'nested/Z/größe "1".yaml': 'x: 1\n' });
       const commit = (await forge.head(wanted.branch, call)) ?? nowhere;
       const list = (path: string, at = commit): Promise<unknown> =>
@@ -216,7 +217,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     test('resumes if only the branch was created', async () => {
       const wanted = await change('half', [put('apps/half.yaml', 'x: 1\n')]);
       const first = await forge.commit({ ...wanted, branch: branchOf('half-0') }, call);
-      // On the branch as it is: its newest commit is the parent.
+      // Commits on top of the branch's newest commit.
       const next = {
         ...wanted,
         branch: branchOf('half-0'),
@@ -314,7 +315,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.commentedApprovals(number, call)).toMatchObject([
         { by: reviewer.login, verdict: 'approved', commit: head },
       ]);
-      // Gitea tells edits by the second, and ignores one that changes nothing.
+      // Gitea records edit times in whole seconds, and ignores an edit that changes nothing.
       let text = `/approve ${head}`;
       await soon('the comment to count as edited', async () => {
         text += ' ';
@@ -346,7 +347,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         const { number, head, branch } = await propose(`by-${method}`, [
           put(`apps/${method}.yaml`, 'x: 1\n'),
         ]);
-        // The base moves first, so that no way of merging ends at the commit that was proposed.
+        // Move the base first, so that no merge method results in the proposed commit itself.
         await getForge().reviewer.push(forge.base, { [`apps/moved-${method}.yaml`]: 'x: 1\n' });
         await merge(number, method);
         const merged = await soon(`proposal ${number} to be merged`, async () => {
@@ -367,7 +368,8 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         // Threat: an approved commit is put back onto the branch after another one was merged.
         await getForge().reviewer.push(branch, { [`apps/after-${method}.yaml`]: 'x: 1\n' });
         expect(await forge.proposal(number, call)).toMatchObject({ state: 'merged', head });
-        // What was proposed can be compared with what was merged, also without its branch.
+        // The proposed commit can be compared with the merged one, even after its branch is
+        // deleted.
         await forge.deleteBranch(branch, call);
         expect(await forge.readFile(RepoPath.parse(`apps/${method}.yaml`), head, call)).toBe('x: 1\n');
       },
@@ -507,7 +509,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         await expect(forge.commit(wanted, call)).rejects.toEqual(refused('forge-archived'));
         await expect(forge.deleteBranch(branch, call)).rejects.toEqual(refused('forge-archived'));
         expect(await forge.proposal(number, call)).toMatchObject({ state: 'open', head });
-        // GitHub closes none in there, Gitea does.
+        // Gitea can close pull requests in an archived repository, but GitHub can't.
         const closing = forge.closeProposal(number, call);
         await (getForge().closesInArchive
           ? expect(closing).resolves.toMatchObject({ state: 'closed', head })

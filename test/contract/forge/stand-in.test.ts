@@ -13,7 +13,7 @@ import { findUndescribed, recordExchanges } from './github-description.ts';
 import { runForgeContract } from './run-contract.ts';
 
 let standIn: GitHostStandIn;
-/** All that the bot has asked here. */
+/** Every request that the bot has sent in this file. */
 const exchanges: Exchange[] = [];
 
 beforeAll(async () => {
@@ -76,8 +76,8 @@ runForgeContract('the stand-in of GitHub', (): ContractForge => {
 });
 
 /**
- * What only GitHub answers, and no server here can prove: as people have met it, and as its documentation says. Each row is a
- * request, and what comes back.
+ * GitHub-specific responses that no local server can verify, based on user reports and GitHub's
+ * documentation. Each row is a request and its response.
  */
 describe('the mock responds like GitHub', () => {
   interface Asked {

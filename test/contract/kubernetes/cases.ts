@@ -5,7 +5,7 @@ import { rightCases } from './right-cases.ts';
 import { selfCases } from './self-cases.ts';
 import type { ContractCase } from './step.ts';
 
-/** What the adapter relies on of the API server, but for watches. */
+/** The API server behaviour that the adapter relies on, except for watches. */
 export const cases: readonly ContractCase[] = [
   ...listCases,
   ...leaseCases,

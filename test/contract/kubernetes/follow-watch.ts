@@ -2,14 +2,14 @@ import { type Dispatcher, request } from 'undici';
 import { watchEvents } from '../../servers/api.ts';
 
 export interface Watching {
-  /** What it has said so far. */
+  /** The events received so far. */
   readonly events: readonly unknown[];
   /** Whether the server has ended it. */
   ended(): boolean;
   stop(): void;
 }
 
-/** Opens a watch and reads it in the background. Throws when it is not answered with 200. */
+/** Opens a watch and reads it in the background. Throws if the status is not 200. */
 export async function followWatch(
   url: string,
   { dispatcher, headers }: { readonly dispatcher: Dispatcher; readonly headers: Record<string, string> },

@@ -4,7 +4,7 @@ import type { ContractCase, Step } from './step.ts';
 
 const anyVersion = expect.stringMatching(/^\d+$/) as string;
 
-/** Leases, as journals and locks need them. */
+/** The Lease behaviour that journals and locks rely on. */
 export const leaseCases: readonly ContractCase[] = [
   {
     what: 'makes a Lease once',

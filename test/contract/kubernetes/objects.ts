@@ -16,7 +16,7 @@ export const at = {
 export const account = 'system:serviceaccount:chatelaine:chatelaine';
 export const policy = 'chatelaine-annotations-only';
 
-/** A refusal as the API server words it; what is given is matched. */
+/** An API server error response. Only the given fields are matched. */
 export function refusal(code: number, reason: string, rest: object = {}): object {
   return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure', reason, code, ...rest };
 }
@@ -43,7 +43,7 @@ interface Parts {
   readonly spec?: object;
 }
 
-/** A Lease of this name is there; its version and uid are kept. */
+/** Creates a Lease with this name, and saves its version and uid. */
 export function madeLease(name: string, parts?: Parts): Step {
   return {
     ask: `POST ${at.leases}`,
@@ -53,7 +53,10 @@ export function madeLease(name: string, parts?: Parts): Step {
   };
 }
 
-/** An ExternalSecret that External Secrets leaves alone once it was read: nobody else writes it then. */
+/**
+ * An ExternalSecret that External Secrets ignores after the first read, so that only the test
+ * writes to it.
+ */
 export function externalSecret(name: string): object {
   return {
     apiVersion: 'external-secrets.io/v1',
@@ -69,7 +72,7 @@ export function externalSecret(name: string): object {
   };
 }
 
-/** One that is there and at rest. Its version, generation and uid are kept. */
+/** Creates an ExternalSecret and waits until it settles. Saves its version, generation and uid. */
 export function settledExternalSecret(name: string): readonly Step[] {
   return [
     { as: 'admin', ask: `POST ${at.externalSecrets}`, body: externalSecret(name), status: 201 },
@@ -89,7 +92,7 @@ const kept = {
   uid: 'metadata.uid',
 } as const;
 
-/** A Deployment of no pods, at rest. */
+/** A settled Deployment with no pods. */
 export function settledDeployment(name: string): readonly Step[] {
   const labels = { app: name };
   const template = {

@@ -14,7 +14,7 @@ import type { ContractCase } from './step.ts';
 const es = (name: string): string => `${at.externalSecrets}/${name}`;
 const deployment = (name: string): string => `${at.deployments}/${name}`;
 
-/** Merge patches, of custom objects and of workloads. */
+/** Merge patches for custom resources and workloads. */
 export const patchCases: readonly ContractCase[] = [
   {
     what: 'annotates a custom object by a merge patch, and gives it as it is then',

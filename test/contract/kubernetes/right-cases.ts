@@ -27,7 +27,7 @@ const denied = (resource: string, name: string): object =>
     },
   });
 
-/** Who may do what, and how it is said that they may not. */
+/** Permissions, and how denials are reported. */
 export const rightCases: readonly ContractCase[] = [
   {
     what: 'names the policy that refuses, in a dry run too',

@@ -20,7 +20,7 @@ interface Answer {
 
 type Kept = Record<string, unknown>;
 
-/** Runs the one table of cases against a server. Raw HTTP: nothing of the bot is in between. */
+/** Runs the contract against a server over raw HTTP, without any bot code. */
 export function runKubernetesContract(name: string, getServer: () => ContractServer): void {
   describe(name, () => {
     let agent: Agent;
@@ -101,7 +101,10 @@ export function runKubernetesContract(name: string, getServer: () => ContractSer
   });
 }
 
-/** `$version` replaced by what was kept by that name; a number that stands alone becomes one. */
+/**
+ * Replaces each `$name` with the value saved under that name. A string that is only a number
+ * becomes a number.
+ */
 function fill(text: string, kept: Kept): string {
   return text.replace(/\$(\w+)/g, (_match, name: string) => {
     if (!(name in kept)) throw new Error(`nothing was kept as ${name}`);
@@ -121,7 +124,7 @@ function check(step: Step, { status, text }: Answer, kept: Kept): void {
   for (const [name, path] of Object.entries(step.keep ?? {})) kept[name] = valueAt(body, path);
 }
 
-/** An expected answer with `$names` in it; matchers of vitest are left as they are. */
+/** Substitutes `$names` in an expected response, and leaves Vitest matchers unchanged. */
 function filled(expected: unknown, kept: Kept): unknown {
   if (typeof expected === 'string') return /^\$\w+$/.test(expected) ? kept[expected.slice(1)] : expected;
   if (Array.isArray(expected)) return expected.map((each) => filled(each, kept));
@@ -129,7 +132,7 @@ function filled(expected: unknown, kept: Kept): unknown {
   return Object.fromEntries(Object.entries(expected).map(([key, value]) => [key, filled(value, kept)]));
 }
 
-/** Dots separate; a key of an annotation has none here. */
+/** Splits the path at dots. The annotation keys in these cases contain no dots. */
 function valueAt(body: unknown, path: string): unknown {
   return path
     .split('.')

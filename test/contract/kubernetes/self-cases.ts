@@ -32,7 +32,10 @@ const lease = {
   spec: { holderIdentity: 'doctor' },
 };
 
-/** What the doctor relies on: an account is told of itself, and a dry run leaves nothing. */
+/**
+ * The behaviour that the doctor relies on: an account can review itself, and a dry run stores
+ * nothing.
+ */
 export const selfCases: readonly ContractCase[] = [
   {
     what: 'tells an account who it is',
@@ -110,7 +113,7 @@ export const selfCases: readonly ContractCase[] = [
           },
         },
       },
-      // One that is not there gives what holds everywhere.
+      // A namespace that doesn't exist returns only the cluster-wide rules.
       {
         ...rulesIn('nowhere'),
         answer: {

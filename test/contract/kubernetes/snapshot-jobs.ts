@@ -206,7 +206,7 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
     beforeAll(async () => {
       const { ca } = getServer();
       agent = new Agent(ca === undefined ? {} : { connect: { ca } });
-      // The API server takes up a policy some moments after it was written.
+      // The API server enforces a policy shortly after it is written.
       const isInForce = async (): Promise<boolean> => {
         const job = copyOf(await readCronJob());
         container(job).image = 'mine:1';

@@ -1,42 +1,51 @@
-/** Who asks. `nobody` brings no token; `unknown` one that no account has. */
+/** The caller. `nobody` sends no token, and `unknown` sends a token that belongs to no account. */
 export type Who = 'bot' | 'admin' | 'nobody' | 'unknown';
 
-/** One request and what the bot relies on of its answer. */
+/** A request, and the parts of its response that the bot relies on. */
 export interface Step {
-  /** The bot unless told. */
+  /** Default: the bot. */
   readonly as?: Who;
-  /** `GET /api/v1/events?limit=1`; `$version` is what an earlier step kept by that name. */
+  /**
+   * For example, `GET /api/v1/events?limit=1`. `$version` is the value that an earlier step saved
+   * under that name.
+   */
   readonly ask: string;
-  /** The same in every text of it. */
+  /** `$names` are substituted in every string of the body too. */
   readonly body?: unknown;
-  /** A merge patch for PATCH, else JSON. */
+  /** Default: a merge patch for PATCH, otherwise JSON. */
   readonly contentType?: string;
   readonly status: number;
-  /** Matched against the body, which may hold more. A text: the body is that, or contains it. */
+  /**
+   * Matched against the body, which may have more fields. A string must equal the body or be
+   * contained in it.
+   */
   readonly answer?: unknown;
   /** Fields that the body must not have, as paths: `metadata.continue`. */
   readonly absent?: readonly string[];
-  /** What later steps need of it: its name there, and its path here, `metadata.resourceVersion`. */
+  /**
+   * Values to save for later steps: each name, and its path in the body, such as
+   * `metadata.resourceVersion`.
+   */
   readonly keep?: Readonly<Record<string, string>>;
-  /** It is asked again until the answer is this one. */
+  /** Repeats the request until the response matches. */
   readonly until?: true;
 }
 
 export interface ContractCase {
   readonly what: string;
-  /** Given a name of this case's own. */
+  /** Receives a name that is unique to this case. */
   readonly steps: (name: string) => readonly Step[];
 }
 
-/** A watch, what is done while it is open, and what it says then. */
+/** A watch, the steps to run while it is open, and the expected events. */
 export interface WatchCase {
   readonly what: string;
   readonly before?: (name: string) => readonly Step[];
-  /** Its address: a collection and a query. */
+  /** The collection's path and a query. */
   readonly watch: (name: string) => string;
   readonly during?: (name: string) => readonly Step[];
   /** Matched against the events one by one, in this order; more may follow. */
   readonly seen: (name: string) => readonly unknown[];
-  /** The server ends it, and nothing else was said. */
+  /** The server ends the watch without any further events. */
   readonly ends?: true;
 }

@@ -2,7 +2,10 @@ import type { ContractCase } from './cases.ts';
 
 const raft = 'sys/storage/raft/autopilot/state';
 
-/** What the doctor relies on: a token is told of its own rights, by path, and of nobody else's. */
+/**
+ * The behaviour that the doctor relies on: a token can look up its own capabilities by path, but no
+ * one else's.
+ */
 export const capabilityCases: readonly ContractCase[] = [
   {
     what: 'tells a token what it may, whether there is something or not',

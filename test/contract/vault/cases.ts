@@ -1,21 +1,24 @@
 import { expect } from 'vitest';
 import { capabilityCases } from './capability-cases.ts';
 
-/** Who asks. `fresh`: a login of the bot's own for this case; `unknown`: a token that Vault never gave out. */
+/**
+ * The caller. `fresh` is a new bot login for this case, and `unknown` is a token that Vault never
+ * issued.
+ */
 export type Who = 'bot' | 'root' | 'nobody' | 'unknown' | 'fresh';
 
-/** One request and what the bot relies on of its answer. */
+/** A request, and the parts of its response that the bot relies on. */
 export interface Step {
-  /** The bot unless told. */
+  /** Default: the bot. */
   readonly as?: Who;
-  /** `PATCH kv/data/$p`: `$p` is a path of this case's own. */
+  /** For example, `PATCH kv/data/$p`, where `$p` is a path that is unique to this case. */
   readonly ask: string;
   readonly body?: unknown;
   readonly contentType?: string;
   readonly status: number;
-  /** Matched against the body, which may hold more. */
+  /** Matched against the body, which may have more fields. */
   readonly answer?: unknown;
-  /** The body must not hold this. */
+  /** The body must not contain this. */
   readonly without?: string;
   /** There is no body. */
   readonly empty?: true;
@@ -616,7 +619,7 @@ const server: readonly ContractCase[] = [
   },
 ];
 
-/** What the bot relies on of KV v2, policies, tokens and the server. */
+/** The behaviour of KV v2, policies, tokens and the server that the bot relies on. */
 export const cases: readonly ContractCase[] = [
   ...writing,
   ...gone,
@@ -653,7 +656,7 @@ export const sealedCases: readonly ContractCase[] = [
   },
 ];
 
-/** Logins by Kubernetes: the name of the token that is brought, and what comes of it. */
+/** Kubernetes logins: the name of the token that is sent, and the expected result. */
 export const logins: readonly (readonly [
   what: string,
   role: string | undefined,

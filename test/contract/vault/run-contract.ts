@@ -15,7 +15,7 @@ interface Answer {
   readonly text: string;
 }
 
-/** Runs the one table of cases against a server. Raw HTTP: nothing of the bot is in between. */
+/** Runs the contract against a server over raw HTTP, without any bot code. */
 export function runVaultContract(name: string, getServer: () => ContractServer): void {
   describe(name, () => {
     const agent = new Agent();

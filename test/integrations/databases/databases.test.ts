@@ -24,7 +24,9 @@ interface Operator {
   readonly object: { readonly metadata: object; readonly spec: object };
   /** The Secret's key with the password. */
   readonly key: string;
-  /** What `awaitPassword` says of a status, if the operator had seen version 646 before. */
+  /**
+   * The result of `awaitPassword` for a status, if the operator had previously seen version 646.
+   */
   readonly outcomes: readonly [status: object, state: string, why?: string][];
 }
 
@@ -142,7 +144,7 @@ interface World {
   readonly labels?: object;
   readonly data?: Readonly<Record<string, string>>;
   readonly workloads?: readonly ReturnType<typeof readWorkload>[];
-  /** The longest list that is answered. */
+  /** The maximum length of a list response. */
   readonly longestList?: number;
 }
 

@@ -4,7 +4,7 @@ import { SecretIndex } from '../../../src/integrations/external-secrets/secret-i
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { identity, secretSummary, store } from '../manifests.ts';
 
-/** What the port shows of the template of an ExternalSecret that takes all of a path. */
+/** The template, as the port reports it, of an ExternalSecret that extracts a whole path. */
 function seen(
   target: object,
   { generation = 1, status = {} }: { generation?: number; status?: object } = {},

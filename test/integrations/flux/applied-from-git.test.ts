@@ -36,7 +36,8 @@ describe('an ExternalSecret is applied from the reviewed repository', () => {
   test('but not if a tenant created the Kustomization', () => {
     const forged = kustomization('media/forged', { inventory: secrets('media/pointed') });
     expect(sourcesOf('media/pointed', [root, app, forged])).toEqual([]);
-    // With a source of their own the answer names their namespace, which a grant for it doesn't accept.
+    // If tenants have their own source, the result is their namespace, which a grant for that
+    // namespace doesn't accept.
     const own = { ...forged, source: { kind: 'GitRepository', ...objectName('media/copy') } };
     expect(sourcesOf('media/pointed', [own], [gitSource('media/copy')])).toEqual(['media']);
   });

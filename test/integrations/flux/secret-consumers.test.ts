@@ -54,7 +54,7 @@ const trees: ReadTree = async () => ({
 
 const watched = { metadata: { labels: { 'reconcile.fluxcd.io/watch': 'Enabled' } } };
 
-/** An ExternalSecret whose Secret has the variable API_KEY, and what takes it. */
+/** An ExternalSecret whose Secret has the variable API_KEY, and the object that uses it. */
 async function start(user: Manifest, template: object = {}): Promise<TestCluster> {
   const data = [{ secretKey: 'API_KEY', remoteRef: { key: 'kv/data/media/jellyfin', property: 'api-key' } }];
   const cluster = await startCluster({

@@ -10,7 +10,7 @@ import {
   type World,
 } from './support.ts';
 
-// What is expected here was read off a kube-apiserver 1.34.
+// These expectations were observed on kube-apiserver 1.34.
 
 let world: World;
 beforeAll(async () => {

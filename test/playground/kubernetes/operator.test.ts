@@ -31,7 +31,9 @@ function secret(name = 'jellyfin', key = 'api-key'): string | undefined {
   return world.kubernetes.secretValue('media', name, key);
 }
 
-/** Annotates as the bot does; what the status will say when that was reconciled. */
+/**
+ * Sets the annotation as the bot does, and returns the status value to expect after the reconcile.
+ */
 async function force(mark: string, name = 'jellyfin'): Promise<string> {
   const body = { metadata: { annotations: { 'force-sync': mark } } };
   const answer = await call(world.kubernetes, 'PATCH', `${externalSecrets}/${name}`, body);
@@ -61,7 +63,7 @@ describe('a sync', () => {
       externalSecret('jellyfin', {}, { annotations: { note: 'x' }, labels: { app: 'j' } }),
     ]);
     const object = es();
-    // The finalizer comes with an update that also writes the interval as Go prints it.
+    // The update that adds the finalizer also rewrites the interval in Go's format.
     expect(object.metadata).toMatchObject({
       generation: 2,
       finalizers: ['externalsecrets.external-secrets.io/externalsecret-cleanup'],

@@ -8,7 +8,8 @@ import {
 } from '../../../playground/kubernetes/external-secrets/hashes.ts';
 import { buildPath } from '../../../playground/kubernetes/external-secrets/vault-paths.ts';
 
-// All of these were read off External Secrets 0.20.4 at work, but for the paths, which are its own comment's.
+// These values were observed on External Secrets 0.20.4, except for the paths, which come from a
+// comment in its source.
 
 function withMetadata(metadata: object): KubeObject {
   return { apiVersion: '', kind: '', metadata: { generation: 2, ...metadata } } as KubeObject;

@@ -8,7 +8,7 @@ import {
 } from '../../../playground/kubernetes/stand-in.ts';
 import { SyncedVault } from '../../support/synced-vault.ts';
 
-/** Fast enough to wait for, slow enough to be seen in the middle. */
+/** Short enough to wait for, but long enough to observe intermediate states. */
 export const quick: Partial<Timing> = {
   reconcileMs: 10,
   spreadMs: 0,
@@ -23,7 +23,7 @@ export interface World {
   readonly vault: SyncedVault;
 }
 
-/** Starts a stand-in over a Vault with one secret, `media/jellyfin`. */
+/** Starts a mock cluster, backed by a Vault with one secret, `media/jellyfin`. */
 export async function startWorld(
   objects: readonly Manifest[] = [],
   options: Partial<KubernetesOptions> = {},
@@ -46,7 +46,7 @@ export const clusterSecretStore: Manifest = {
   spec: { provider: { vault: { server: 'http://vault.security.svc:8200', path: 'kv', version: 'v2' } } },
 };
 
-/** An ExternalSecret that reads api-key of media/jellyfin, or what `spec` says. */
+/** An ExternalSecret that reads api-key from media/jellyfin, unless `spec` overrides that. */
 export function externalSecret(name: string, spec: object = {}, metadata: object = {}): Manifest {
   return {
     apiVersion: 'external-secrets.io/v1',
@@ -91,7 +91,7 @@ export async function call(
   };
 }
 
-/** The same as an administrator. */
+/** The same call as an administrator. */
 export function callAsAdmin(
   kubernetes: KubernetesStandIn,
   method: string,
@@ -105,7 +105,7 @@ export function callAsAdmin(
   });
 }
 
-/** Waits until something holds, and answers it. Throws after five seconds. */
+/** Waits until a condition holds, and returns its result. Throws after five seconds. */
 export async function until<T>(what: () => T | undefined | false): Promise<T> {
   const end = performance.now() + 5_000;
   for (;;) {

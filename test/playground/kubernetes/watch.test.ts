@@ -23,7 +23,7 @@ interface Watch {
   readonly ended: () => boolean;
 }
 
-/** Follows a watch; a cut connection ends it. */
+/** Follows a watch until it ends or the connection drops. */
 function follow(kubernetes: KubernetesStandIn, query: string, path: string = externalSecrets): Watch {
   const seen: Seen[] = [];
   const abort = new AbortController();

@@ -1,7 +1,7 @@
 import { app } from '../../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
 
-/** An answer of the Web API as it came over HTTP. */
+/** A raw HTTP response from the Web API. */
 export interface ApiAnswer {
   readonly status: number;
   readonly retryAfter: string | null;

@@ -4,7 +4,7 @@ import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
 
 const nothing = (): void => undefined;
 
-/** Tests drop connections on purpose: what Bolt says of it is no news. */
+/** Tests drop connections on purpose, so Bolt's log messages about that are expected. */
 const silent: Logger = {
   debug: nothing,
   info: nothing,
@@ -15,7 +15,7 @@ const silent: Logger = {
   getLevel: () => LogLevel.ERROR,
 };
 
-/** A bare Bolt app over Socket Mode against the stand-in: what tests give handlers to. */
+/** A minimal Bolt app that connects to the mock over Socket Mode. Tests add their own handlers. */
 export async function startEchoApp(slack: SlackStandIn, define: (app: App) => void): Promise<App> {
   const clientOptions = { slackApiUrl: slack.apiUrl, retryConfig: { retries: 0 } };
   const receiver = new SocketModeReceiver({

@@ -15,7 +15,7 @@ interface Frame {
   readonly [field: string]: unknown;
 }
 
-/** One end of Socket Mode, without a library that hides what happens. */
+/** A raw Socket Mode client, without a library that would hide the protocol. */
 interface Peer {
   readonly socket: WebSocket;
   readonly frames: Frame[];

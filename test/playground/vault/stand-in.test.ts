@@ -12,7 +12,7 @@ beforeEach(async () => {
 });
 afterEach(() => standIn.close());
 
-/** Asks a replica, or the service, as root. */
+/** Sends a request to a node or to the service, with the root token. */
 async function ask(
   method: string,
   path: string,

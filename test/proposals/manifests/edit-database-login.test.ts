@@ -62,7 +62,7 @@ async function adopt(secret: string, database?: string): Promise<Plan> {
   });
 }
 
-/** The lines that were added, and a line for each that went. */
+/** The added lines, and one line for each removed line. */
 function changed(plan: Plan, file: string, before: string): string {
   const found = plan.files.find(({ path }) => path === `${folder}/${file}`);
   const after = found !== undefined && 'text' in found ? found.text.split('\n') : before.split('\n');

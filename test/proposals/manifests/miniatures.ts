@@ -7,7 +7,7 @@ import type { Files } from './repository.ts';
 
 export interface Miniature {
   readonly files: Files;
-  /** The folder of the first Kustomization of each cluster. */
+  /** The directory of each cluster's root Kustomization. */
   readonly roots: readonly [string, ...string[]];
 }
 
@@ -33,7 +33,7 @@ kind: ${kind}
 ${lines}`;
 }
 
-/** A Kustomization of Flux; `more` is the rest of its spec. */
+/** A Flux Kustomization. `more` is the rest of its spec. */
 function fluxKustomization(name: string, path: string, more = ''): string {
   return `---
 apiVersion: kustomize.toolkit.fluxcd.io/v1
@@ -66,7 +66,7 @@ spec:
 `;
 }
 
-/** As most homelabs write them: all of a path, and a template. */
+/** The most common homelab style: extracts a whole path, and has a template. */
 function externalSecret(name: string, path: string, property: string): string {
   return `---
 apiVersion: external-secrets.io/v1
@@ -88,7 +88,10 @@ spec:
 `;
 }
 
-/** A folder an app, each built by a Kustomization of its own; what several namespaces need is a component. */
+/**
+ * One directory per app, each built by its own Kustomization. Objects that several namespaces need
+ * are in a component.
+ */
 export const folderPerApp: Miniature = {
   roots: ['kubernetes/flux/cluster'],
   files: {
@@ -121,7 +124,7 @@ export const folderPerApp: Miniature = {
       'jellyfin',
       externalSecret('${APP}', 'media/jellyfin', 'API_KEY'),
     ),
-    // Named otherwise than its folder.
+    // Its name differs from its directory's.
     ...app('kubernetes/apps/media/n8n', 'n8n', externalSecret('n8n-secrets', 'media/n8n', 'KEY')),
     'bootstrap/sops-age.sops.yaml': encrypted('sops-age', 'flux-system'),
     'talos/talsecret.sops.yaml': `cluster:\n  id: ${encryptedValue}\ncerts:\n  - ${encryptedValue}\nsops:\n  mac: ${encryptedValue}\n`,
@@ -144,7 +147,7 @@ function app(folder: string, name: string, secret: string): Files {
   };
 }
 
-/** All apps of a namespace in one folder, and one Kustomization of Flux for all namespaces. */
+/** One directory for all apps in a namespace, and one Flux Kustomization for all namespaces. */
 export const folderPerNamespace: Miniature = {
   roots: ['cluster'],
   files: {
@@ -180,7 +183,7 @@ export const sharedBase: Miniature = {
   },
 };
 
-/** Apps that add a component to what they build themselves: one file makes a secret for each. */
+/** Apps that include a shared component, so that one file creates a secret for each app. */
 export const componentPerApp: Miniature = {
   roots: ['flux'],
   files: {
@@ -206,7 +209,10 @@ export const componentPerApp: Miniature = {
   },
 };
 
-/** Several clusters as Flux's own example has them: the apps of each refer to a base that they share. */
+/**
+ * Several clusters, laid out like the Flux example repository: each cluster's apps refer to a
+ * shared base.
+ */
 export const overlays: Miniature = {
   roots: ['clusters/house', 'clusters/garage'],
   files: {

@@ -19,7 +19,7 @@ const secretStoreRef = { kind: 'ClusterSecretStore', name: 'vault-database' };
 
 const onlyLogin = { template: { data: { username: '{{ .username }}', password: '{{ .password }}' } } };
 
-/** Reads `database/static-creds/paperless`, unless told. */
+/** Reads `database/static-creds/paperless` by default. */
 function reader(spec: object = {}) {
   const dataFrom = [{ extract: { key: 'static-creds/paperless' } }];
   return manifest('home/paperless', { secretStoreRef, target: onlyLogin, data: [], dataFrom, ...spec });
@@ -49,7 +49,7 @@ const managed = postgres({
   managed: { roles: [{ name: 'paperless_app', passwordSecret: { name: 'paperless-db' } }] },
 });
 
-/** Makes a user at each read, and the ExternalSecret that reads it. */
+/** A generator that creates a user at each read, and the ExternalSecret that uses it. */
 function generated(
   path: string,
   spec: object = {},
@@ -74,7 +74,7 @@ function generated(
   return [generator, reader({ target: {}, dataFrom: [{ sourceRef: { generatorRef } }], ...spec })];
 }
 
-/** What is said of databases, with what to do. */
+/** The findings about databases, with their fixes. */
 async function inspect(
   objects: readonly object[],
   role: Partial<StaticRoleStatus> = {},

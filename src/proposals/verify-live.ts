@@ -9,6 +9,7 @@ import { syncReaders } from '../delivery/sync-step.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Applier } from '../ports/deployer.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
+import { deliversAddedKeys } from './added-keys.ts';
 import type { StepProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
 
@@ -182,6 +183,7 @@ async function checkExternalSecret(context: StepContext<ApplyState>, call: Call)
     ? context.secretSync.externalSecret({ namespace, name })
     : undefined;
   if (secret === undefined || !readsNewProperties(secret, context.state)) return 'not-yet';
+  if (!(await deliversAddedKeys(context, secret, call))) return 'not-yet';
   if (context.state.readers.length === 0)
     await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
   await syncReaders(context);

@@ -135,6 +135,24 @@ describe('a new secret goes from the command to live', () => {
     expect(blocks.flatMap(detailsIn).join('\n')).toContain(proof);
   });
 
+  test('a key that a rewrite renames for the template', async () => {
+    await approveAndMerge(await propose('/secret new media/kometa token --category application'));
+    await until(/^✅ media\/kometa has been applied/);
+    const renaming = takesAll
+      .replaceAll('maintainerr', 'kometa')
+      .replace(/ {8}OLD.*\n/, '')
+      .replace('.token', '.app_token');
+    const rewrite =
+      '      rewrite:\n        - regexp:\n            source: "(.+)"\n            target: "app_$1"\n';
+    const path = 'kubernetes/apps/media/kometa/app/externalsecret.yaml';
+    await world.gitHost.as('ada').push('main', { [path]: renaming + rewrite });
+    await approveAndMerge(await propose('/secret new media/kometa session --category application'));
+    await until(/^✅ session in media\/kometa has been applied/);
+    expect(world.kubernetes.secretValue('media', 'kometa-secret', 'session')).toBe(
+      world.vault.read('media/kometa')?.data['session'],
+    );
+  });
+
   test('infrastructure', async () => {
     await approveAndMerge(await propose('/secret new media/valkey password --category infrastructure'));
     await until(/^✅ media\/valkey has been applied/);

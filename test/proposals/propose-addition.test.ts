@@ -75,6 +75,32 @@ describe('a new key for an existing secret', () => {
     expect(house.cluster.externalSecret(objectName('media/plex')).template.takes).toContain('token');
   });
 
+  test.each([
+    ['a rewritten key', { state: 'unchanged' }, 'extract'],
+    ['a key that it can’t follow', { state: 'unknown', why: 'no idea' }, 'extract'],
+    ['a `data` entry next to `dataFrom.find`', { state: 'changed' }, 'find'],
+  ])('isn’t reported as live until the ExternalSecret has %s', async (_, effectBefore, how) => {
+    const house = openProposingHouse();
+    const plex = externalSecret('media/plex', ['media/plex']);
+    house.vault.put('media/plex', { claim: 'x' });
+    house.cluster.add(plex);
+    await house.ask('secret new media/plex token --category application');
+    house.cluster.add({ ...plex, reads: [{ path: 'media/plex', how }] });
+    const { externalSecret: read } = house.cluster;
+    let reads = 0;
+    house.cluster.externalSecret = (name) => {
+      if (/… waiting for ExternalSecret/.test(shownText(lastOf(house))) && ++reads === 3)
+        house.cluster.add(plex);
+      return read.call(house.cluster, name);
+    };
+    house.cluster.predictEffects = async () => [
+      { reader: plex, ...(reads < 3 ? effectBefore : { state: 'changed' }) },
+    ];
+    house.gitHost.merge(1);
+    await house.follow(() => lastOf(house).state === 'success');
+    expect(reads).toBeGreaterThanOrEqual(3);
+  });
+
   test('is generated after the merge next to the existing keys, and goes live', async () => {
     const house = openProposingHouse();
     await house.ask(ask);

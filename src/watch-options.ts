@@ -182,7 +182,7 @@ interface DueRotations {
  */
 async function rotateDue(
   { loaded, clock, log }: StartOptions,
-  { operations, checkMember }: Pick<WatchParts, 'operations'> & Pick<Surfaces, 'checkMember'>,
+  { operations, home, checkMember }: Pick<WatchParts, 'operations' | 'home'> & Pick<Surfaces, 'checkMember'>,
   { due, by, night, place, view }: DueRotations,
 ): Promise<Card | ScheduledOutcome> {
   const requestId = requestIdOf(
@@ -192,7 +192,15 @@ async function rotateDue(
     const actor = await checkMember(by);
     const settings = loaded.configuration.limits;
     return await startDueRotations(
-      { operations: operationsInView(operations, view), actor, requestId, replyTo: place, clock, settings },
+      {
+        operations: operationsInView(operations, view),
+        actor,
+        requestId,
+        replyTo: place,
+        clock,
+        settings,
+        fleet: home.fleet,
+      },
       due,
     );
   } catch (error) {

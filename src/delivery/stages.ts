@@ -6,7 +6,7 @@ import type { StepContext } from '../engine/operation.ts';
 import { clusterKind } from '../ports/other-holders.ts';
 import { uniqueHolders } from './other-holders.ts';
 import { mayRestart, skippedLabel } from './restart-decision.ts';
-import type { DeliveryState, ReaderProgress } from './state.ts';
+import type { DeliveryState, OtherHolder, ReaderProgress } from './state.ts';
 import { hasFailure, isUnfinished, isUpToDate } from './state.ts';
 
 type Item = { readonly namespace: string };
@@ -148,10 +148,12 @@ export function reportAddedClusters(context: StepContext<DeliveryState>): void {
   const focus = context.view?.focus;
   const { clusters: planned = focus && [focus], others = [] } = context.state;
   if (clusters === undefined || planned === undefined) return;
-  const why = (name: string): string =>
-    `Chatelaine hasn’t checked cluster ${name}, because it was added to the configuration after the operation started.`;
-  const added = clusters
-    .filter((name) => !planned.includes(name))
-    .map((name) => ({ kind: clusterKind, name, state: 'unverifiable', why: why(name) }) as const);
+  const added = clusters.filter((name) => !planned.includes(name)).map(addedCluster);
   if (added.length > 0) context.show({ others: [...uniqueHolders([...added, ...others])] });
+}
+
+/** Returns the entry for a cluster that was added to the configuration after an operation was planned. */
+export function addedCluster(name: ClusterName): OtherHolder {
+  const why = `Chatelaine hasn’t checked cluster ${name}, because it was added to the configuration after the operation started.`;
+  return { kind: clusterKind, name, state: 'unverifiable', why };
 }

@@ -19,6 +19,7 @@ import type { StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
 import { changeInVault, findLeaves } from '../secrets/nested-keys.ts';
 import { describePassword } from './batch-cards.ts';
+import { clusterFields } from './batch-clusters.ts';
 import type { BatchItem, BatchOptions } from './batch-item.ts';
 import { isPasswordReplaced, isReplaced, isWrittenSince, planItem } from './batch-item.ts';
 import {
@@ -74,7 +75,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   const state = {
     scope,
     isLeak,
-    ...(context.fleet?.home !== undefined && { spansClusters: true as const }),
+    ...clusterFields(context),
     reason,
     location,
     rotations: inOrder(plans, context.fleet?.clusters),

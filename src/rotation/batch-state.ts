@@ -1,7 +1,7 @@
 /** The journal state of a batch of rotations. */
 
 import { z } from 'zod';
-import { PropertyName, VaultPath } from '../core/names.ts';
+import { ClusterName, PropertyName, VaultPath } from '../core/names.ts';
 import { OtherHolder } from '../delivery/state.ts';
 import { ViewName } from '../ports/fleet.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -62,6 +62,8 @@ export const BatchState = z.strictObject({
   isLeak: z.boolean(),
   /** Set if the configuration lists several clusters. */
   spansClusters: z.literal(true).optional(),
+  /** The clusters that were configured when the batch was planned. Absent if the configuration listed none. */
+  clusters: z.array(ClusterName).optional(),
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),

@@ -6,13 +6,13 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import type { DailyHours } from '../core/time.ts';
 import { isWithin } from '../core/time.ts';
-import { clusterNotLoaded, waitForClusters } from '../delivery/loading-clusters.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import { leakedVersionsPatch } from '../secrets/leaked-versions.ts';
 import { batchCard, scheduleAlertCards } from './batch-cards.ts';
+import { reportClustersAddedToBatch, requireLoadedClusters } from './batch-clusters.ts';
 import { batchFacts } from './batch-facts.ts';
 import { findEarlierResult, planItem } from './batch-item.ts';
 import { explainFailure } from './batch-manual-steps.ts';
@@ -71,6 +71,7 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
 
 async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
   let context = first;
+  reportClustersAddedToBatch(context);
   for (;;) {
     const { rotations } = context.state;
     const index = rotations.findIndex(({ state }) => state === 'waiting');
@@ -96,19 +97,6 @@ async function enterView(
   { view }: ItemRotation,
 ): Promise<StepContext<BatchState>> {
   return view === undefined || isDeepStrictEqual(view, context.view) ? context : context.moveTo(view, {});
-}
-
-/**
- * Waits for the clusters that use the mount, and stops the batch if one doesn't load. The batch would otherwise
- * replace one value after another without finding out whether the apps in that cluster still work.
- */
-async function requireLoadedClusters(context: StepContext<BatchState>): Promise<void> {
-  const missing = await waitForClusters(context);
-  if (missing === undefined) return;
-  throw clusterNotLoaded(
-    missing,
-    `Continue when cluster ${missing.name} is available. If a secret can’t wait, rotate it separately.`,
-  );
 }
 
 function assertWindowOpen(schedule: Schedule | undefined, now: number): void {

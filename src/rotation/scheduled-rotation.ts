@@ -13,6 +13,7 @@ import type { StartContext } from '../engine/start.ts';
 import { start } from '../engine/start.ts';
 import { isFullyVisible } from '../ports/cluster.ts';
 import { batchType } from './batch.ts';
+import { clusterFields } from './batch-clusters.ts';
 import { hasWritten } from './batch-progress.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import type { ItemRotation } from './batch-state.ts';
@@ -152,7 +153,7 @@ export function scheduledBatchState(
 
 /** Rotates the overdue values as one batch, with the actor's permissions. */
 export async function startDueRotations(
-  context: StartContext & Pick<RequestContext, 'clock' | 'settings'>,
+  context: StartContext & Pick<RequestContext, 'clock' | 'settings' | 'fleet'>,
   due: readonly OverdueRotation[],
 ): Promise<ScheduledOutcome> {
   const all = due.map(({ role, ...each }) =>
@@ -174,6 +175,6 @@ export async function startDueRotations(
     start: (request: StartRequest) => context.operations.start({ ...request, onFinalState }),
   };
   const state = scheduledBatchState(all, { since, settings: context.settings });
-  await start({ ...context, operations }, batchType, state);
+  await start({ ...context, operations }, batchType, { ...state, ...clusterFields(context) });
   return outcome;
 }

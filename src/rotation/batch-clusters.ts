@@ -1,0 +1,43 @@
+/** Keeps a batch from replacing values without a cluster, or from reporting success for a cluster that it missed. */
+
+import { clusterNotLoaded, waitForClusters } from '../delivery/loading-clusters.ts';
+import { uniqueHolders } from '../delivery/other-holders.ts';
+import { addedCluster } from '../delivery/stages.ts';
+import type { RequestContext, StepContext } from '../engine/operation.ts';
+import type { BatchState } from './batch-state.ts';
+
+/**
+ * Returns the fields of a new batch that record the configured clusters. If the configuration lists none, it returns
+ * no fields, because earlier releases reject a journal that has them.
+ */
+export function clusterFields({
+  fleet,
+}: Partial<Pick<RequestContext, 'fleet'>>): Pick<BatchState, 'spansClusters' | 'clusters'> {
+  return fleet?.home === undefined ? {} : { spansClusters: true, clusters: [...fleet.clusters] };
+}
+
+/**
+ * Waits for the clusters that use the mount, and stops the batch if one doesn't load. The batch would otherwise
+ * replace one value after another without finding out whether the apps in that cluster still work.
+ */
+export async function requireLoadedClusters(context: StepContext<BatchState>): Promise<void> {
+  const missing = await waitForClusters(context);
+  if (missing === undefined) return;
+  throw clusterNotLoaded(
+    missing,
+    `Continue when cluster ${missing.name} is available. If a secret can’t wait, rotate it separately.`,
+  );
+}
+
+/**
+ * Marks as unverifiable each cluster that was added to the configuration after the batch was planned. The finished
+ * items weren't delivered there, and the secrets that only this cluster reads weren't selected. Safe to repeat.
+ */
+export function reportClustersAddedToBatch(context: StepContext<BatchState>): void {
+  const { fleet, state } = context;
+  if (fleet?.home === undefined) return;
+  // A batch that was planned before `clusters` was configured covers only the bot's own cluster.
+  const planned = state.clusters ?? (state.spansClusters ? fleet.clusters : [fleet.home]);
+  const added = fleet.clusters.filter((name) => !planned.includes(name)).map(addedCluster);
+  if (added.length > 0) context.show({ others: [...uniqueHolders([...added, ...(state.others ?? [])])] });
+}

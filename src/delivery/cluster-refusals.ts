@@ -10,9 +10,12 @@ import { clustersInTurn } from './stages.ts';
 import type { DeliveryState } from './state.ts';
 import { isUnfinished } from './state.ts';
 
-type RefusalContext = Pick<PlanContext, 'view' | 'cluster' | 'permissions' | 'actor'>;
+type RefusalContext = Pick<PlanContext, 'view' | 'permissions' | 'actor'>;
 
-function clusterOfReader({ view }: RefusalContext, { namespace }: ObjectName): ClusterName | undefined {
+export function clusterOfReader(
+  { view }: Pick<PlanContext, 'view'>,
+  { namespace }: ObjectName,
+): ClusterName | undefined {
   return clusterOf(namespace) ?? view?.focus;
 }
 
@@ -72,27 +75,5 @@ function assertEarlierClustersLoaded(
     wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem})`,
     state: 'Nothing was changed.',
     next: `Try again when cluster ${first} is available. To skip it, prefix the secret’s name with \`${later}:\`.`,
-  });
-}
-
-/**
- * Throws not-rotatable if one of these ExternalSecrets is in a cluster for which the bot has no current data. A
- * database there may use the value as a password, so the bot can't check the user's claim that the value is stored
- * only in Vault.
- */
-export function assertDatabasesVisible(
-  context: RefusalContext,
-  doing: string,
-  readers: readonly ObjectName[],
-): void {
-  const { unseen = [] } = context.cluster.health();
-  const cluster = unseen.find((name) => readers.some((each) => clusterOfReader(context, each) === name));
-  if (cluster === undefined) return;
-  throw new ChatelaineError({
-    code: 'not-rotatable',
-    doing,
-    wrong: `Chatelaine has no current data from cluster ${cluster}, so it can’t tell whether a database there uses this value as a password`,
-    state: 'Nothing was changed.',
-    next: `Try again when cluster ${cluster} is reachable.`,
   });
 }

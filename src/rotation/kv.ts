@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
-import { assertDatabasesVisible } from '../delivery/cluster-refusals.ts';
+import { assertDatabasesChecked, assertSetInEveryCluster } from '../delivery/cluster-databases.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
 import { timeToVerifyMs } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
@@ -18,7 +18,7 @@ import { alphabets, createRecipe, generate, valueKinds } from '../secrets/genera
 import { locationsPatch, readLocations, rotationLocations } from '../secrets/locations.ts';
 import type { CustomMetadata, MetadataPatch } from '../secrets/metadata-lists.ts';
 import { chooseKey, KeyChoice } from '../secrets/nested-keys.ts';
-import type { VersionContext } from '../secrets/plan-write.ts';
+import type { VersionContext, VersionPlan } from '../secrets/plan-write.ts';
 import { planVersion } from '../secrets/plan-write.ts';
 import { assertUnprotected, findProtections } from '../secrets/protected-keys.ts';
 import { readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
@@ -123,9 +123,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
   assertNotLockedOut(secret.name, databases, existing);
   const notSetInDatabase = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
   const readers = context.secretSync.readersOf(path);
-  const declared = readLocations(custom, properties);
-  if (notSetInDatabase.some((name) => existing.includes(name) && !declared.has(name)))
-    assertDatabasesVisible(context, `rotating ${secret.name}`, plan.state.readers);
+  await assertSafeInEveryCluster(context, plan, notSetInDatabase);
   assertRotatable({ target: secret.name, properties: notSetInDatabase, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
   const arrival = {
@@ -146,6 +144,32 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
   };
   checkPermission({ ...context, state });
   return state;
+}
+
+/**
+ * Throws not-rotatable if replacing one of the existing values could lock apps out of a database in some cluster. It
+ * trusts only the locations that are already saved, because a batch applies `--location` to many keys at once.
+ */
+async function assertSafeInEveryCluster(
+  context: PlanContext,
+  { state: { target, path }, properties, existing, custom, tree, unchecked }: VersionPlan,
+  notSetInDatabase: readonly PropertyName[],
+): Promise<void> {
+  const replaced = properties.filter((name) => existing.includes(name));
+  const saved = readLocations(custom, replaced);
+  // `assertRotatable` refuses the keys with any other location.
+  const plain = replaced.filter(
+    (name) => notSetInDatabase.includes(name) && (saved.get(name) ?? 'vault-only') === 'vault-only',
+  );
+  if (plain.length > 0)
+    assertDatabasesChecked(context, target, {
+      unchecked,
+      isDeclared: plain.every((name) => saved.has(name)),
+    });
+  const passwords = replaced.filter(
+    (name) => !notSetInDatabase.includes(name) && saved.get(name) !== 'vault-only',
+  );
+  await assertSetInEveryCluster(context, { target, path, tree, passwords });
 }
 
 /** Returns the requested recipe. The default is the recipe of the last generated value, or else a password. */

@@ -2,10 +2,11 @@
 
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import type { VaultPath } from '../core/names.ts';
+import type { ClusterName, VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
 import { count } from '../core/text.ts';
+import { findUncheckedClusters } from '../delivery/cluster-databases.ts';
 import { assertNoBlockedStage } from '../delivery/cluster-refusals.ts';
 import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
 import type { DatabaseUsage } from '../delivery/database-usage.ts';
@@ -56,6 +57,8 @@ export interface VersionPlan {
   readonly tree: KeyTree;
   readonly custom: SecretMetadata['custom'];
   readonly databases: DatabaseUsage;
+  /** The clusters that may read the keys, but whose databases are missing from `databases`. */
+  readonly unchecked: readonly ClusterName[];
 }
 
 /**
@@ -99,6 +102,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     { target, words },
     affected.map((reader) => ({ reader, updateBlocker: recipients.updateBlockerOf?.(reader) })),
   );
+  const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders] = await Promise.all([
     findDatabaseUsage(context, { readers: affected, path, properties }, context.call),
     findOtherHolders(context, recipients.locations),
@@ -133,7 +137,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     ...delivery,
     lastProvenVersion: readVerifiedVersion(metadata.custom),
   };
-  return { state, properties, existing, tree, custom: metadata.custom, databases };
+  return { state, properties, existing, tree, custom: metadata.custom, databases, unchecked };
 }
 
 /** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */

@@ -139,8 +139,81 @@ test('an undeclared key isn’t rotated while a cluster that reads it is unreach
   await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
   const answer = await ask(world, `${rotate} --location vault-only`);
   expect(answer.text).toContain('whether a database there uses this value');
+  const named = await ask(world, '/secret rotate production:media/jellyfin api-key --location vault-only');
+  expect(named.text).toContain('whether a database there uses this value');
   expect(appState(world.production).version).toBe(7);
 });
+
+test('a vault-only key that an unreachable cluster reads is rotated only if the user names another cluster', async () => {
+  const world = await start();
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
+  for (const target of ['media/jellyfin', 'staging:media/jellyfin']) {
+    const refused = await ask(world, `/secret rotate ${target} api-key`);
+    expect(refused.text).toMatch(/cluster staging, so it can’t tell whether a database there/);
+  }
+  expect(appState(world.production).version).toBe(7);
+  expect((await ask(world, '/secret rotate production:media/jellyfin api-key')).state).toBe('warning');
+  expect(appState(world.production)).toMatchObject({ version: 8, synced: true });
+});
+
+test('a database password isn’t rotated if another cluster reads it without setting it', async () => {
+  const world = await start();
+  const readInStaging = async (property: string) => {
+    change(world.staging, 'ExternalSecret', (spec) => {
+      spec.data = [{ secretKey: property, remoteRef: { key: 'kv/data/home/paperless', property } }];
+    });
+    await untilShown(world, `/secret uses home/paperless ${property}`, 'staging:media/jellyfin');
+  };
+  const line = '/secret rotate home/paperless db-password';
+  await readInStaging('db-password');
+  for (const flags of ['', ' --location vault-only'])
+    expect((await ask(world, line + flags)).text).toContain('that cluster staging also reads');
+  expect(world.vault.read('home/paperless')?.version).toBe(4);
+
+  await readInStaging('secret-key');
+  await expect
+    .poll(async () => (await ask(world, line)).text, { timeout: 30_000 })
+    .not.toContain('also reads');
+  expect(world.vault.read('home/paperless')?.version).toBe(5);
+
+  await readInStaging('db-password');
+  await ask(world, '/secret policy home/paperless db-password --location vault-only');
+  await ask(world, line);
+  expect(world.vault.read('home/paperless')?.version).toBe(6);
+});
+
+test.each([
+  ['one', () => ({ clusters: undefined })],
+  ['two', ({ clusterEntries }: FleetWorld) => ({ clusters: clusterEntries.slice(1) })],
+])(
+  'a batch that was planned for %s of three clusters is not verified in the added ones',
+  async (_, before) => {
+    const world = await start({ clusters: 3 });
+    const grants = [{ to: ['*'], may: ['read', 'rotate', 'sync'], namespaces: ['*'] }];
+    const everywhere = grants.map((grant) => ({ ...grant, clusters: ['*'] }));
+    const planned = before(world);
+    await restart(world, { ...planned, grants: planned.clusters === undefined ? grants : everywhere });
+    await untilShown(
+      world,
+      '/secret list media',
+      planned.clusters ? 'staging-2:media/jellyfin' : 'media/jellyfin',
+    );
+    const { faults } = world.kubernetes;
+    faults.stuckRollouts.add('media/jellyfin');
+    const result = nextCard(world, { about: 'media/jellyfin' });
+    void ask(world, '/secret rotate media/jellyfin,media/prowlarr --confirm').catch(() => undefined);
+    await until('the restart', () => appState(world.production).restarts === 1);
+    await restart(world, { grants: everywhere });
+    faults.stuckRollouts.clear();
+    const resumed = await result('the resumed batch');
+    expect(resumed.state, resumed.text).toBe('warning');
+    expect(resumed.text).toContain('• Chatelaine hasn’t checked cluster staging,');
+    expect(resumed.text.includes('• Chatelaine hasn’t checked cluster staging-2,')).toBe(
+      planned.clusters === undefined,
+    );
+  },
+);
 
 test('a rotation that is resumed after a cluster was added is not verified there', async () => {
   const world = await start();

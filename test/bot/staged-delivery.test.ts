@@ -89,6 +89,20 @@ describe('a secret with its own value in each cluster', () => {
     },
   );
 
+  test('follows the first cluster of each value, if the clusters that share one aren’t adjacent', async () => {
+    await open({ clusters: 3 });
+    const { kubernetes } = world.remotes[1];
+    world.vault.write('media/own', { 'api-key': 'first' }, 'admin');
+    const own = structuredClone(kubernetes.object('ExternalSecret', 'media', 'jellyfin'));
+    own.spec.data = [{ secretKey: 'api-key', remoteRef: { key: 'media/own', property: 'api-key' } }];
+    kubernetes.put(own);
+    const status = async () => (await ask(world, '/secret status media/jellyfin')).text;
+    await expect.poll(status, { timeout: 30_000 }).toContain('its own value');
+    const answer = await ask(world, '/secret rotate media/jellyfin api-key --location vault-only');
+    expect(answer.state, answer.text).toBe('success');
+    expect(changedServers()).toEqual(['kubernetes-staging', 'kubernetes', 'kubernetes-staging-2']);
+  });
+
   test('keeps its value in production if staging fails', async () => {
     const { states, before } = await open({ shape: 'vault-per-cluster' });
     world.staging.kubernetes.faults.stuckRollouts.add('media/jellyfin');

@@ -41,7 +41,7 @@ describe('a batch', () => {
   });
 
   test('writes nothing if the cluster doesn’t load', async () => {
-    const { house, versions } = houseWith(() => ['production']);
+    const { house, versions } = houseWith(() => (house.messages.length > 0 ? ['production'] : []));
     const card = await house.ask('secret rotate apps/* --confirm');
     expect(versions()).toEqual([1, 1]);
     expect(shownText(card)).toContain(
@@ -51,23 +51,23 @@ describe('a batch', () => {
   });
 });
 
-test.each(['rotate apps/a token', 'sync apps/a'])(
-  'secret %s is not verified in a cluster that finished loading during the planning',
-  async (line) => {
-    let unloaded = ['production'];
-    const { house } = houseWith(() => unloaded);
-    const method = line.startsWith('sync') ? 'metadata' : 'predictEffects';
-    const port = line.startsWith('sync') ? house.vault : house.cluster;
-    const original = port[method].bind(port);
-    port[method] = (...args) => {
-      unloaded = [];
-      return original(...args);
-    };
-    const card = await house.ask(`secret ${line}`);
-    expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('cluster production');
-  },
-);
+test.each([
+  ['rotate apps/a token', 'failure'],
+  ['sync apps/a', 'warning'],
+])('secret %s doesn’t overlook a cluster that finished loading during the planning', async (line, state) => {
+  let unloaded = ['production'];
+  const { house } = houseWith(() => unloaded);
+  const method = line.startsWith('sync') ? 'metadata' : 'predictEffects';
+  const port = line.startsWith('sync') ? house.vault : house.cluster;
+  const original = port[method].bind(port);
+  port[method] = (...args) => {
+    unloaded = [];
+    return original(...args);
+  };
+  const card = await house.ask(`secret ${line}`);
+  expect(card.state).toBe(state);
+  expect(shownText(card)).toContain('cluster production');
+});
 
 test('a write is refused only if the unloaded cluster comes before one that reads the value', () => {
   const check = (unloaded: string, reader: string) => () => {

@@ -9,8 +9,7 @@ import type { Members } from './members.ts';
 export function federateDatabases(members: Members): Databases {
   /**
    * Calls `ask` for each cluster, with only that cluster's ExternalSecrets. A cluster that is known to be unreachable
-   * is skipped. If a password is used only by a database in the skipped cluster, the bot then finds nothing that
-   * would set it in the database, and so doesn't rotate it.
+   * is skipped, so callers must check `Cluster.health` before they rely on an empty result.
    */
   function askOwners<T>(
     change: ValueChange,

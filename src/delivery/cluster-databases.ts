@@ -1,0 +1,92 @@
+/** Refuses a generated value if it could lock apps out of a database in one of several clusters. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
+import type { ClusterName, PropertyName, VaultPath } from '../core/names.ts';
+import type { KeyTree } from '../ports/vault.ts';
+import { clusterOfReader } from './cluster-refusals.ts';
+import { findDatabaseUsage, isSetInDatabase } from './database-usage.ts';
+import type { PlanContext } from './plan-context.ts';
+import type { Recipients } from './recipients.ts';
+import { recipientsOfKeys } from './recipients.ts';
+
+/**
+ * Returns the clusters that read the value, or may read it, and that a search for databases would skip right now
+ * because the bot can't see them.
+ */
+export function findUncheckedClusters(
+  context: PlanContext,
+  { readers, unloaded = [] }: Recipients,
+): readonly ClusterName[] {
+  const { unseen = [] } = context.cluster.health();
+  const reading = unseen.filter((name) => readers.some((each) => clusterOfReader(context, each) === name));
+  return [...new Set([...reading, ...unloaded.map(({ name }) => name)])];
+}
+
+/**
+ * Throws not-rotatable if the bot couldn't search a cluster for databases. Declaring that a key is stored only in
+ * Vault isn't enough, because a database may have started to use it since. For such a key (`isDeclared`), the user
+ * can accept that risk by naming a cluster that was searched, so that an outage doesn't block an urgent rotation.
+ */
+export function assertDatabasesChecked(
+  { view }: PlanContext,
+  target: string,
+  { unchecked, isDeclared }: { readonly unchecked: readonly ClusterName[]; readonly isDeclared: boolean },
+): void {
+  const only = view?.only;
+  const cluster = unchecked.find((name) => !isDeclared || only === undefined || only === name);
+  if (cluster === undefined) return;
+  const override = isDeclared
+    ? ' If you are sure that no database there does, put a reachable cluster’s name and a colon in front of the secret’s name.'
+    : '';
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing: `rotating ${target}`,
+    wrong: `Chatelaine has no current data from cluster ${cluster}, so it can’t tell whether a database there uses this value as a password`,
+    state: 'Nothing was changed.',
+    next: `Try again when cluster ${cluster} is reachable.${override}`,
+  });
+}
+
+interface PasswordChange {
+  readonly target: string;
+  readonly path: VaultPath;
+  readonly tree: KeyTree;
+  /** The keys that get set in a database in at least one cluster. */
+  readonly passwords: readonly PropertyName[];
+}
+
+/**
+ * Throws not-rotatable if a cluster reads one of the passwords, but nothing there sets it in a database. Its apps may
+ * use a database of their own, which would keep the old password.
+ */
+export async function assertSetInEveryCluster(context: PlanContext, change: PasswordChange): Promise<void> {
+  if (context.view === undefined) return;
+  const { target, passwords } = change;
+  for (const key of passwords) {
+    const cluster = await findClusterThatOnlyReads(context, change, key);
+    if (cluster === undefined) continue;
+    throw new ChatelaineError({
+      code: 'not-rotatable',
+      doing: `rotating ${target}`,
+      wrong: `\`${key}\` is a database password that cluster ${cluster} also reads, but nothing in that cluster would set it in a database`,
+      state: `If the apps in ${cluster} use their own database, they would be locked out. Nothing was changed.`,
+      next: `Give cluster ${cluster} its own Vault path, or let an operator there manage the password. If its apps log in to the database that gets the new password, confirm that with ${commandExample(`/secret policy ${target} ${key} --location vault-only`)}.`,
+    });
+  }
+}
+
+async function findClusterThatOnlyReads(
+  context: PlanContext,
+  { path, tree }: PasswordChange,
+  key: PropertyName,
+): Promise<ClusterName | undefined> {
+  const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
+  const byCluster = Map.groupBy(recipients.readers, (each) => clusterOfReader(context, each));
+  if (byCluster.size < 2) return undefined;
+  for (const [cluster, readers] of byCluster) {
+    const usage = await findDatabaseUsage(context, { readers, path, properties: [key] }, context.call);
+    if (!isSetInDatabase(key, usage)) return cluster;
+  }
+  return undefined;
+}

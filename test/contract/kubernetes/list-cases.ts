@@ -3,7 +3,7 @@ import { at, madeLease, refusal, settledExternalSecret, text } from './objects.t
 import type { ContractCase, Step } from './step.ts';
 
 const anyVersion = expect.stringMatching(/^\d+$/) as string;
-/** Refers to a list at a resource version that has expired. */
+/** A continue token for a resource version that has expired. */
 const oldToken = Buffer.from(
   JSON.stringify({ v: 'meta.k8s.io/v1', rv: 2, start: 'contract/a\u0000' }),
 ).toString('base64url');

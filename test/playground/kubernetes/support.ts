@@ -62,7 +62,7 @@ export function externalSecret(name: string, spec: object = {}, metadata: object
 
 export interface Answer {
   readonly status: number;
-  // The tests say what they expect of it.
+  // Each test asserts the shape that it expects.
   // biome-ignore lint/suspicious/noExplicitAny: a body of any shape
   readonly body: any;
 }

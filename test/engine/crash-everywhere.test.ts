@@ -36,8 +36,8 @@ function isClosed(world: World): boolean {
   );
 }
 
-describe('a replica that crashes', () => {
-  it('has many calls to crash at', () => {
+describe('a bot pod that crashes', () => {
+  it('makes many calls at which it can crash', () => {
     expect(calls.length).toBeGreaterThan(15);
     expect(calls).toContain('vault patch');
   });
@@ -64,7 +64,7 @@ describe('a replica that crashes', () => {
     expect(text).toMatch(
       /Version 8 is live in media\/jellyfin and home\/homarr\. Restarted media\/\w+ and media\/\w+/,
     );
-    // Replica a wrote it and died before it could save that, so the author is reported as unknown, never guessed.
+    // Replica a died before it could record its write, so the author is reported as unknown, never guessed.
     if (written[0]?.who === 'a' && call === 'vault patch') {
       expect(card?.state).toBe('warning');
       expect(text).toContain('someone else may have written it');

@@ -26,8 +26,8 @@ const done = {
   },
 };
 
-describe('the last card', () => {
-  it('is posted once more if its message was deleted', async () => {
+describe('the final message', () => {
+  it('is posted again if it was deleted', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       leaseSeconds: 30,
@@ -44,7 +44,7 @@ describe('the last card', () => {
     expect(phaseOf(world)).toBe('closed');
   });
 
-  it('that Slack refuses everywhere keeps no operation open, and is sent to the requester', async () => {
+  it('is sent to the requester if Slack rejects it everywhere else, and keeps no operation open', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       hooks: {
@@ -80,7 +80,7 @@ describe('the last card', () => {
     expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
   });
 
-  it('is the same, however many replicas it takes to show it', async () => {
+  it('is the same no matter how many pods it takes to post it', async () => {
     const world = new World();
     leaveJournal(world, { ...done, takenOver: 50 });
     replica(world, 'a');
@@ -90,7 +90,7 @@ describe('the last card', () => {
     ]);
   });
 
-  it('that waits for Slack during a shutdown is left to another replica', async () => {
+  it('is left to another pod if it is still waiting for Slack at shutdown', async () => {
     const world = new World();
     leaveJournal(world, { ...done, messageRef: { id: 'message-1' } });
     world.messages.set('message-1', []);
@@ -132,7 +132,7 @@ describe('an operation that does not succeed', () => {
       state: { ...rotateState(), write: { state: 'written', version: 8 } },
     });
     const held = Promise.withResolvers<void>();
-    // Somebody removed the lock by hand, and another request has it now.
+    // Someone removed the lock manually, and another request now holds it.
     const other = replica(world, 'other', {
       leaseSeconds: 30,
       resumes: false,

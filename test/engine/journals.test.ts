@@ -31,14 +31,14 @@ afterEach(async () => {
   await Promise.all(replicas.splice(0).map((each) => each.operations.close()));
 });
 
-it('locks that were left behind are removed, and those of work that goes on are not', async () => {
+it('removes abandoned locks, and keeps those of running operations', async () => {
   const world = new World();
   leaveJournal(world, { phase: 'closed' }, 'ended');
   leaveJournal(world, {}, 'working');
   const labels = { 'chatelaine.dev/role': 'lock' };
   const holders = ['ended', 'gone', 'working'];
   for (const holder of holders) leaveLease(world, `lock-${holder}`, {}, { labels, holder });
-  // It knows no rotation, so it leaves that alone.
+  // This replica doesn't know the rotation kind, so it leaves that journal alone.
   const a = replica(world, 'a', { kinds: [sync] });
   await until('it has looked twice', () => looks(a) > 2);
   expect([...world.leases.keys()].toSorted()).toEqual(['lock-working', 'op-ended', 'op-working']);
@@ -63,11 +63,11 @@ it('a journal keeps the fields of a newer release until it is closed', async () 
   });
 });
 
-describe('a journal that a replica can’t continue', () => {
+describe('a journal that a pod can’t resume', () => {
   it.each([
     ['long ago', { durationSeconds: 3600, renewTime: '2020-01-01T00:00:00.000000Z' }],
     ['a moment ago', { durationSeconds: 0.05, renewTime: new Date().toISOString() }],
-  ])('because it is unsigned, and was last renewed %s, loses its lock and is kept', async (_, spec) => {
+  ])('loses its lock but is kept if it is unsigned and was last renewed %s', async (_, spec) => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     const old = leaveLease(world, 'op-old', { 'chatelaine.dev/journal': '{}' }, spec);
@@ -77,7 +77,7 @@ describe('a journal that a replica can’t continue', () => {
     expect(world.leases.get(old.name)).toEqual(old);
   });
 
-  it('because it is unsigned keeps its lock while an older release renews it', async () => {
+  it('keeps its lock if it is unsigned and an older release renews it', async () => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     const renew = () => leaveLease(world, 'op-old', {}, { renewTime: new Date().toISOString() });
@@ -91,7 +91,7 @@ describe('a journal that a replica can’t continue', () => {
   it.each([
     ['working', 'record-rejected'],
     ['ended', 'success'],
-  ])('because it is unreadable, in the phase %s, answers a rotation with %s', async (phase, outcome) => {
+  ])('if unreadable in phase %s, makes a rotation end with %s', async (phase, outcome) => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     leaveJournal(world, { phase, takenOver: 'another form' }, 'newer');
@@ -115,7 +115,7 @@ describe('a journal that a replica can’t continue', () => {
     expect(unreadable?.evidence.match(/op-\w+/g)).toEqual(['op-kind', 'op-state']);
   });
 
-  it('of an unknown kind is left to a replica that knows it', async () => {
+  it('is left to another pod if its kind is unknown', async () => {
     const world = new World();
     leaveJournal(world, {});
     const old = replica(world, 'old', { kinds: [sync] });
@@ -131,7 +131,7 @@ describe('a journal that a replica can’t continue', () => {
     ['is no journal', { 'chatelaine.dev/record': '{"phase":"working"}' }],
     ['has nothing in it', {}],
     ['unpacks to no end', { 'chatelaine.dev/record': 'gzip:H4sIAAAAAAAAA0vOSCxJzUnMzEsFAH2j4cIKAAAA' }],
-  ])('because it %s does not block other journals, and is logged once', async (_, annotations) => {
+  ])('is logged once and blocks no other journal if it %s', async (_, annotations) => {
     const world = new World();
     leaveLease(world, 'op-odd', annotations);
     leaveJournal(world, {});
@@ -146,7 +146,7 @@ describe('a journal that a replica can’t continue', () => {
     expect(world.leases.get('op-odd')?.annotations).toEqual(annotations);
   });
 
-  it('but that holds a lock: the error names its Lease, and the refused request leaves nothing behind', async () => {
+  it('is named in the error if it holds a lock, and the refused request leaves nothing behind', async () => {
     const world = new World();
     const a = replica(world, 'a', { leaseSeconds: 30, resumes: false });
     const [lockLease] = await lockOf(world);
@@ -160,7 +160,7 @@ describe('a journal that a replica can’t continue', () => {
     expect(world.versions).toHaveLength(7);
   });
 
-  it('because no replica runs it is named in the error of whoever needs its lock', async () => {
+  it('is named in the error of a request that needs its lock if no pod runs it', async () => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     leaveJournal(world, {}, 'left');
@@ -175,7 +175,7 @@ describe('a journal that a replica can’t continue', () => {
     });
   });
 
-  it('with a duration of 0 is not taken from a healthy replica', async () => {
+  it('is not taken from a healthy pod because of a duration of 0', async () => {
     const world = new World();
     leaveJournal(world, {});
     const [journal] = [...world.leases.values()];
@@ -210,8 +210,8 @@ async function lockOf(world: World) {
   return [lock] as const;
 }
 
-describe('a journal from before a right was revoked', () => {
-  it('that begins after the check of the right is checked all the same', async () => {
+describe('a journal from before a permission was revoked', () => {
+  it('is checked again even if it resumes after the permission check', async () => {
     const world = new World();
     leaveJournal(world, { step: 1 });
     replica(world, 'a', { namespaces: ['home'] });
@@ -223,7 +223,7 @@ describe('a journal from before a right was revoked', () => {
     expect(world.marks.size).toBe(0);
   });
 
-  it('whose readers are already being synced does not sync them without the right', async () => {
+  it('doesn’t continue syncing its ExternalSecrets without the permission', async () => {
     const world = new World();
     leaveJournal(world, {
       kind: 'sync',
@@ -245,7 +245,7 @@ describe('a journal from before a right was revoked', () => {
     expect(world.marks.size).toBe(0);
   });
 
-  it('that names workloads in other namespaces does not restart them', async () => {
+  it('doesn’t restart workloads in other namespaces', async () => {
     const world = new World();
     const consumer = {
       kind: 'Deployment',
@@ -266,7 +266,7 @@ describe('a journal from before a right was revoked', () => {
   });
 });
 
-describe('a journal with very many readers', () => {
+describe('a journal with very many ExternalSecrets', () => {
   it('stays below the API server’s size limit, and can be continued', async () => {
     const world = new World();
     const readers = Array.from({ length: 1_000 }, (_, index) => ({
@@ -308,7 +308,7 @@ describe('a journal with very many readers', () => {
   });
 });
 
-describe('a replica’s hold on a journal', () => {
+describe('a pod’s lease on a journal', () => {
   const entry: JournalEntry = {
     kind: 'rotate',
     requestId: 'r',
@@ -330,7 +330,7 @@ describe('a replica’s hold on a journal', () => {
     return { leases, clock, journal: await Journal.begin(options, 'r', entry, call) };
   }
 
-  it('counts from a write that succeeded, not from when that was learned', async () => {
+  it('counts from the successful write, not from its response', async () => {
     const { leases, clock, journal } = await begin();
     const replace = leases.replace.bind(leases);
     leases.replace = async (lease) => {
@@ -344,12 +344,12 @@ describe('a replica’s hold on a journal', () => {
     await clock.advance(8_200);
     await saved;
     expect(journal.isHeld).toBe(true);
-    // 11 s after the write, of 15.
+    // 11 s of the 15 s lease have passed since the write.
     await clock.advance(2_800);
     expect(journal.isHeld).toBe(false);
   });
 
-  it('is renewed though somebody else changed the Lease', async () => {
+  it('is renewed even if someone else changed the Lease', async () => {
     const { leases, clock, journal } = await begin();
     // From here on a renewal changes nothing but the time.
     await journal.save({}, call);

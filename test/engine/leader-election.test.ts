@@ -57,7 +57,7 @@ describe('a leader', () => {
     expect(second.role()).toBe('leader');
   });
 
-  test('that was paused has lost the leadership when it wakes up', async () => {
+  test('loses the leadership during a long pause', async () => {
     const { candidate, leases } = election();
     const [first, second] = [candidate('first'), candidate('second')];
     await first.look();
@@ -109,7 +109,7 @@ describe('a leader', () => {
     expect([first.role(), second.role()]).toEqual(['leader', 'follower']);
   });
 
-  test('recognises its own Lease after a lost answer', async () => {
+  test('recognises its own Lease after a lost response', async () => {
     const { candidate, leases } = election();
     const first = candidate('first');
     await first.look();

@@ -29,8 +29,8 @@ function sleeper(isHere: (call: string, calls: readonly string[]) => boolean) {
   };
 }
 
-describe('an operation has one message, even if its replica', () => {
-  it('loses the lease between posting the card and saving its place, and wakes up', async () => {
+describe('an operation has one message, even if its pod', () => {
+  it('loses the lease between posting the message and saving its ID, then wakes up', async () => {
     const world = new World();
     const hooks = sleeper((call) => call === 'show');
     const work = startRotation(replica(world, 'a', { resumes: false, hooks }));
@@ -42,7 +42,7 @@ describe('an operation has one message, even if its replica', () => {
     expect([...world.messages.values()].map((cards) => cards.at(-1)?.state)).toEqual(['success']);
   });
 
-  it('is paused with an edit under way, and wakes up when another has ended the operation', async () => {
+  it('is paused during an edit, and wakes up after another pod has ended the operation', async () => {
     const world = new World();
     const hooks = sleeper((call) => call === 'await-sync media/jellyfin');
     const work = startRotation(replica(world, 'a', { resumes: false, hooks }));
@@ -53,7 +53,7 @@ describe('an operation has one message, even if its replica', () => {
     replica(world, 'b');
     await closed(world);
     expect(draft.change.isStillWanted?.()).toBe(false);
-    // Slack had the request already.
+    // Slack has already received the request.
     world.messages.get(draft.message)?.push(draft.card);
     hooks.wake();
     draft.change.onOutdated?.();
@@ -74,7 +74,7 @@ describe('an operation has one message, even if its replica', () => {
     expect([...world.messages.values()].map((cards) => cards.at(-1)?.state)).toEqual(['success']);
   });
 
-  it('saved the place, and the answer was lost', async () => {
+  it('saved the message ID but lost the response', async () => {
     const world = new World();
     const hooks = sleeper((call, calls) => call === 'lease replace op-request1' && calls.includes('show'));
     const work = startRotation(replica(world, 'a', { resumes: false, hooks }));
@@ -115,7 +115,7 @@ describe('an operation has one message, even if its replica', () => {
     expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
   });
 
-  it('has to stop while Slack doesn’t accept the card', async () => {
+  it('has to stop while Slack is rejecting the message', async () => {
     const world = new World();
     const a = new Replica(world, 'a', {
       leaseSeconds: 600,

@@ -20,7 +20,7 @@ afterEach(async () => {
 /** Calls that go to the API server. */
 const toKubernetes = /^(lease|force-sync|restart|watch-rollout)/;
 
-/** An API server that is down for so long after a certain call; requests fail with `code`. */
+/** Takes the API server down for this long after a given call. Requests fail with `code`. */
 function awayAfter(
   call: string,
   milliseconds: number,
@@ -36,8 +36,8 @@ function awayAfter(
   };
 }
 
-describe('an API server that is down during a rotation', () => {
-  it('for less than the lease: the rotation waits, and ends as usual', async () => {
+describe('an API server outage during a rotation', () => {
+  it('only delays the rotation if it is shorter than the lease', async () => {
     const world = new World();
     const hooks = awayAfter('vault patch', 600, 'kubernetes-unreachable');
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 5, hooks }));
@@ -45,14 +45,14 @@ describe('an API server that is down during a rotation', () => {
     expect(world.versions).toHaveLength(8);
   });
 
-  it('for less than a sync may take: readers are synced when it is back', async () => {
+  it('only delays the syncs if it is shorter than the sync timeout', async () => {
     const world = new World();
     const hooks = awayAfter('vault annotate', 400, 'kubernetes-unreachable');
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 5, hooks }));
     expect(card?.state).toBe('success');
   });
 
-  it('for longer than the lease: the same replica continues when it is back', async () => {
+  it('is followed by the same pod resuming if it is longer than the lease', async () => {
     const world = new World();
     const hooks = awayAfter('await-sync media/jellyfin', 700, 'kubernetes-unreachable');
     const a = replica(world, 'a', { leaseSeconds: 0.3, hooks });
@@ -63,14 +63,14 @@ describe('an API server that is down during a rotation', () => {
     expect(world.rollouts.get('jellyfin')).toEqual(['request1']);
   });
 
-  it('that refuses the journal after the write: the card does not say that nothing changed', async () => {
+  it('doesn’t make the message claim that nothing changed if the journal fails after the write', async () => {
     const world = new World();
     const hooks = awayAfter('vault patch', 300, 'kubernetes-denied');
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 5, hooks }));
     expect(card?.state).toBe('success');
   });
 
-  it('that loses an answer and then fails: the save is repeated', async () => {
+  it('causes the save to be repeated after a lost response and a failure', async () => {
     const world = new World();
     let patched = false;
     let lost = 0;
@@ -92,7 +92,7 @@ describe('an API server that is down during a rotation', () => {
     expect(lost).toBe(2);
   });
 
-  it('that loses the answers about the new journal: the rotation goes on all the same, with one card', async () => {
+  it('doesn’t stop the rotation or duplicate its message if the new journal’s responses are lost', async () => {
     const world = new World();
     let lost = 0;
     const a = replica(world, 'a', {
@@ -110,7 +110,7 @@ describe('an API server that is down during a rotation', () => {
     expect(world.versions).toHaveLength(8);
   });
 
-  it('that can’t release the lock: the rotation has ended all the same', async () => {
+  it('doesn’t keep the rotation from ending if the lock can’t be released', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       leaseSeconds: 30,
@@ -129,7 +129,7 @@ describe('an API server that is down during a rotation', () => {
     expect(card?.state).toBe('success');
   });
 
-  it('that accepts the journal, and then no lock for longer than the lease: it starts when the API server is back', async () => {
+  it('delays the start if it comes between journal and lock and outlasts the lease', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       leaseSeconds: 0.3,
@@ -142,7 +142,7 @@ describe('an API server that is down during a rotation', () => {
 });
 
 describe('a request whose journal is refused', () => {
-  it('because of somebody else’s Lease fails with an error, and is not dropped', async () => {
+  it('fails with an error instead of being dropped if someone else owns the Lease', async () => {
     const a = replica(new World(), 'a', {
       resumes: false,
       hooks: {
@@ -172,7 +172,7 @@ describe('a journal', () => {
     state: {},
   };
 
-  it('whose renewal hangs is released before another replica may take over', async () => {
+  it('is released before another pod can take over if its renewal hangs', async () => {
     const { promise: never } = Promise.withResolvers<Lease>();
     const leases = {
       create: async (lease) => ({ ...lease, uid: '1', resourceVersion: '1', createdAt: lease.renewTime }),

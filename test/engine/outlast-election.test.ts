@@ -4,7 +4,7 @@ import type { ErrorCode } from '../../src/core/errors.ts';
 import { retryDuringElection } from '../../src/core/retry.ts';
 import { fault } from './world.ts';
 
-/** A clock that moves only when somebody sleeps. */
+/** A clock that only advances when something sleeps. */
 function sleepingClock(): Clock {
   let now = 0;
   return {
@@ -31,15 +31,15 @@ function vaultThatFails(code: ErrorCode, milliseconds: number, clock: Clock) {
 
 const call = { requestId: 'r-1', signal: new AbortController().signal };
 
-describe('a Vault that elects another leader', () => {
-  it.each(['vault-sealed', 'vault-unreachable'] as const)('gets the write again after %s', async (code) => {
+describe('during a Vault leader election, the bot', () => {
+  it.each(['vault-sealed', 'vault-unreachable'] as const)('retries a write after %s', async (code) => {
     const clock = sleepingClock();
     const vault = vaultThatFails(code, 8_000, clock);
     expect(await retryDuringElection({ clock, call }, 'write', vault.ask)).toBe('done');
     expect(vault.asked()).toBeGreaterThan(3);
   });
 
-  it('never gets the write again after a lost answer', async () => {
+  it('never retries a write after a lost response', async () => {
     const clock = sleepingClock();
     const vault = vaultThatFails('vault-no-answer', 1_000, clock);
     await expect(retryDuringElection({ clock, call }, 'write', vault.ask)).rejects.toMatchObject({
@@ -48,13 +48,13 @@ describe('a Vault that elects another leader', () => {
     expect(vault.asked()).toBe(1);
   });
 
-  it('gets the read again after a lost answer', async () => {
+  it('retries a read after a lost response', async () => {
     const clock = sleepingClock();
     const vault = vaultThatFails('vault-no-answer', 1_000, clock);
     expect(await retryDuringElection({ clock, call }, 'read', vault.ask)).toBe('done');
   });
 
-  it('without a leader for 15 seconds is given up, with its own error', async () => {
+  it('gives up with Vault’s error after 15 seconds without a leader', async () => {
     const clock = sleepingClock();
     const vault = vaultThatFails('vault-sealed', 60_000, clock);
     await expect(retryDuringElection({ clock, call }, 'write', vault.ask)).rejects.toMatchObject({
@@ -63,7 +63,7 @@ describe('a Vault that elects another leader', () => {
     expect(clock.monotonic()).toBe(15_000);
   });
 
-  it('is waited for no longer than the call may take', async () => {
+  it('waits no longer than the call’s timeout', async () => {
     const clock = sleepingClock();
     const vault = vaultThatFails('vault-sealed', 60_000, clock);
     const signal = AbortSignal.abort();

@@ -28,7 +28,7 @@ const notes: RecordKind<Note> = {
 
 const note = (id: string, text = 'ours', actor = admin): Note => ({ id, text, actor });
 
-/** The texts of all notes that count, as one replica or terminal with these keys reads them. */
+/** The text of every valid note, as read by a pod or terminal with these keys. */
 async function read(
   leases: FakeLeases,
   keys: RecordStoreOptions['keys'] = botKeys,
@@ -45,7 +45,7 @@ function leaseOf(leases: FakeLeases, name: string): Lease {
 
 describe('a record', () => {
   test.each(['x'.repeat(300_000), '鍵'.repeat(90_000)])(
-    'is found again by every replica, also a long one',
+    'can be read by every pod, even if it is long',
     async (text) => {
       const leases = new FakeLeases();
       await recordsIn(leases).of(notes).keep(note('a', text), call);
@@ -54,7 +54,7 @@ describe('a record', () => {
     },
   );
 
-  test('that somebody else has changed since it was read is not replaced', async () => {
+  test('is not replaced if someone else changed it after it was read', async () => {
     const records = recordsIn(new FakeLeases()).of(notes);
     const stored = await records.keep(note('a', 'first'), call);
     expect(await records.keep(note('a', 'again'), call)).toBeUndefined();
@@ -113,7 +113,7 @@ describe('a record', () => {
     expect(await read(leases)).toEqual(['new', 'other']);
   });
 
-  test('whose first text is put into a new Lease counts for minutes only', async () => {
+  test('is valid for only minutes if its first version is copied into a new Lease', async () => {
     const leases = new FakeLeases();
     let first: Lease | undefined;
     const { create } = leases;
@@ -203,7 +203,7 @@ describe('the format version', () => {
   });
 });
 
-describe('a change of keys', () => {
+describe('a key rotation', () => {
   const [old, next] = ['the-old-key', 'the-new-key'];
   const keys = (...bot: readonly string[]) => ({ bot, terminal: [], agent: [] });
 
@@ -225,7 +225,7 @@ describe('a change of keys', () => {
     expect(await read(leases, keys(old))).toEqual([]);
   });
 
-  test('signs nothing that was not signed, and only what has to be', async () => {
+  test('re-signs only the signed records that need it', async () => {
     const leases = new FakeLeases();
     const store = recordsIn(leases);
     await store.of(notes).keep(note('a'), call);
@@ -241,7 +241,7 @@ describe('a change of keys', () => {
 describe('a terminal', () => {
   const keys = { ...botKeys, bot: [] };
 
-  test('reads what the bot keeps, and the bot what its user asked for', async () => {
+  test('reads the bot’s records, and the bot reads its requests', async () => {
     const leases = new FakeLeases();
     await recordsIn(leases).of(notes).keep(note('a'), call);
     await recordsIn(leases, { keys })
@@ -259,7 +259,7 @@ describe('a terminal', () => {
     expect(found?.rejected?.problem).toBe('unsigned');
   });
 
-  test('can’t speak for anybody in Slack', async () => {
+  test('can’t impersonate a Slack user', async () => {
     const leases = new FakeLeases();
     const records = recordsIn(leases, { keys });
     await expect(records.of(notes).keep(note('a'), call)).rejects.toMatchObject({ code: 'record-rejected' });
@@ -274,7 +274,7 @@ describe('an agent', () => {
   const keys = { bot: [], terminal: [], agent: botKeys.agent };
   const agent: Actor = { id: 'agent', name: 'agent of root', surface: 'terminal' };
 
-  test('reads what the others keep, and they what it was asked for', async () => {
+  test('reads the others’ records, and they read its requests', async () => {
     const leases = new FakeLeases();
     const terminal = { ...botKeys, bot: [] };
     await recordsIn(leases).of(notes).keep(note('a'), call);
@@ -288,7 +288,7 @@ describe('an agent', () => {
       expect(await read(leases, reader)).toEqual(['ours', 'typed', 'by an agent']);
   });
 
-  test('can’t speak for the terminal or for anybody in Slack', async () => {
+  test('can’t impersonate the terminal or a Slack user', async () => {
     const leases = new FakeLeases();
     const records = recordsIn(leases, { keys });
     for (const actor of [admin, shell, { ...agent, surface: 'slack' as const }]) {
@@ -300,7 +300,7 @@ describe('an agent', () => {
   });
 });
 
-test('the doctor names records that nobody signed', async () => {
+test('the doctor lists unsigned records', async () => {
   const leases = new FakeLeases();
   const store = recordsIn(leases);
   await store.of(notes).keep(note('a'), call);
@@ -313,7 +313,7 @@ test('the doctor names records that nobody signed', async () => {
   ]);
 });
 
-test('the doctor lists signed records that it can’t read apart from unsigned ones', async () => {
+test('the doctor lists unreadable signed records separately from unsigned ones', async () => {
   const leases = new FakeLeases();
   leases.stored.set('note-a', { ...putSigned(leases, 'note-a', 'note', note('a')), annotations: {} });
   putSigned(leases, 'note-b', 'note', { text: 1 });
@@ -325,7 +325,7 @@ test('the doctor lists signed records that it can’t read apart from unsigned o
   ]);
 });
 
-test('a key of the bot that terminals have, too, is refused', () => {
+test('refuses a bot key that is also a terminal key', () => {
   const keys = {
     bot: 'b'.repeat(64),
     terminal: 't'.repeat(64),

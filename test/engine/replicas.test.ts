@@ -18,8 +18,8 @@ function gate(): { readonly wait: Promise<void>; readonly open: () => void } {
   return { wait: promise, open: resolve };
 }
 
-describe('two replicas', () => {
-  it('that rotate the same secret at the same time: one does it, the other says who is rotating it', async () => {
+describe('two bot pods', () => {
+  it('rotate a secret once if both try, and the second names who is rotating it', async () => {
     const world = new World();
     const held = gate();
     const a = replica(world, 'a', {
@@ -38,7 +38,7 @@ describe('two replicas', () => {
     expect(world.leases.has('op-second')).toBe(false);
   });
 
-  it('that receive the same request run it once', async () => {
+  it('run a request once if both receive it', async () => {
     const world = new World();
     const [first, second] = await Promise.all([
       startRotation(replica(world, 'a'), 'same'),
@@ -51,7 +51,7 @@ describe('two replicas', () => {
     expect(world.versions).toHaveLength(8);
   });
 
-  it('one of which is paused beyond its lease in the middle of a write: it does no harm when it wakes up', async () => {
+  it('stay consistent if one is paused mid-write for longer than its lease', async () => {
     const world = new World();
     const paused = gate();
     let pausedAt = 0;
@@ -82,7 +82,7 @@ describe('two replicas', () => {
     expect(b.calls).toContain('vault patch');
   });
 
-  it('one of which shuts down: the other takes over at once, without waiting for the lease to expire', async () => {
+  it('hand over immediately at shutdown, without waiting for the lease to expire', async () => {
     const world = new World();
     const held = gate();
     const a = new Replica(world, 'a', {
@@ -104,8 +104,8 @@ describe('two replicas', () => {
   });
 });
 
-describe('a write whose answer is lost', () => {
-  it('is reported as ours or somebody else’s', async () => {
+describe('a write whose response is lost', () => {
+  it('is reported as possibly someone else’s', async () => {
     const world = new World();
     let lost = false;
     const a = replica(world, 'a', {
@@ -141,7 +141,7 @@ describe('a write whose answer is lost', () => {
     expect(world.versions).toHaveLength(8);
   });
 
-  it('is not reported as unchanged if Vault can’t be asked afterwards', async () => {
+  it('is not reported as unchanged if Vault is unreachable afterwards', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       leaseSeconds: 30,
@@ -158,8 +158,8 @@ describe('a write whose answer is lost', () => {
   });
 });
 
-describe('somebody else', () => {
-  it('who wrote after the rotation was planned is not overwritten', async () => {
+describe('a change by someone else', () => {
+  it('is not overwritten if it came after the rotation was planned', async () => {
     const world = new World();
     world.vault.overwrite('media/jellyfin', { 'api-key': 'theirs' });
     const card = await startRotation(replica(world, 'a'));
@@ -168,7 +168,7 @@ describe('somebody else', () => {
     expect(world.versions).toHaveLength(8);
   });
 
-  it('who deletes the journal stops the operation, and the card says so', async () => {
+  it('stops the operation with an explanation if it deletes the journal', async () => {
     const world = new World();
     const a = replica(world, 'a', {
       resumes: false,

@@ -8,7 +8,7 @@ afterEach(async () => {
   await Promise.all(replicas.splice(0).map((each) => each.operations.close()));
 });
 
-/** A replica that notes which requests it answers for another one, and how. */
+/** A pod that records which requests it answers for another pod, and how. */
 function replica(world: World, name: string, hooks?: ConstructorParameters<typeof Replica>[2]) {
   const answered: (Card | undefined)[] = [];
   const answer = async (request: StoredRequest): Promise<void> => {
@@ -17,7 +17,7 @@ function replica(world: World, name: string, hooks?: ConstructorParameters<typeo
     await request.close();
   };
   const made = new Replica(world, name, { answer, ...hooks });
-  // One that is killed never ends.
+  // On a killed pod, this never resolves.
   if (hooks?.resumes !== false) replicas.push(made);
   return { made, answered };
 }
@@ -34,7 +34,7 @@ function receive({ operations }: Replica): Promise<StoredRequest | undefined> {
 
 const refusal: Card = { state: 'failure', title: 'No.' };
 
-test('a request whose replica dies while it is planned is carried out by another one', async () => {
+test('another pod runs a request whose pod dies during planning', async () => {
   const world = new World();
   const a = replica(world, 'a', { resumes: false });
   expect((await receive(a.made))?.asked).toEqual({ command: 'secret rotate' });
@@ -46,7 +46,7 @@ test('a request whose replica dies while it is planned is carried out by another
   expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
 });
 
-test('an answer that was kept is shown by another replica, and not worked out again', async () => {
+test('another pod shows a saved reply without computing it again', async () => {
   const world = new World();
   const a = replica(world, 'a', { resumes: false });
   await (await receive(a.made))?.keepAnswer(refusal);
@@ -54,12 +54,12 @@ test('an answer that was kept is shown by another replica, and not worked out ag
   const b = replica(world, 'b');
   await until('b has shown it', () => phaseOf(world) === 'closed');
   expect(b.answered).toEqual([refusal]);
-  // What was typed and answered is in no Lease after that.
+  // Afterwards, no Lease contains the command or its reply.
   expect(JSON.stringify([...world.leases.values()])).not.toMatch(/secret rotate|No\./);
   expect(world.versions).toHaveLength(7);
 });
 
-test('an answer with a link is in no Lease, and another replica makes a new one', async () => {
+test('a reply with a link is never stored in a Lease, and another pod creates a new link', async () => {
   const world = new World();
   const a = replica(world, 'a', { resumes: false });
   const links = [{ label: 'Open the one-time page', url: 'https://example.org/value/TOKEN' }];
@@ -71,7 +71,7 @@ test('an answer with a link is in no Lease, and another replica makes a new one'
   expect(b.answered).toEqual([undefined]);
 });
 
-test('its operation goes on in the same journal, and a request that is delivered again runs once', async () => {
+test('an operation continues in its request’s journal, and a redelivered request runs once', async () => {
   const world = new World();
   const { made } = replica(world, 'a');
   const kept = await receive(made);
@@ -83,7 +83,7 @@ test('its operation goes on in the same journal, and a request that is delivered
   expect(await receive(made)).toBeUndefined();
 });
 
-test('a request that another replica has is refused by nobody, though its journal can’t be read', async () => {
+test('a request that another pod holds is not refused, even if its journal is unreadable', async () => {
   const world = new World();
   const first = await receive(replica(world, 'a').made);
   const hooks = {
@@ -95,7 +95,7 @@ test('a request that another replica has is refused by nobody, though its journa
   await first?.close();
 });
 
-test('a replica that has lost a request is told, and doesn’t do it beside the one that has it', async () => {
+test('a pod that loses a request is notified, and doesn’t run it in parallel with the new holder', async () => {
   const world = new World();
   const { made } = replica(world, 'a', { leaseSeconds: 1, resumes: false });
   const kept = await receive(made);
@@ -107,7 +107,7 @@ test('a replica that has lost a request is told, and doesn’t do it beside the 
   await expect(kept?.keepAnswer(refusal)).rejects.toMatchObject({ code: 'lease-lost' });
 });
 
-test('a request is kept although the answer to that was lost', async () => {
+test('a request is saved even if the response to the save is lost', async () => {
   const world = new World();
   let isLost = false;
   const { made } = replica(world, 'a', {

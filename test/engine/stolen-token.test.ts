@@ -8,8 +8,9 @@ import { recordsIn, signed } from '../support/records.ts';
 import { until } from '../support/until.ts';
 
 /*
- * What somebody can do who has the bot's ServiceAccount token: write any Lease in its namespace, with all that they have
- * read there, signatures too. They lack the key. Each forgery is also tried with the key, to show that it would work.
+ * Tests what an attacker can do with the bot's ServiceAccount token but without the signing key: read and
+ * write any Lease in its namespace, including signatures. Each forgery is also tried with the key, to show
+ * that it would otherwise work.
  */
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
@@ -18,7 +19,7 @@ type Entry = Record<string, unknown> & { readonly state: Record<string, unknown>
 
 const recordOf = ({ annotations }: Lease): Entry => JSON.parse(annotations['chatelaine.dev/record'] ?? '');
 
-/** The journal of a request that was handled, as it was at the beginning. */
+/** The initial journal of a request that was handled. */
 async function journalOf(line: string): Promise<{ readonly lease: Lease; readonly entry: Entry }> {
   const house = openProposingHouse();
   const first: Lease[] = [];
@@ -63,7 +64,7 @@ describe.each([
     return { house, other, name: lease.name };
   };
 
-  test('is obeyed with the key', async () => {
+  test('is run if it is signed with the key', async () => {
     const { house, other } = await takenOver((lease, entry) =>
       signed({ ...lease, uid: 'anew' }, 'journal', entry),
     );
@@ -71,7 +72,7 @@ describe.each([
     await other.operations.close();
   });
 
-  test('is ignored without it, and reported', async () => {
+  test('is ignored and reported without the key', async () => {
     const { house, other, name } = await takenOver((lease, entry) => ({
       ...lease,
       annotations: { ...lease.annotations, 'chatelaine.dev/record': JSON.stringify(entry) },
@@ -83,7 +84,7 @@ describe.each([
   });
 });
 
-test('a link of their own to the one-time page is unknown to it', async () => {
+test('the one-time page rejects a forged link', async () => {
   const house = openProposingHouse({ page: true });
   const token = 'A'.repeat(43);
   const hash = createHash('sha256').update(token).digest('hex');
@@ -101,7 +102,7 @@ test('a link of their own to the one-time page is unknown to it', async () => {
   expect(await house.store.spend(token, call)).toBe(false);
 });
 
-test('a proposal that is none is not followed', async () => {
+test('a forged proposal is not tracked', async () => {
   const house = openProposingHouse();
   await house.ask('secret new media/jellyseerr api-key --category application');
   const lease = [...house.leases.stored.values()].find((each) => each.name.startsWith('proposal-'));
@@ -112,7 +113,7 @@ test('a proposal that is none is not followed', async () => {
   expect(await house.proposals.list(call)).toEqual([]);
 });
 
-test('a thaw freezes everything', async () => {
+test('a forged thaw freezes everything', async () => {
   const house = openProposingHouse();
   await house.ask('secret freeze home --reason moving');
   const lease = house.leases.stored.get('freeze');
@@ -123,7 +124,7 @@ test('a thaw freezes everything', async () => {
   expect(JSON.stringify(card)).toContain('all secrets are treated as frozen');
 });
 
-test('deleting its Lease ends a freeze: no signature helps against that', async () => {
+test('deleting a freeze’s Lease ends the freeze, which signatures can’t prevent', async () => {
   const house = openProposingHouse();
   await house.ask('secret freeze --reason moving');
   expect(house.leases.stored.delete('freeze')).toBe(true);

@@ -7,12 +7,12 @@ import { FakeLeases } from '../support/fake-leases.ts';
 import { recordsIn } from '../support/records.ts';
 import { fault, Replica, startRotation, World } from './world.ts';
 
-/** What can happen to any call, by the server that it goes to. */
+/** The faults that any call can get, grouped by server. */
 const faults: readonly (readonly [calls: RegExp, ...codes: ErrorCode[]])[] = [
   [/^vault (?!patch)/, 'vault-unreachable', 'vault-sealed', 'vault-no-answer'],
   [/^vault patch/, 'vault-unreachable', 'vault-sealed'],
   [/^(force-sync|restart|watch-rollout)/, 'kubernetes-unreachable', 'cache-not-ready', 'deadline-passed'],
-  // Another secret of the same app is delivered in the same moment.
+  // Another secret of the same app is delivered at the same time.
   [/^(force-sync|restart)/, 'kubernetes-conflict'],
   [/^lease/, 'kubernetes-unreachable'],
 ];
@@ -24,7 +24,7 @@ async function rotate(failing?: string, code?: ErrorCode) {
     resumes: false,
     hooks: {
       at(moment, call) {
-        // Often enough that no client's own repetition would do.
+        // Fail more often than any client retries on its own.
         if (moment !== 'before' || call !== failing || failures === 3 || code === undefined) return;
         failures += 1;
         throw fault(code);
@@ -36,10 +36,13 @@ async function rotate(failing?: string, code?: ErrorCode) {
   return { card, calls: replica.calls, failures };
 }
 
-/** Before these the journal isn't there: whoever asked is told at once. Without the last ones nothing is missing. */
+/**
+ * These calls precede the journal, so the requester gets the error immediately. The last calls are not
+ * essential.
+ */
 const notWaits = /^lease (create|get freeze|get lock|remove|get op)/;
 
-describe('a rotation goes on after faults that pass by themselves', async () => {
+describe('a rotation continues after transient faults', async () => {
   const { calls } = await rotate();
   const waits = [...new Set(calls)].filter((call) => !notWaits.test(call));
   const table = waits.flatMap((call) =>
@@ -53,7 +56,7 @@ describe('a rotation goes on after faults that pass by themselves', async () => 
   });
 });
 
-test('an operation keeps its lock if the API server fails while another replica takes it over', async () => {
+test('an operation keeps its lock if the API server fails while another pod takes it over', async () => {
   const leases = new FakeLeases();
   const options = { records: recordsIn(leases), clock: systemClock };
   const entry = { locks: [{ key: 'kv/media/jellyfin', what: 'rotating it' }] } as JournalEntry;

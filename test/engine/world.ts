@@ -41,10 +41,10 @@ const never = new Promise<never>(() => undefined);
 
 const path = 'media/jellyfin' as VaultPath;
 
-/** So many seconds go by in each for the operations; leases are told in the machine's. */
+/** The speed of the operations' clock. Leases use real time. */
 const haste = 20;
 
-/** One cluster, one Vault and one Slack, as they are behind every replica: what they were told stays told. */
+/** The cluster, Vault and Slack that all replicas share. Their state survives a replica's crash. */
 export class World {
   readonly leasesInCluster = new FakeLeases();
   readonly leases = this.leasesInCluster.stored;
@@ -105,10 +105,10 @@ export class Replica {
       resumes?: boolean;
       answer?: (request: StoredRequest) => Promise<void>;
       kinds?: readonly Operation[];
-      /** Namespaces in which everybody may do everything. */
+      /** The namespaces in which everyone has every permission. */
       namespaces?: readonly string[];
       log?: Log;
-      /** By which looks at the freeze grow old. */
+      /** The clock that determines when a freeze check is stale. */
       freezeClock?: Clock;
     } = {},
   ) {
@@ -259,7 +259,10 @@ export class Replica {
 
 const media = 'media' as Namespace;
 
-/** A rotation of media/jellyfin with two readers, one workload of the bot's and one of Reloader's. */
+/**
+ * A rotation of media/jellyfin with two ExternalSecrets. The bot restarts one workload, and Reloader the
+ * other.
+ */
 export function rotateState(): KvRotationState {
   const name = (text: string): ResourceName => text as ResourceName;
   return {

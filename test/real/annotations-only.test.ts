@@ -32,7 +32,7 @@ const container = (patch: object): unknown => pod({ containers: [{ name: 'app', 
 const secretRef = { name: 'jellyfin' };
 const restart = { 'chatelaine.dev/restarted-by': 'op-1' };
 
-/** Every way that a patch of a workload has a Secret handed to somebody, and everything else it could change. */
+/** Workload patches that would expose a Secret, and all other changes that a patch could make. */
 const onWorkloads: readonly Case[] = [
   ['envFrom a Secret', 'strategic', container({ envFrom: [{ secretRef }] })],
   [
@@ -127,7 +127,7 @@ const onExternalSecrets: readonly Case[] = [
 
 const auth = { kubernetes: { mountPath: 'kubernetes', role: 'another' } };
 const lookAgain = { 'chatelaine.dev/look-again': '1' };
-/** Every way that a patch of a store sends External Secrets elsewhere, or has it log in as somebody else. */
+/** Store patches that would redirect External Secrets or change its login. */
 const onStores: readonly Case[] = [
   ['another server', 'merge', { spec: { provider: { vault: { server: 'http://mine.test:8200' } } } }],
   ['another mount', 'merge', { spec: { provider: { vault: { path: 'other' } } } }],
@@ -156,33 +156,33 @@ async function expectRefused(path: string, type: PatchType, patch: unknown): Pro
   const query = type === 'apply' ? '?fieldManager=chatelaine&force=true' : '';
   const answer = await asBot.patch(type, `${path}${query}`, patch);
   expect(answer.status, JSON.stringify(answer.body)).toBe(422);
-  // The policy's own refusal: a patch that the API server finds invalid by itself would prove nothing.
+  // Expect the policy's own error. A patch that fails the API server's validation wouldn't test the policy.
   expect(answer.body.message).toContain("ValidatingAdmissionPolicy 'chatelaine-annotations-only'");
   expect(await frozen(adminApi, path)).toEqual(before);
 }
 
-describe.each(workloads)('a patch of %s by the bot may not bring', (path) => {
+describe.each(workloads)('when the bot patches %s, the policy rejects', (path) => {
   test.each(onWorkloads)('%s', (_what, type, patch) => expectRefused(path, type, patch));
 });
 
-describe('a patch of a workload that has no annotations may not bring', () => {
+describe('when the bot patches a workload without annotations, the policy rejects', () => {
   test.each(onWorkloads.slice(0, 16))('%s', (_what, type, patch) =>
     expectRefused(paths.bareDeployment, type, patch),
   );
 });
 
-describe('a patch of an ExternalSecret by the bot may not bring', () => {
+describe('when the bot patches an ExternalSecret, the policy rejects', () => {
   test.each(onExternalSecrets)('%s', (_what, type, patch) =>
     expectRefused(paths.externalSecret, type, patch),
   );
 });
 
-describe.each(stores)('a patch of %s by the bot may not bring', (path) => {
+describe.each(stores)('when the bot patches %s, the policy rejects', (path) => {
   test.each(onStores)('%s', (_what, type, patch) => expectRefused(path, type, patch));
 });
 
-describe('the bot may', () => {
-  test.each(stores)('have %s looked at again', async (path) => {
+describe('the bot can', () => {
+  test.each(stores)('trigger a reconciliation of %s', async (path) => {
     for (const value of ['incident-1', 'incident-2', null]) {
       const patch = { metadata: { annotations: { 'chatelaine.dev/look-again': value } } };
       const answer = await asBot.patch('merge', `${path}?fieldManager=chatelaine`, patch);
@@ -212,7 +212,7 @@ describe('the bot may', () => {
     }
   });
 
-  test('sync one of five hundred properties: the policy stays within its cost limit', async () => {
+  test('sync an ExternalSecret with 500 keys within the policy’s cost limit', async () => {
     const many = await cluster().adminApi.need('GET', paths.externalSecret);
     const data = Array.from({ length: 500 }, (_, n) => ({ secretKey: `key-${n}`, remoteRef }));
     const { annotations, labels } = many.metadata;
@@ -264,7 +264,7 @@ describe('even bound to cluster-admin, the bot is refused', () => {
     expect(answer.body.message).toContain('chatelaine may only annotate');
   });
 
-  test.each([...workloads, paths.externalSecret, ...stores])('a status of %s', async (path) => {
+  test.each([...workloads, paths.externalSecret, ...stores])('a status update of %s', async (path) => {
     const patch = { status: { observedGeneration: 99, conditions: [] } };
     const answer = await asBot.patch('merge', `${path}/status`, patch);
     expect(answer.status, JSON.stringify(answer.body)).toBe(422);
@@ -272,7 +272,7 @@ describe('even bound to cluster-admin, the bot is refused', () => {
   });
 });
 
-describe('of Flux and cert-manager the bot can’t change', () => {
+describe('in Flux and cert-manager objects, the bot can’t change', () => {
   const source = '/apis/source.toolkit.fluxcd.io/v1/namespaces/media/gitrepositories/own';
   const kustomization = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/media/kustomizations/own';
   const certificate = '/apis/cert-manager.io/v1/namespaces/media/certificates/own/status';
@@ -335,8 +335,8 @@ describe('of Flux and cert-manager the bot can’t change', () => {
   });
 });
 
-describe('everybody else', () => {
-  test.each([...workloads, paths.externalSecret, ...stores])('changes %s as before', async (path) => {
+describe('any other user', () => {
+  test.each([...workloads, paths.externalSecret, ...stores])('can still change %s', async (path) => {
     const { adminApi } = cluster();
     const answer = await adminApi.patch('merge', path, { metadata: { labels: { changed: 'yes' } } });
     expect(answer.status).toBe(200);

@@ -13,7 +13,7 @@ import type { Vault } from '../servers/vault.ts';
 import { healthOf, startHashicorpVault, startVault } from '../servers/vault.ts';
 import { vaultCall } from './support.ts';
 
-/* A Vault whose transit engine unseals another one: what that one says of itself. */
+/* Tests the status of a Vault that is auto-unsealed by another Vault's transit engine. */
 
 let processes: Processes;
 beforeAll(async () => {
@@ -57,7 +57,7 @@ seal "transit" {
 test.each([
   ['OpenBao', 'bao', (all: Processes) => startVault(all, join(all.folder, 'empty.hcl'))],
   ['HashiCorp Vault', 'vault', startHashicorpVault],
-])('%s that a key unseals asks for no shares', async (_name, program, start) => {
+])('%s with auto-unseal needs no unseal keys', async (_name, program, start) => {
   await writeFile(join(processes.folder, 'empty.hcl'), '');
   const address = await startUnsealedBy(await start(processes), program);
   const { vault, inspector, close } = connectVault({

@@ -20,16 +20,20 @@ import { startBotProcess } from '../support/start-bot.ts';
 import type { BotFiles } from './support.ts';
 import { vaultCall } from './support.ts';
 
-/** A Slack of its own, proxies in front of the real Vault and API server, and bots that are given only these. */
+/**
+ * A test site: a mock Slack server, proxies to the real Vault and API server, and bots that use only these.
+ */
 export interface BotSite {
   readonly slack: SlackStandIn;
   readonly vault: Proxy;
   readonly kubernetes: Proxy;
-  /** Where the journals and locks of its bots are. */
+  /** The namespace for the journals and locks of the site's bots. */
   readonly namespace: string;
-  /** Starts one more replica, with a one-time page unless told; ready when its probe says so, as a cluster would ask it. */
+  /**
+   * Starts another bot, by default with a one-time page. It counts as ready when its readiness probe passes.
+   */
   start(options?: { readonly page: boolean }): Promise<BotProcess>;
-  /** Ends what it started. */
+  /** Stops everything that the site started. */
   close(): Promise<void>;
 }
 
@@ -37,14 +41,14 @@ export interface SiteOptions extends Pick<StandInOptions, 'record' | 'gate'> {
   readonly cluster: RealCluster;
   readonly files: BotFiles;
   readonly bundle: Bundle;
-  /** Sites of one cluster that have a namespace each don't go on with each other's work. */
+  /** Sites that share a cluster need separate namespaces, or they resume each other's work. */
   readonly namespace?: string;
-  /** Those of Vault, which are reached without a proxy. */
+  /** The Vault nodes, which are reached without a proxy. */
   readonly replicas?: readonly Replica[];
   readonly configuration?: object;
 }
 
-/** Starts Slack and the proxies, and says how bots are started that meet them. */
+/** Starts Slack and the proxies, and returns a site that can start bots against them. */
 export async function startSite(options: SiteOptions): Promise<BotSite> {
   const { cluster, bundle, record, gate, namespace = bot.namespace } = options;
   const passing = { ...(record === undefined ? {} : { record }), ...(gate === undefined ? {} : { gate }) };
@@ -84,12 +88,12 @@ export async function startSite(options: SiteOptions): Promise<BotSite> {
   };
 }
 
-/** Bots of sites as they come and go, and what all of them logged. */
+/** Tracks the bots of several sites, and collects their logs. */
 export interface Replicas {
   output(): string;
-  /** Answers when it is ready and Slack has its connections. */
+  /** Resolves when the bot is ready and connected to Slack. */
   start(site: BotSite, options?: { readonly page: boolean }): Promise<void>;
-  /** The same in place of the one that was started last. */
+  /** Like the above, but replaces the most recently started bot. */
   replace(site: BotSite, options?: { readonly page: boolean }): Promise<void>;
 }
 
@@ -133,7 +137,7 @@ function configurationOf(
     },
     vault: {
       address: vault.url,
-      // As the store calls it, which External Secrets reaches without a proxy.
+      // The URL in the store, which External Secrets uses without a proxy.
       knownAs: [cluster.vault.address],
       replicas: replicas.map(({ name, address }) => ({ name, address })),
       auth: { kubernetes: { role: 'chatelaine', tokenFile: files.vaultToken } },
@@ -142,7 +146,7 @@ function configurationOf(
     grants: [
       { to: [people.admin, people.requester], may: ['read', 'rotate', 'sync', 'policy'], namespaces: ['*'] },
     ],
-    // Long enough for a replica that stands still on a busy machine: it would take over its own work.
+    // Long enough that a bot stalled on a busy machine doesn't take over its own operation.
     operations: { leaseSeconds: 4 },
     signing,
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 20, rolloutSeconds: 20 },
@@ -150,7 +154,10 @@ function configurationOf(
   };
 }
 
-/** Gives the bot a second namespace for its Leases, with the rights that manifests/ gives it in its own. */
+/**
+ * Creates a second namespace for the bot's Leases, with the same permissions that manifests/ grants in the
+ * first.
+ */
 export async function addLeaseNamespace({ adminApi }: RealCluster, name: string): Promise<void> {
   const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces';
   const { rules } = await adminApi.need('GET', `${rbac}/${bot.namespace}/roles/chatelaine`);
@@ -168,8 +175,8 @@ export async function addLeaseNamespace({ adminApi }: RealCluster, name: string)
 }
 
 /**
- * Ends the leases of a replica that was killed, so that the next one takes over at once; crash.test.ts waits until they
- * expire.
+ * Expires the Leases of a killed bot, so that the next one takes over immediately. crash.test.ts waits for
+ * the real expiry.
  */
 export async function expireLeases({ adminApi }: RealCluster, namespace: string): Promise<void> {
   const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
@@ -177,7 +184,7 @@ export async function expireLeases({ adminApi }: RealCluster, namespace: string)
   const { items }: { readonly items: readonly Held[] } = await adminApi.need('GET', leases);
   await Promise.all(
     items
-      // The locks belong to the operations, not to the replica.
+      // Locks belong to operations, not to the bot pod.
       .filter(({ metadata: { name } }) => name === 'leader' || name.startsWith('op-'))
       .map(({ metadata: { name, resourceVersion } }) =>
         adminApi.patch('merge', `${leases}/${name}`, {
@@ -188,7 +195,10 @@ export async function expireLeases({ adminApi }: RealCluster, namespace: string)
   );
 }
 
-/** An app as people have them: its secret in Vault, its ExternalSecret, and a Deployment that reads it at its start. */
+/**
+ * Adds a typical app: a secret in Vault, an ExternalSecret, and a Deployment that reads the Secret at
+ * startup.
+ */
 export async function addApp(
   cluster: RealCluster,
   name: string,
@@ -237,7 +247,7 @@ export async function addReader(
   });
 }
 
-/** What Vault holds at a path of `addApp`, and what the cluster's Secret holds. */
+/** Reads the values of an `addApp` app from Vault and from the cluster's Secret. */
 export async function valuesOf(
   { adminApi, vault }: RealCluster,
   name: string,
@@ -251,7 +261,7 @@ export async function valuesOf(
   };
 }
 
-/** Waits until External Secrets has brought every app's first value. */
+/** Waits until External Secrets has synced every app's first value. */
 export async function appSynced(cluster: RealCluster, name: string): Promise<boolean> {
   const { inVault, inSecret } = await valuesOf(cluster, name);
   return inVault === inSecret;

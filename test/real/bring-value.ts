@@ -6,20 +6,20 @@ import { programPath } from '../servers/locate.ts';
 
 const run = promisify(execFile);
 
-/** What the one-time page said: as it was opened, and when the value was given. */
+/** The one-time page's responses to opening it and to submitting the value. */
 export interface PageSaid {
   readonly opened: string;
   readonly given: string;
 }
 
-/** The link to the one-time page in what somebody was shown. */
+/** Extracts the link to the one-time page from a user's messages. */
 export function pageLinkIn(text: string): string {
   const url = /http:\/\/127\.0\.0\.1:\d+\/value\/[\w-]{43}/.exec(text)?.[0];
   if (url === undefined) throw new Error(`no link in: ${text}`);
   return url;
 }
 
-/** Sends the form of the page as a browser does. */
+/** Submits the page's form as a browser would. */
 export async function bringByPage(url: string, value: string): Promise<PageSaid> {
   const opened = await (await fetch(url)).text();
   const form = new FormData();
@@ -29,7 +29,7 @@ export async function bringByPage(url: string, value: string): Promise<PageSaid>
   return { opened, given: await answer.text() };
 }
 
-/** Types the command that a card has, and each value when it is asked for, where a person is logged in to Vault. */
+/** Runs a message's command in a shell that is logged in to Vault, and enters each value at its prompt. */
 export async function bringByHand(
   { vault, folder }: Pick<RealCluster, 'vault' | 'folder'>,
   card: string,

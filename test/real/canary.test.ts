@@ -25,12 +25,14 @@ import {
 } from './support.ts';
 
 /*
- * Every command is driven on real servers, in calm and in trouble; then each value is looked for in every encoding in
- * all that the bot sent, said and logged, in every server's log with the audit log among them, and in every state of
- * every key of etcd.
+ * Runs every command on real servers, with and without faults. Then searches for each value, in every
+ * encoding, in the bot's requests, messages and log, in all server logs including the audit log, and in every
+ * revision in etcd.
  */
 
-/** What is wrong while a secret of this name is worked at: begins it, and answers what ends it. */
+/**
+ * The fault for the secret of each name. Each function starts the fault and returns a function that ends it.
+ */
 type Trouble = () => Promise<() => Promise<unknown>>;
 
 const nothing = async (): Promise<void> => undefined;
@@ -101,7 +103,7 @@ const cluster = useCluster(async (made) => {
   );
 });
 
-/** What can be asked about a secret, beside its rotation. */
+/** The commands for a secret, other than rotate. */
 function linesFor(name: string): readonly string[] {
   const target = `media/${name}`;
   return [
@@ -191,7 +193,7 @@ describe('on real servers', () => {
       .filter((text) => /^(?!🔄)/u.test(text));
   }
 
-  it.each(Object.entries(troubles))('everything is asked: %s', async (name, begin) => {
+  it.each(Object.entries(troubles))('runs every command: %s', async (name, begin) => {
     const end = await begin();
     try {
       const before = site.slack.history.length;
@@ -213,14 +215,14 @@ describe('on real servers', () => {
     }
   });
 
-  it('and a freeze, which would stop the others', async () => {
+  it('runs a freeze separately, because it would block the other commands', async () => {
     const before = site.slack.history.length;
     await say('/secret freeze nowhere/x --reason canary');
     await say('/secret thaw nowhere/x');
     await until(async () => settled(before).length >= 2, { what: 'both to end' });
   });
 
-  it('and each of it was in trouble as it should have been', async () => {
+  it('has triggered every fault as intended', async () => {
     const versions = await Promise.all(
       names.map(async (name) => [name, await versionOf(cluster(), name)] as const),
     );
@@ -250,7 +252,7 @@ describe('on real servers', () => {
     names,
   });
 
-  it('no value is anywhere but in the write to Vault and in its own Secret', async () => {
+  it('exposes no value outside the Vault write and its own Secret', async () => {
     places = await everywhere(seen());
     const has = (part: string): boolean => places.some(({ at }) => at.startsWith(part));
     expect(has('etcd /registry/leases/chatelaine/op-')).toBe(true);
@@ -264,11 +266,11 @@ describe('on real servers', () => {
     expect(hunt(values, places)).toEqual([]);
   });
 
-  it('no token of the bot is anywhere but at its own server', async () => {
+  it('sends each bot token only to its own server', async () => {
     expect(hunt(await ownTokens(seen(), files), places)).toEqual([]);
   });
 
-  it('the audit log says who asked, for which request, of every write', async () => {
+  it('records the requester and request ID of every write in the audit log', async () => {
     const records = (await readFile(cluster().vault.log, 'utf8'))
       .split('\n')
       .filter((line) => line.startsWith('{"') && line.includes('"request"'))
@@ -291,7 +293,7 @@ describe('on real servers', () => {
     }
   });
 
-  it('what is planted is found', async () => {
+  it('finds a planted value', async () => {
     const value = 'planted "<&> / +välue\\ 7f3a9c';
     await asRoot('GET', `kv/data/${encodeURIComponent(value)}`);
     const lease = {

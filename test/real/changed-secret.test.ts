@@ -32,8 +32,8 @@ import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge, expectStory, throughReview } from './through-review.ts';
 
 /*
- * Secrets that are there already, changed by a pull request: a file that a person opens with sops, a property whose value
- * only a person has, and a line of a template that goes. Every server but Slack is a real one.
+ * Tests pull requests that change existing secrets: editing a SOPS file, adding a user-provided key, and
+ * removing a template line. Only Slack is simulated.
  */
 
 const missing = await whyNot('gitea');
@@ -48,12 +48,12 @@ let noted: NotedValues;
 let key: AgeKey;
 const replicas = keepReplicas();
 const transcript: Received[] = [];
-/** What the one-time page answered. */
+/** The responses of the one-time page. */
 const pages: string[] = [];
 
 const secretFile = (name: string): string => `${appsFolder}/${name}/app/secret.sops.yaml`;
 
-/** As an editor shows it to who can open it. */
+/** The decrypted file, as an editor would show it. */
 function secretText(name: string, values: Readonly<Record<string, string>>): string {
   const lines = Object.entries(values).map(([property, value]) => `  ${property}: ${value}\n`);
   return `apiVersion: v1\nkind: Secret\nmetadata:\n  name: ${name}\ntype: Opaque\nstringData:\n${lines.join('')}`;
@@ -96,7 +96,7 @@ async function seed(): Promise<void> {
   }
 }
 
-/** What the encrypted files hold at first. */
+/** The initial contents of the encrypted files. */
 const before = {
   unpackerr: { token: 'CANARY-1f60-unpackerr', kept: 'CANARY-b3c9-unpackerr' },
   tautulli: { token: 'CANARY-90cc-tautulli' },
@@ -118,7 +118,7 @@ beforeAll(async () => {
     record: (received) => void transcript.push(received),
     configuration: {
       grants: [{ to: [people.requester], may: ['read', 'propose', 'remove', 'set'], namespaces: ['media'] }],
-      // No replica dies here: on a busy machine one is not to be taken for dead.
+      // No bot dies in these tests, so don't let a slow one on a busy machine count as dead.
       operations: { leaseSeconds: 15 },
     },
   });
@@ -132,10 +132,10 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-describe('an encrypted file that is there', () => {
+describe('an existing encrypted file', () => {
   interface Begun {
     readonly card: Follow;
-    /** As the card has them. */
+    /** The commands from the message. */
     readonly commands: readonly [string, string, string];
     readonly branch: string;
     readonly person: PersonWithSops;
@@ -156,7 +156,7 @@ describe('an encrypted file that is there', () => {
     return { card, commands: [branching, editing, pushing], branch, person };
   }
 
-  test('is changed by a person with the commands of the card, and followed from their pull request to live', async () => {
+  test('is edited with the suggested commands, and tracked from the user’s pull request until it is live', async () => {
     const after = {
       ...before.unpackerr,
       token: 'CANARY-c7a4-unpackerr',
@@ -183,17 +183,17 @@ describe('an encrypted file that is there', () => {
     }
   });
 
-  /** How often the bot has looked at a pull request. */
+  /** The number of times that the bot has polled a pull request. */
   const looks = (number: number): number =>
     transcript.filter(({ server, url }) => server === 'gitea' && url.endsWith(`/pulls/${number}`)).length;
 
   async function lookedAgain(number: number): Promise<void> {
     const then = looks(number);
-    // The one that was under way, and one that began after.
+    // Wait for the poll in progress and one more.
     await until(async () => looks(number) > then + 1, { what: 'the bot to have looked again' });
   }
 
-  test('that is pushed in clear is told to be exposed, and no approval counts until it is fixed', async () => {
+  test('is reported as exposed if pushed in plaintext, and approvals don’t count until it is fixed', async () => {
     const exposed = 'CANARY-6d02-exposed';
     const after = 'CANARY-4e17-tautulli';
     const path = secretFile('tautulli');
@@ -225,8 +225,8 @@ describe('an encrypted file that is there', () => {
   });
 });
 
-describe('a property whose value only a person has', () => {
-  /** Proposed, approved and merged without a value; Flux has applied it before anybody brings one. */
+describe('a key with a user-provided value', () => {
+  /** The key is proposed, approved and merged without a value. Flux applies it before anyone provides one. */
   async function merged(
     name: string,
     ...properties: readonly string[]
@@ -246,7 +246,7 @@ describe('a property whose value only a person has', () => {
     return { card, commit };
   }
 
-  test('is asked for after the merge, and goes from the one-time page to everybody who reads the path', async () => {
+  test('is requested after the merge, and delivered from the one-time page to every reader of the path', async () => {
     const typed = 'CANARY-7e "&<ä>-02b1';
     const { card, commit } = await merged('maintainerr', 'smtp-password');
     const fails = async (): Promise<boolean> =>
@@ -277,7 +277,7 @@ describe('a property whose value only a person has', () => {
     }
   });
 
-  test('where there is no page, goes beside another from the command of the card into a template', async () => {
+  test('is added to a template with the suggested command if there is no one-time page', async () => {
     const typed = { 'smtp-user': 'CANARY-9c4a -user', 'smtp-password': 'CANARY-bao  "$V" \\n ä-1d9f' };
     await replicas.replace(site, { page: false });
     const { card, commit } = await merged('kavita', ...Object.keys(typed));
@@ -311,7 +311,7 @@ describe('a property whose value only a person has', () => {
   });
 });
 
-test('a property goes from the template of one that reads every key in a path', async () => {
+test('removes a key from the template of an ExternalSecret that reads a whole path', async () => {
   const [claim, old] = [await noted.inVault('plex', 'claim'), await noted.inVault('plex', 'old-token')];
   expect(await noted.inSecret('plex-secret', 'PLEX_OLD')).toBe(old);
   const card = await asker.ask('/secret remove media/plex old-token --confirm');
@@ -323,11 +323,11 @@ test('a property goes from the template of one that reads every key in a path', 
   });
   expect(await noted.keysOf('plex-secret')).toEqual(['PLEX_CLAIM']);
   expect(await noted.inSecret('plex-secret', 'PLEX_CLAIM')).toBe(claim);
-  // Beside the others it stays where it is.
+  // The key stays in Vault with the other keys.
   expect(await noted.inVault('plex', 'old-token')).toBe(old);
 });
 
-test('no value is in Git, in what Slack was told, or in a log', async () => {
+test('leaks no value to Git, Slack or a log', async () => {
   const seen = await everywhere({
     cluster,
     slack: site.slack,
@@ -341,7 +341,7 @@ test('no value is in Git, in what Slack was told, or in a log', async () => {
   expect(hunt(noted.all, places)).toEqual([]);
   expect(places.filter(({ at }) => at.startsWith('pull request'))).toHaveLength(5);
   expect(noted.all).toHaveLength(15);
-  // What was pushed in clear is where it was pushed, and so would be found anywhere else.
+  // The plaintext value is found where it was pushed, which shows that the search works.
   const anywhere = noted.all.map(({ name, value }) => ({ name, value }));
   const git = places.filter(({ at }) => at.startsWith('git'));
   expect(new Set(hunt(anywhere, git).map(({ name }) => name))).toEqual(new Set(['media/tautulli, exposed']));

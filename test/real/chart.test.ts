@@ -43,7 +43,7 @@ const severalClusters = {
   remoteCluster: { enabled: false, tokenSecret: false },
 };
 
-/** Every value that the chart has is changed by one of these. */
+/** Together, these variants change every chart value. */
 const cases: Readonly<Record<string, object>> = {
   'the defaults': {},
   'Ingresses, and all that a pod can be given': {
@@ -166,7 +166,7 @@ function namespace(name: string): Manifest {
   return { apiVersion: 'v1', kind: 'Namespace', metadata: { name } };
 }
 
-/** The paths of all values, but those of the bot's configuration, which has its own tests. */
+/** The paths of all values except the bot's configuration, which has its own tests. */
 function pathsOf(values: unknown, prefix = ''): readonly string[] {
   if (typeof values !== 'object' || values === null || Array.isArray(values)) return [prefix];
   const entries = Object.entries(values).filter(([key]) => prefix !== '' || key !== 'config');
@@ -175,7 +175,7 @@ function pathsOf(values: unknown, prefix = ''): readonly string[] {
     : entries.flatMap(([key, value]) => pathsOf(value, `${prefix}/${key}`));
 }
 
-test('manifests/chatelaine.yaml is what the chart makes of the sample: otherwise run this with -u', async () => {
+test('manifests/chatelaine.yaml matches the chart rendered with the sample (update with -u)', async () => {
   const release = { name: 'chatelaine', namespace: 'chatelaine', values: await sampleValues() };
   await expect(header + (await renderChart(release))).toMatchFileSnapshot(join(manifests, 'chatelaine.yaml'));
 });
@@ -186,7 +186,7 @@ test('the sample installs without `snapshots`, as its comment suggests', async (
   expect(new Set(objects.flatMap(({ metadata }) => metadata.namespace ?? []))).toEqual(new Set(['plain']));
 });
 
-test('each value is tried below', async () => {
+test('covers every chart value', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
   const tried = Object.values(cases).flatMap((each) => pathsOf(each));
   const untried = pathsOf(values).filter((path) => !tried.some((each) => `${each}/`.startsWith(`${path}/`)));
@@ -194,11 +194,11 @@ test('each value is tried below', async () => {
 });
 
 describe.each(Object.entries(cases))('with %s', (_, values) => {
-  test('helm has nothing to say against it', async () => {
+  test('passes helm’s checks', async () => {
     expect(await runHelm(['lint', '--strict', '--quiet', chart], values)).toBe('');
   });
 
-  test('the API server takes every object', async () => {
+  test('the API server accepts every object', async () => {
     const [name] = Object.keys(cases).flatMap((each, at) => (cases[each] === values ? [`bot-${at}`] : []));
     expect((await install({ name: `${name}`, namespace: `${name}`, values })).length).toBeGreaterThan(8);
   });
@@ -262,7 +262,7 @@ test('the bot gets the credentials of each remote cluster, and can reach every c
   expect(egress).toContainEqual({ ports: [8243, 16443].map((port) => ({ port, protocol: 'TCP' })) });
 });
 
-test('Prometheus finds the port of the metrics, and may reach it', async () => {
+test('Prometheus can find and reach the metrics port', async () => {
   const [, values = {}] = Object.values(cases);
   const text = await renderChart({ name: 'keys', namespace: 'tools', values });
   const objects = parseAllDocuments(text).map((document) => document.toJS());
@@ -289,7 +289,7 @@ test('Prometheus finds the port of the metrics, and may reach it', async () => {
   });
 });
 
-test('the policy holds back the account of the release, whatever its name and namespace', async () => {
+test('the policy restricts the release’s account under any name and namespace', async () => {
   await install({ name: 'keys', namespace: 'tools', values: {} });
   const path = '/apis/apps/v1/namespaces/tools/deployments/keys-chatelaine';
   const { status } = await admin.need(
@@ -308,7 +308,7 @@ test('the policy holds back the account of the release, whatever its name and na
   try {
     const refused = await until(
       async () => {
-        // Another number each time: what changes nothing is no offence.
+        // Use a new number each time, because the policy allows a patch that changes nothing.
         const answer = await patch({ spec: { replicas: (replicas += 1) } });
         return answer.status === 422 && answer;
       },
@@ -321,7 +321,7 @@ test('the policy holds back the account of the release, whatever its name and na
   }
 });
 
-test('the samples are objects that their controllers know', async () => {
+test('the samples are valid objects for their controllers', async () => {
   for (const name of ['flux-system', 'chatelaine', 'security', 'external-secrets'])
     await applyManifests(admin, [namespace(name)]);
   const app = join(manifests, 'flux', 'app');

@@ -2,14 +2,14 @@ import { stringify } from 'yaml';
 import type { Changes } from '../servers/bare-repository.ts';
 import { type AgeKey, encrypt } from '../servers/sops.ts';
 
-/* Repositories of a cluster, written in the shapes that homelabs have them. In each, sonarr reads a secret from Vault. */
+/* Cluster repositories in common homelab layouts. In each, sonarr reads a secret from Vault. */
 
 export interface ClusterRepository {
-  /** What `flux bootstrap` has Flux apply. Everything else follows from there. */
+  /** The path that `flux bootstrap` applies. Everything else is referenced from there. */
   readonly root: string;
-  /** A file by which another cluster builds what this one proposes for radarr. */
+  /** A file through which another cluster also builds the change for radarr. */
   readonly sharedBy?: string;
-  /** `folder` is for files that are needed on the way. */
+  /** `folder` is for temporary files. */
   files(key: AgeKey, folder: string): Promise<Changes>;
 }
 
@@ -65,8 +65,8 @@ const sonarrSecret = {
 const encryptedRegex = '^(data|stringData)$';
 
 /**
- * As onedr0p/cluster-template makes it: each app has a Kustomization of Flux in its own namespace, which takes variables from
- * an encrypted Secret that a component brings. How encrypted files are opened is said once, above them all.
+ * The layout of onedr0p/cluster-template. Each app has a Flux Kustomization in its own namespace, with
+ * variables from an encrypted Secret that a component adds. Decryption is configured once, in the parent.
  */
 const folderForEachApp: ClusterRepository = {
   root: 'kubernetes/flux/cluster',
@@ -133,7 +133,7 @@ function appFolder(name: string, manifests: Readonly<Record<string, object>>): C
   };
 }
 
-/** One Kustomization of Flux applies them all, and a namespace is a folder with a file for each thing. */
+/** One Flux Kustomization applies everything. Each namespace is a directory with one file per object. */
 const folderForEachNamespace: ClusterRepository = {
   root: 'clusters/home',
   files: async ({ recipient }) => ({
@@ -144,7 +144,9 @@ const folderForEachNamespace: ClusterRepository = {
   }),
 };
 
-/** As Flux's own example has it: each cluster applies a folder of its own, which refers to a base that they share. */
+/**
+ * The layout of Flux's own example: each cluster applies its own directory, which refers to a shared base.
+ */
 const baseForSeveralClusters: ClusterRepository = {
   root: 'clusters/house',
   sharedBy: 'apps/garage/kustomization.yaml',

@@ -1,14 +1,14 @@
-/** How a command is tried that people are shown. */
+/** Describes how to test a command that the bot suggests. */
 export interface CommandCase {
-  /** What stands in the place of each `${}`; several times where it is shown of several things. */
+  /** The values for each `${}`. There are several sets if the command is shown for several objects. */
   readonly fill?: readonly (readonly string[])[];
-  /** What a person writes in the place of a word in capitals. */
+  /** The values for the upper-case placeholders. */
   readonly instead?: Readonly<Record<string, string>>;
-  /** What a person types when it asks, in a terminal. */
+  /** The input for the command's prompts in a terminal. */
   readonly typed?: readonly string[];
-  /** What it ends with where there are no nodes on which a pod could run: the server has understood it. */
+  /** The expected error in a cluster without nodes. It shows that the server accepted the command. */
   readonly fails?: RegExp;
-  /** The test that runs it as it stands on the card. */
+  /** The test that runs the command exactly as the message shows it. */
   readonly runBy?: string;
 }
 
@@ -17,8 +17,8 @@ const rehearsal = 'test/real/rehearsal-layouts.test.ts';
 const noNode = /does not have a host assigned/;
 
 /*
- * Every command that the bot shows to people, as it stands in the code, with `${}` for what is filled in. In the order in
- * which they are run: some need what an earlier one did. `$RAFT_0` and the like are set by the test.
+ * Every command that the bot suggests, as written in the source, with `${}` for interpolated values. They run
+ * in this order, because some depend on earlier ones. The test sets variables such as `$RAFT_0`.
  */
 export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl get namespaces': {},

@@ -8,9 +8,12 @@ import { type BareRepository, makeBareRepository } from '../servers/bare-reposit
 import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
-/* These contracts share a cluster, in which each has a server of its own. Flux's comes first: it makes their namespace. */
+/*
+ * These contracts share a cluster, but each uses a different server. Flux runs first, because it creates the
+ * namespace.
+ */
 
-// External Secrets' own look at the store, right after a seal, would hide how an ExternalSecret fails.
+// If External Secrets checked the store right after a seal, that would hide how an ExternalSecret fails.
 const cluster = useClusterWith({ flux: true, certManager: true, storeRequeue: '1h' });
 const fluxUrl = 'https://git.example.org/home/contract.git';
 let repository: BareRepository | undefined;

@@ -10,7 +10,7 @@ import { addApp, addLeaseNamespace, appSynced, type BotSite, startSite, valuesOf
 import { Pool } from './pool.ts';
 import { policyInForce, useCluster, writeBotFiles } from './support.ts';
 
-/** One effect of a rotation, as the servers see it. */
+/** One side effect of a rotation, as the servers see it. */
 interface Effect {
   readonly name: string;
   readonly is: (received: Received) => boolean;
@@ -54,7 +54,10 @@ const points = effects.flatMap((effect, index) => [
   { effect, moment: 'done' as const, when: 'after', name: effect.name, app: `after-${index}` },
 ]);
 
-/** A place for one crash at a time, with Leases of its own. The bot that ends the work is the next one to be killed. */
+/**
+ * A site for one crash at a time, with its own Leases. The bot that finishes an operation is the next to be
+ * killed.
+ */
 interface Lane {
   readonly site: BotSite;
   bot: BotProcess;
@@ -88,7 +91,7 @@ async function openLane(namespace: string, bundle: Bundle): Promise<void> {
       if (current?.trap?.moment !== moment || !current.trap.effect.is(received)) return;
       current.trap = undefined;
       await current.bot.kill();
-      // Its connection died with it: what had not been begun is not done.
+      // The connection died with the bot, so drop requests that haven't started.
       if (moment === 'received') throw new Error('the connection is gone');
     },
   });
@@ -116,7 +119,7 @@ describe('on real servers, a bot that is killed', () => {
     await bundle?.remove();
   });
 
-  it.concurrent.each(points)('$when $name: another one ends its work, once', (point) =>
+  it.concurrent.each(points)('$when $name: another bot finishes the operation exactly once', (point) =>
     free.use((lane) => crash(lane, point)),
   );
 });
@@ -138,7 +141,7 @@ async function crash(
       throw new Error(`${error.message}; the bot said ${said} ${lane.bot.output().slice(-5_000)}`);
     },
   );
-  // It may still be dying, and hold its port.
+  // The killed process may still hold its port.
   await lane.bot.kill();
   lane.bot = await lane.site.start();
   if (effect.name === 'the journal is begun' && moment === 'received') {
@@ -149,7 +152,7 @@ async function crash(
   const cards = () =>
     slack.history
       .slice(before)
-      // Slack itself tells the person about a replica that died before it acknowledged.
+      // Slack notifies the user if a pod dies before acknowledging.
       .filter(({ notice }) => notice === undefined)
       .map(({ versions }) => versions.at(-1)?.text ?? '');
   const lastCards = () => cards().filter((text) => !text.startsWith('🔄'));
@@ -160,7 +163,7 @@ async function crash(
   const [card = '', ...more] = lastCards();
   expect(more).toEqual([]);
   expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
-  // Exactly one new version; and where its writer died before it could say so, that is told.
+  // There is exactly one new version. If its writer died before recording it, the message says so.
   const { version, inVault, inSecret } = await valuesOf(cluster(), app);
   expect(version).toBe(2);
   expect(inVault).toMatch(/^[A-Za-z0-9]{32}$/);

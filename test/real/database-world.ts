@@ -8,7 +8,7 @@ import { applyManifests, type Manifest, parseManifests } from '../servers/manife
 import { until } from '../servers/until.ts';
 import { forceSync, readSecretAsAdmin, vaultCall } from './support.ts';
 
-/** A cluster with PostgreSQL and CloudNativePG. All that is made here is in its namespace `home`. */
+/** A cluster with PostgreSQL and CloudNativePG. All objects are created in the namespace `home`. */
 export type DatabaseCluster = ClusterWith<{ databases: true }>;
 
 const namespace = 'home';
@@ -18,15 +18,15 @@ export function externalSecretAt(name: string): string {
   return `/apis/external-secrets.io/v1/namespaces/${namespace}/externalsecrets/${name}`;
 }
 
-/** Logs in to PostgreSQL with what an app finds in its Secret. */
+/** Logs in to PostgreSQL with the credentials in an app's Secret. */
 export async function canLogInWithSecret(cluster: DatabaseCluster, name: string): Promise<boolean> {
   const { username = '', password = '' } = await readSecretAsAdmin(cluster, namespace, name);
   return cluster.databases.postgres.canLogIn(username, password);
 }
 
 /**
- * A role whose password CloudNativePG takes from Vault: `db-password` at `kv/home/ROLE`, the ExternalSecret `ROLE-db`, and the
- * role in the Cluster. Answers when PostgreSQL has it.
+ * Adds a role whose password CloudNativePG takes from Vault: `db-password` at `kv/home/ROLE`, the
+ * ExternalSecret `ROLE-db`, and the role in the Cluster. Resolves when PostgreSQL has the password.
  */
 export async function addManagedRole(
   cluster: DatabaseCluster,
@@ -58,7 +58,8 @@ export async function addManagedRole(
 }
 
 /**
- * The ExternalSecret `home/APP` as an app has it, and what a proposal to adopt its `db-password` makes of that and of the Cluster.
+ * A typical ExternalSecret `home/APP`, and the changes to it and to the Cluster that adopting its
+ * `db-password` proposes.
  */
 export async function adoptedManifests(
   { adminApi, databases }: DatabaseCluster,
@@ -103,13 +104,13 @@ export async function adoptedManifests(
 }
 
 /**
- * What the Cluster's status says of the role that `addManagedRole` made. Not its `byStatus`: that goes on with `reconciled` while
- * PostgreSQL is down.
+ * The Cluster's status for a role from `addManagedRole`. Ignores `byStatus`, which still reports `reconciled`
+ * while PostgreSQL is down.
  */
 export interface RoleStatus {
-  /** The resource version of its Secret that the operator has seen. */
+  /** The Secret's resource version that the operator last saw. */
   readonly seen: string | undefined;
-  /** The one whose password PostgreSQL has. */
+  /** The resource version whose password PostgreSQL has. */
   readonly applied: string | undefined;
   /** Why its password can't be set. */
   readonly errors: readonly string[];
@@ -131,15 +132,15 @@ export async function readRoleStatus(
 export interface EngineOptions {
   /** The store through which External Secrets reads the engine. */
   readonly store: string;
-  /** How it logs in: as the store `vault` does, unless told. */
+  /** The store's authentication. Default: the same as the store `vault`. */
   readonly auth?: object;
-  /** The store of its KV engine, for a Vault that has none yet. */
+  /** The store for the KV engine, if the Vault has none yet. */
   readonly kv?: string;
 }
 
 const ownStore: EngineOptions = { store: 'vault-database' };
 
-/** Has the cluster's Vault keep passwords of PostgreSQL: its engine `database`, and a store on that. */
+/** Enables the `database` engine for PostgreSQL in the cluster's Vault, and creates a store for it. */
 export async function setUpDatabaseEngine(
   cluster: DatabaseCluster,
   { store, auth, kv }: EngineOptions = ownStore,
@@ -163,7 +164,7 @@ export async function setUpDatabaseEngine(
     metadata: { name },
     spec: { provider: { vault: { ...login, ...engine } } },
   });
-  // To External Secrets a static role is a secret of a KV v1.
+  // External Secrets reads a static role like a KV v1 secret.
   const stores = [storeOf(store, { path: 'database', version: 'v1' })];
   if (kv !== undefined) {
     await ask(cluster, 'sys/mounts/kv', { type: 'kv', options: { version: '2' } });
@@ -172,7 +173,7 @@ export async function setUpDatabaseEngine(
   await applyManifests(adminApi, stores);
 }
 
-/** Adds to what manifests/ lets External Secrets read, and answers how it logs in. */
+/** Extends the External Secrets policy from manifests/, and returns the login settings. */
 async function letReadStaticRoles(cluster: DatabaseCluster): Promise<object> {
   const policy = 'path "database/static-creds/+" { capabilities = ["read"] }';
   await ask(cluster, 'sys/policies/acl/external-secrets-database', { policy });
@@ -183,8 +184,8 @@ async function letReadStaticRoles(cluster: DatabaseCluster): Promise<object> {
 }
 
 /**
- * A role whose password Vault's engine keeps: a static role of the same name, and an ExternalSecret that brings it. Answers when
- * that has done so.
+ * Adds a database user with a Vault static role of the same name and an ExternalSecret. Resolves when it has
+ * synced.
  */
 export async function addStaticRole(
   cluster: DatabaseCluster,
@@ -208,7 +209,7 @@ export async function addStaticRole(
 
 const creation_statements = `create role "{{name}}" login password '{{password}}' valid until '{{expiration}}'`;
 
-/** A VaultDynamicSecret, and what an ExternalSecret calls it. */
+/** A VaultDynamicSecret, and the reference to it for an ExternalSecret. */
 function generatorFor({ vault }: DatabaseCluster, name: string, auth: object) {
   const ref = {
     apiVersion: 'generators.external-secrets.io/v1alpha1',
@@ -226,14 +227,14 @@ function generatorFor({ vault }: DatabaseCluster, name: string, auth: object) {
 }
 
 /**
- * A role for whom Vault makes another user at each read, and an ExternalSecret of the same name that reads it by a generator.
- * Answers when that has a user.
+ * Adds a dynamic role, and an ExternalSecret of the same name that reads it through a generator. Resolves
+ * when the Secret has a user.
  */
 export async function addDynamicRole(cluster: DatabaseCluster, role: string): Promise<void> {
   await ask(cluster, `database/roles/${role}`, { db_name: 'postgres', creation_statements });
   const policy = 'path "database/creds/+" { capabilities = ["read"] }';
   await ask(cluster, 'sys/policies/acl/database-users', { policy });
-  // A generator can only log in by an account of its own namespace.
+  // A generator can only log in with a ServiceAccount in its own namespace.
   await ask(cluster, `auth/kubernetes/role/${role}`, {
     bound_service_account_names: 'default',
     bound_service_account_namespaces: namespace,
@@ -245,7 +246,7 @@ export async function addDynamicRole(cluster: DatabaseCluster, role: string): Pr
   await forceSync(cluster.adminApi, externalSecretAt(role));
 }
 
-/** The key of `custom_metadata` at `kv/home/APP` that says which user the Secret has. */
+/** The `custom_metadata` key at `kv/home/APP` that selects the Secret's user. */
 export async function switchUser({ vault }: DatabaseCluster, app: string, active: 'a' | 'b'): Promise<void> {
   const path = `kv/metadata/home/${app}`;
   const change = { custom_metadata: { active } };
@@ -254,8 +255,8 @@ export async function switchUser({ vault }: DatabaseCluster, app: string, active
 }
 
 /**
- * Two users that Vault's engine keeps the passwords of, `APP_a` and `APP_b`, and an ExternalSecret that brings one of them. Answers
- * when it has brought the first.
+ * Adds the static roles `APP_a` and `APP_b`, and an ExternalSecret that reads one of them. Resolves when it
+ * has synced the first.
  */
 export async function addUsersInTurn(
   cluster: DatabaseCluster,
@@ -266,7 +267,7 @@ export async function addUsersInTurn(
   for (const each of ['a', 'b']) {
     const username = `${app}_${each}`;
     await cluster.databases.postgres.sql(`create role ${username} login in role ${app}`);
-    // So that both own what either makes.
+    // Both users must own the objects that either one creates.
     await cluster.databases.postgres.sql(`alter role ${username} set role ${app}`);
     const settings = { db_name: 'postgres', username, rotation_period: '8760h' };
     await ask(cluster, `database/static-roles/${app}-${each}`, settings);
@@ -277,8 +278,8 @@ export async function addUsersInTurn(
 }
 
 /**
- * What ends a login under its app: Vault changes the user's password each day, for an app that nothing restarts and a Secret
- * that takes all there is; and users that Vault makes at each read, through a store and by a generator.
+ * Adds setups that lock an app out: a daily rotation for an app that nothing restarts and whose Secret
+ * extracts every field, and dynamic users read through a store and through a generator.
  */
 export async function addLoginsThatEnd(cluster: DatabaseCluster, user: string): Promise<void> {
   const { adminApi } = cluster;
@@ -326,7 +327,7 @@ async function addExternalSecret({ adminApi }: DatabaseCluster, name: string, sp
   ]);
 }
 
-/** Asks the cluster's Vault to do something, as its root. Throws where it doesn't. */
+/** Sends a request to the cluster's Vault as root. Throws if it fails. */
 async function ask({ vault }: DatabaseCluster, path: string, body: object): Promise<void> {
   const answer = await vaultCall(vault.address, vault.rootToken)('POST', path, body);
   if (answer.status >= 300) {

@@ -44,7 +44,7 @@ import { useClusterWith } from './use-cluster-with.ts';
 
 const missing = whyNoPostgres();
 
-/** What an administrator types: `bao …`. */
+/** Runs a `bao …` command as an admin. */
 async function runAsRoot({ folder, vault }: DatabaseCluster, command: string): Promise<void> {
   const env = { BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken, HOME: folder };
   await promisify(execFile)(await programPath('bao'), command.split(' ').slice(1), { env });
@@ -67,7 +67,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     const look = (): Promise<RoleStatus> => readRoleStatus(cluster(), role);
     const takes = (password = ''): Promise<boolean> => cluster().databases.postgres.canLogIn(role, password);
 
-    /** Puts a new one into Vault, and from there into the Secret. Answers what the status said before. */
+    /** Writes a new password to Vault and syncs it to the Secret. Returns the previous status. */
     async function rotate(): Promise<RoleStatus> {
       const { adminApi, vault } = cluster();
       const before = await look();
@@ -79,7 +79,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       return before;
     }
 
-    /** The proof: the operator has seen another Secret than before, and PostgreSQL has the password of that one. */
+    /** Verified means that the operator has seen a new Secret version, and PostgreSQL has its password. */
     async function untilApplied({ seen, applied }: RoleStatus): Promise<void> {
       const isApplied = async (): Promise<boolean> => {
         const now = await look();
@@ -90,7 +90,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       expect(await takes(passwords.at(-2))).toBe(false);
     }
 
-    test('follow the value in Vault, and the status says when', async () => {
+    test('follow the value in Vault, and the status reports when they are set', async () => {
       await untilApplied(await rotate());
       const { metadata } = await cluster().adminApi.need('GET', `/api/v1/namespaces/home/secrets/${secret}`);
       expect(await look()).toMatchObject({
@@ -102,7 +102,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     test.each([
       ['is down', 'stop', 'start'],
       ['hangs', 'pause', 'resume'],
-    ] as const)('are set once it is back, where it %s', async (_how, fail, recover) => {
+    ] as const)('are set after the database recovers if it %s', async (_how, fail, recover) => {
       const { postgres } = cluster().databases;
       await postgres[fail]();
       let before: RoleStatus;
@@ -118,17 +118,17 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       await untilApplied(before);
     });
 
-    test('are proven by nothing while the operator is away', async () => {
+    test('can’t be verified while the operator is down', async () => {
       const { operator } = cluster().databases;
       await operator.stop();
       const before = await rotate();
-      // The instance may have set it all the same: it looks at the Secret whenever the Cluster changes.
+      // The instance may still have set it, because it reads the Secret whenever the Cluster changes.
       expect((await look()).seen).toBe(before.seen);
       await operator.start();
       await untilApplied(before);
     });
 
-    test('are taken from the Secret of an app, once it has what /secret adopt adds', async () => {
+    test('are read from an app’s Secret after the changes of /secret adopt', async () => {
       const { adminApi, databases, vault } = cluster();
       const [user, password] = ['calibre', 'password-of-calibre'];
       const [before, adopted] = await adoptedManifests(cluster(), user);
@@ -140,7 +140,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       await expect.poll(() => databases.postgres.canLogIn(user, password), { timeout: 30_000 }).toBe(true);
     });
 
-    test('are not set from a Secret with the name of another role', async () => {
+    test('are not set from a Secret that names another role', async () => {
       const { adminApi } = cluster();
       const nameIt = (username: string): Promise<unknown> =>
         adminApi.patch('merge', externalSecretAt(secret), {
@@ -179,7 +179,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       expect(await at.databases.postgres.canLogIn(role, before['password'] ?? '')).toBe(false);
     });
 
-    test('are those of two users in turn, as the metadata of a path says', async () => {
+    test('alternate between two users according to a path’s metadata', async () => {
       const app = `${role}app`;
       await addUsersInTurn(at, app, options);
       const first = await readSecretAsAdmin(at, 'home', app);
@@ -235,7 +235,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       operator: () => cluster().databases.operator,
     };
 
-    /** What happens to the other side while the bot works, and how it ends. */
+    /** Faults on the database side during a rotation, and their outcomes. */
     const troubles: readonly (
       | {
           readonly begin: () => Promise<unknown>;
@@ -251,21 +251,21 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       { begin: () => operator().stop(), end: () => operator().start() },
     ];
 
-    /** Twenty in all. It takes at least twelve to meet every fault. */
+    /** Twenty rotations in total. At least twelve are needed to cover every fault. */
     const rotations = Number(process.env['DATABASE_ROTATIONS'] ?? 20) / 2;
 
     test.each([
       ['CloudNativePG', `home/${managed}-db db-password`, `${managed}-db`, managed],
       ['Vault’s engine', `home/${kept}`, kept, kept],
     ] as const)(
-      'by %s: whatever fails meanwhile, the app can log in afterwards, and only with the new one',
+      'with %s: the app can log in after any fault, and only with the new password',
       async (_who, what, secret, user) => {
         for (let index = 0; index < rotations; index += 1) {
           const { password: old = '' } = await readSecretAsAdmin(cluster(), 'home', secret);
           const trouble = troubles[index % troubles.length];
           await trouble?.begin();
           const working = say(`/secret rotate ${what}`);
-          // Within the time that the bot waits for the database.
+          // This is within the bot's timeout for the database.
           const recovering = trouble && setTimeout(3_000).then(trouble.end);
           const [said] = await Promise.all([working, recovering]);
           expect(said).toContain('✅');
@@ -276,7 +276,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       },
     );
 
-    test('by another user: the old one lives on, until somebody ends all of them', async () => {
+    test('with a dynamic user: the old user stays valid until all leases are revoked', async () => {
       const role = 'ledger';
       await addDynamicRole(cluster(), role);
       const login = () => readSecretAsAdmin(cluster(), 'home', role);
@@ -295,7 +295,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       expect(await logsIn(await login())).toBe(true);
     });
 
-    test('by turns: a login from before works all the while, and so does that of a pod that starts', async () => {
+    test('with a dual login: old and newly started pods can log in throughout', async () => {
       const readLogin = () => readSecretAsAdmin(cluster(), 'home', twice);
       expect(await say(`/secret sync home/${twice} --restart`)).toContain('✅');
       for (const command of ['rotate', 'rotate', 'undo']) {
@@ -321,8 +321,8 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       expect([await logsIn(now), await logsIn(await readLogin())]).toEqual([false, true]);
     });
 
-    test('by both with one command, after a leak', async () => {
-      // Not that of the rotations above: a hundred of them are all that a day may have.
+    test('with both methods in one command after a leak', async () => {
+      // Use another path than the rotations above, because the daily limit is a hundred.
       const leaked = 'shop';
       await addManagedRole(cluster(), leaked, 'the-first-password');
       const logins = [
@@ -340,7 +340,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       }
     });
 
-    test('without a way to read one', async () => {
+    test('without permission to read them', async () => {
       const asBot = await vaultAsBot(cluster());
       for (const path of [
         `database/static-creds/${kept}`,
@@ -351,7 +351,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     });
   });
 
-  describe('are looked at by the doctor', () => {
+  describe('checked by the doctor', () => {
     const user = 'blog';
     const staticRole = `database/static-roles/${user}`;
     let files: BotFiles;
@@ -376,20 +376,20 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     const aboutLogins =
       /^(?:some apps will|Vault and|some Secrets include|dynamic database users|whether dynamic database|.* vault-database )/;
 
-    /** What it says of them, as far as the words before the colon. */
+    /** The doctor's findings for them, up to the colon. */
     async function complaints(): Promise<readonly string[]> {
       const found = (await examine()).filter(({ what }) => aboutLogins.test(what));
       return found.map(({ state, what }) => `${state}: ${what.split(':')[0]}`);
     }
 
-    /** Types a command, if the doctor shows it. */
+    /** Runs a command after checking that the doctor shows it. */
     async function typeShown(command: string): Promise<void> {
       const fixes = (await examine()).flatMap(({ fix = '' }) => (typeof fix === 'string' ? [] : fix));
       expect(fixes).toContainEqual({ code: command });
       await runAsRoot(cluster(), command);
     }
 
-    test('which names all that ends a login under its app', async () => {
+    test('reports every setup that locks an app out', async () => {
       expect(await complaints()).toEqual([
         'warning: ClusterSecretStore vault-database points at a single Vault node',
         `warning: Vault and CloudNativePG both set the password for ${user}, so the app is locked out whenever CloudNativePG resets it`,
@@ -400,12 +400,12 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       ]);
     });
 
-    test('and is right: CloudNativePG locks the app out, and a store brings a user that is gone', async () => {
+    test('predicts correctly that CloudNativePG locks the app out and a store syncs a revoked user', async () => {
       expect(await canLogInWithSecret(cluster(), user)).toBe(false);
       expect(await canLogInWithSecret(cluster(), 'reports')).toBe(false);
     });
 
-    test('and has what repairs it', async () => {
+    test('suggests fixes that work', async () => {
       await typeShown(`bao write ${staticRole} username=${user} rotation_period=8760h`);
       const { adminApi, databases, vault } = cluster();
       const { spec } = await adminApi.need('GET', databases.cluster);
@@ -422,7 +422,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         'unknown: whether dynamic database users stay valid until the next refresh',
       ]);
 
-      // Each other change of the Cluster has CloudNativePG look at all of its users.
+      // Any other change to the Cluster makes CloudNativePG reconcile all of its users.
       await addManagedRole(cluster(), 'first', 'any-password');
       const asRoot = vaultCall(vault.address, vault.rootToken);
       const rotate = async (): Promise<boolean> =>
@@ -433,7 +433,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       expect(await canLogInWithSecret(cluster(), user)).toBe(true);
     });
 
-    test('and knows the owner of the database, whose password stays with CloudNativePG', async () => {
+    test('recognises the database owner, whose password CloudNativePG manages', async () => {
       const initdb = { database: user, owner: user };
       const { adminApi, databases } = cluster();
       await adminApi.patch('merge', databases.cluster, { spec: { bootstrap: { initdb } } });
@@ -444,7 +444,10 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     });
   });
 
-  /** HashiCorp's beside the cluster's own, whose store has a token: there is no login by Kubernetes. */
+  /**
+   * HashiCorp Vault runs next to the cluster's own. Its store uses a token, because it has no Kubernetes
+   * auth.
+   */
   async function startAnotherVault() {
     const processes = await openProcesses();
     afterAll(() => processes.stop());

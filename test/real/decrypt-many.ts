@@ -8,9 +8,9 @@ import type { Read, ReadMap } from '../clients/sops/read-sops.ts';
 import { type AgeKey, runSops } from '../servers/sops.ts';
 
 /**
- * Decrypts files by one `sops` process, which is most of the time of doing it one by one: as `sops publish` it decrypts
- * each, checks its MAC, and sends what is in it to a Vault; here that only keeps what it is sent. Answers as many as it
- * got through, in their order, and why it went no further: it stops at the first that it can't decrypt.
+ * Decrypts many files in one `sops` process, because process startup dominates the time. `sops publish`
+ * decrypts each file, checks its MAC and sends the contents to a mock Vault that records them. Returns the
+ * decrypted documents in order, and the error if sops stopped at a file that it can't decrypt.
  */
 export async function decryptMany(
   folder: string,
@@ -35,7 +35,7 @@ export async function decryptMany(
   await mkdir(place);
   const vault = `vault_address: "http://127.0.0.1:${port}", vault_kv_mount_name: kv, vault_kv_version: 1`;
   const rule = `destination_rules: [{${vault}, vault_path: sent, omit_extensions: true}]\n`;
-  // By names that sort as the numbers do: it goes by that order.
+  // sops processes files in name order, so the names must sort numerically.
   const names = files.map((_, index) => `file-${String(index).padStart(6, '0')}`);
   await writeFile(join(folder, '.sops.yaml'), rule);
   await Promise.all(files.map((text, index) => writeFile(join(place, `${String(names[index])}.yaml`), text)));
@@ -53,8 +53,8 @@ export async function decryptMany(
 }
 
 /**
- * What is in a document as `sops` sends it: the order of a map is lost, an empty list is null, and in a list a map is a
- * list of its entries, or null where it has none.
+ * Converts a document to the form that `sops` sends: maps lose their order, an empty list is null, and a map
+ * in a list becomes a list of its entries, or null if it is empty.
  */
 export function toBeSent(content: Read): Read {
   if (isMap(content)) return sorted(content.map.map(([name, value]) => [name, toBeSent(value)]));
@@ -73,7 +73,7 @@ function asSent(content: Read): Read {
   return sorted(content.map.map(([name, value]) => [name, asSent(value)]));
 }
 
-/** An item of a list; a comment is one too, and is left out. */
+/** A list item. Comments are items too, and are skipped. */
 function item(content: Read): readonly Read[] {
   if (isMap(content)) return [];
   if (!Array.isArray(content)) return [content];
@@ -83,7 +83,7 @@ function item(content: Read): readonly Read[] {
   const named = entries.flatMap(([name, value]) =>
     typeof name === 'string' ? [[name, item(value)[0] ?? null] as const] : [],
   );
-  // An empty map that a comment follows holds nothing but that comment.
+  // An empty map followed by a comment contains only that comment.
   return [named.length === 0 ? null : sorted(named)];
 }
 

@@ -20,7 +20,8 @@ const cluster = useCluster(async ({ adminApi, vault }) => {
     await root('POST', `kv/data/${name}`, { options: { cas: 0 }, data: { 'api-key': 'first' } });
   }
   await prepareWorld(adminApi);
-  // A store that names an account of another namespace is never Ready: here everything has to be.
+  // A store that names a ServiceAccount in another namespace is never Ready, and these tests need every store
+  // Ready.
   await adminApi.need('DELETE', paths.ownStore);
 });
 
@@ -36,7 +37,7 @@ beforeAll(async () => {
   await policyInForce(await cluster().apiOf(bot));
 });
 
-/** Applies the chart's objects of some kinds again, as the command does that the doctor shows. */
+/** Reapplies the chart's objects of some kinds, like the command that the doctor suggests. */
 async function applyAgain(kinds: string): Promise<void> {
   const all = await readManifests(join(manifests, 'chatelaine.yaml'));
   await applyManifests(
@@ -58,7 +59,7 @@ function wrongIn(found: readonly Finding[]): readonly string[] {
   );
 }
 
-/** Waits until a finding is there, since servers take a change up some moments after it was made; it has to name what fixes it. */
+/** Waits for a finding, because servers apply changes with a delay. The finding must include a fix. */
 async function expectFound(wanted: RegExp, changes: Changes = {}): Promise<void> {
   let found: readonly Finding[] = [];
   const look = async (): Promise<Finding | undefined> => {
@@ -84,13 +85,13 @@ async function expectHealthy(only?: Area): Promise<void> {
   });
 }
 
-/** Breaks something, looks, and fixes it again, whatever came of it. */
+/** Breaks something, runs the check, and always repairs it afterwards. */
 async function broken(
   harm: () => Promise<unknown>,
   fix: () => Promise<unknown>,
   wanted: RegExp,
 ): Promise<void> {
-  // The inspection of the cluster is a hundred requests.
+  // Inspecting the cluster takes a hundred requests.
   const only = wanted.source.includes(': Vault: ') ? 'Vault' : undefined;
   await harm();
   try {
@@ -102,7 +103,7 @@ async function broken(
 }
 
 describe('a healthy installation', () => {
-  test('has no error and no warning, and says what can not be seen', async () => {
+  test('has no errors or warnings, and lists what couldn’t be checked', async () => {
     await expectHealthy();
     const found = await examine();
     expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual(
@@ -130,7 +131,7 @@ describe('a healthy installation', () => {
     ]);
   });
 
-  test('is not changed by looking, and no token is left behind', async () => {
+  test('is not changed by the checks, which leave no token behind', async () => {
     const { adminApi } = cluster();
     const all = async (): Promise<unknown> => [
       await adminApi
@@ -145,7 +146,7 @@ describe('a healthy installation', () => {
   });
 });
 
-describe('the policy in Vault', () => {
+describe('the Vault policy', () => {
   const write = (text: string) => asRoot('PUT', 'sys/policies/acl/chatelaine', { policy: text });
 
   test.each<[what: string, change: (text: string) => string, wanted: RegExp]>([
@@ -214,7 +215,7 @@ describe('the policy in Vault', () => {
   });
 });
 
-describe('the login to Vault', () => {
+describe('the Vault login is flagged if it', () => {
   const role = {
     bound_service_account_names: 'chatelaine',
     bound_service_account_namespaces: 'chatelaine',
@@ -227,7 +228,7 @@ describe('the login to Vault', () => {
   const writeRole = (changes: object) =>
     asRoot('POST', 'auth/kubernetes/role/chatelaine', { ...role, ...changes });
 
-  test('names a role that is not there', () =>
+  test('names a missing role', () =>
     expectFound(
       /^error: Vault: the bot can't log in: the Vault role doesn’t exist \(auth\/kubernetes, role nobody\)/,
       {
@@ -251,32 +252,32 @@ describe('the login to Vault', () => {
       /^error: Vault: the bot can't log in/,
     ));
 
-  test('gives more policies than one', () =>
+  test('grants more than one policy', () =>
     broken(
       () => writeRole({ token_policies: 'chatelaine,external-secrets', token_no_default_policy: false }),
       () => writeRole({}),
       /^error: Vault: the bot can read secret values/,
     ));
 
-  test('gives the policy default', () =>
+  test('grants the default policy', () =>
     broken(
       () => writeRole({ token_no_default_policy: false }),
       () => writeRole({}),
       /^warning: Vault: the token has the `default` policy/,
     ));
 
-  test('is with the token of root', async () => {
+  test('uses the root token', async () => {
     const tokenFile = join(cluster().folder, 'root-token');
     await writeFile(tokenFile, 'root-token-of-the-test');
     await asRoot('POST', 'auth/token/create', { id: 'root-token-of-the-test' });
     await expectFound(/^error: Vault: the bot uses a root token/, { vault: { auth: { tokenFile } } });
   });
 
-  test('goes to an address where nothing is', () =>
+  test('uses an unreachable address', () =>
     expectFound(/^error: Vault: Vault refused the connection/, { vault: { address: 'http://127.0.0.1:9' } }));
 });
 
-describe('the admission policy', () => {
+describe('the admission policy is flagged if it', () => {
   const base = '/apis/admissionregistration.k8s.io/v1';
   const name = 'chatelaine-annotations-only';
   const binding = `${base}/validatingadmissionpolicybindings/${name}`;
@@ -285,7 +286,7 @@ describe('the admission policy', () => {
   const fix = () => applyAgain('ValidatingAdmissionPolicy');
 
   test('has no binding', () => broken(() => cluster().adminApi.need('DELETE', binding), fix, wanted));
-  test('is not there', () =>
+  test('is missing', () =>
     broken(
       () => cluster().adminApi.need('DELETE', `${base}/validatingadmissionpolicies/${name}`),
       fix,
@@ -302,7 +303,7 @@ describe('the admission policy', () => {
   });
 });
 
-describe('the rights in the cluster', () => {
+describe('the cluster permissions are flagged if they', () => {
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const fix = () => applyAgain('Role');
   const role = `${rbac}/clusterroles/chatelaine`;
@@ -349,9 +350,9 @@ describe('the rights in the cluster', () => {
       { apiGroups: [''], resources: ['configmaps'], verbs: ['get'] },
       /^warning: Kubernetes: .* doesn’t need \(get configmaps \(everywhere\)\)/,
     ],
-  ])('reach %s', (_what, rule, wanted) => withRule(rule, wanted));
+  ])('include %s', (_what, rule, wanted) => withRule(rule, wanted));
 
-  test('reach Secrets in one namespace alone', async () => {
+  test('include Secrets in a single namespace', async () => {
     const { adminApi } = cluster();
     const inMedia = `${rbac}/namespaces/media`;
     await adminApi.need('POST', `${inMedia}/roles`, {
@@ -371,14 +372,14 @@ describe('the rights in the cluster', () => {
     );
   });
 
-  test('leave out Leases', () =>
+  test('omit Leases', () =>
     broken(
       () => cluster().adminApi.need('DELETE', `${rbac}/namespaces/chatelaine/rolebindings/chatelaine`),
       fix,
       /^error: Kubernetes: the bot can’t write Leases in chatelaine/,
     ));
 
-  test('leave out syncs', async () => {
+  test('omit syncs', async () => {
     const { adminApi } = cluster();
     const { rules } = await adminApi.need('GET', role);
     const less = rules.map((rule: { resources: string[]; verbs: string[] }) =>
@@ -391,7 +392,7 @@ describe('the rights in the cluster', () => {
     );
   });
 
-  test('are not the bot’s at all', async () => {
+  test('belong to another account', async () => {
     const tokenFile = join(cluster().folder, 'token-of-another');
     await writeFile(tokenFile, await cluster().tokenOf({ namespace: 'chatelaine', name: 'default' }));
     await expectFound(/^warning: Kubernetes: the bot isn’t using the ServiceAccount .*chatelaine:default/, {
@@ -402,7 +403,7 @@ describe('the rights in the cluster', () => {
     });
   });
 
-  test('are of nobody: the token is none', async () => {
+  test('can’t be checked because the token is invalid', async () => {
     const tokenFile = join(cluster().folder, 'no-token');
     await writeFile(tokenFile, 'no-token-at-all');
     await expectFound(/^error: Kubernetes: the API server rejected the bot’s token/, {
@@ -410,13 +411,13 @@ describe('the rights in the cluster', () => {
     });
   });
 
-  test('are asked of an API server that is not there', () =>
+  test('can’t be checked because the API server is unreachable', () =>
     expectFound(/^error: Kubernetes: the API server refused the connection/, {
       kubernetes: { server: 'https://127.0.0.1:9' },
     }));
 });
 
-describe('External Secrets', () => {
+describe('External Secrets is flagged if it', () => {
   const patchStore = (vault: object) =>
     cluster().adminApi.patch('merge', paths.store, { spec: { provider: { vault } } });
   const kubernetes = (role: string) => ({ auth: { kubernetes: { role } } });
@@ -435,20 +436,20 @@ describe('External Secrets', () => {
       fix,
       /^error: External Secrets: no store reads the mount.*mount other/,
     ));
-  test('logs in with a role that is not there', () =>
+  test('logs in with a missing role', () =>
     broken(
       () => patchStore(kubernetes('nobody')),
       fix,
       /^error: External Secrets: ClusterSecretStore vault is not Ready.*role nobody/,
     ));
-  test('logs in with the role of the bot', () =>
+  test('logs in with the bot’s role', () =>
     broken(
       () => patchStore(kubernetes('chatelaine')),
       fix,
       /^error: External Secrets: ClusterSecretStore vault logs in with the bot’s own role/,
     ));
 
-  test('is served in another version only', async () => {
+  test('is only served in another API version', async () => {
     const { adminApi } = cluster();
     const path =
       '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/externalsecrets.external-secrets.io';
@@ -465,8 +466,8 @@ describe('External Secrets', () => {
   });
 });
 
-describe('the rest', () => {
-  test('clocks that are apart', async () => {
+describe('other checks', () => {
+  test('report clock skew', async () => {
     const ahead: Clock = { ...systemClock, now: () => Date.now() + 10 * 60_000 };
     const found = wrongIn(await examine({ clock: ahead }));
     expect(found).toContainEqual(
@@ -475,7 +476,7 @@ describe('the rest', () => {
     expect(found).toContainEqual(expect.stringMatching(/^error: Kubernetes: the clock on the API server is/));
   });
 
-  test('grants for namespaces that are not there, and for everybody', async () => {
+  test('report grants for missing namespaces and grants for everyone', async () => {
     const grants = [{ to: ['*'], may: ['rotate'], namespaces: ['media', 'no-such'] }];
     const found = wrongIn(await examine({ grants }));
     expect(found).toEqual([
@@ -487,13 +488,13 @@ describe('the rest', () => {
     ]);
   });
 
-  test('a namespace of its own that is not there', () =>
+  test('report that the bot’s namespace is missing', () =>
     expectFound(/^error: Kubernetes: the bot can’t write Leases in elsewhere/, {
       kubernetes: { namespace: 'elsewhere' },
     }));
 
-  // The last: it is in memory, and stays sealed.
-  test('a Vault that is sealed', async () => {
+  // This test runs last, because the in-memory Vault stays sealed.
+  test('report a sealed Vault', async () => {
     await asRoot('PUT', 'sys/seal');
     await expectFound(/^error: Vault: no Vault node is active/);
     await expectFound(/^error: Vault: bao-0 is sealed/);

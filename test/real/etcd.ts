@@ -6,7 +6,7 @@ import type { RealCluster } from '../servers/cluster.ts';
 
 const Range = z.object({ header: z.object({ revision: z.string() }) });
 
-/** Events of a watch, through the gateway that speaks JSON; keys and values are base64. */
+/** Watch events from etcd's JSON gateway. Keys and values are base64-encoded. */
 const Told = z.object({
   result: z.object({
     compact_revision: z.string().optional(),
@@ -20,18 +20,18 @@ const Told = z.object({
   }),
 });
 
-/** A key, and everything that was ever under it. */
+/** A key and all of its past values. */
 export interface EtcdKey {
   readonly key: string;
   readonly values: readonly string[];
 }
 
-/** Has etcd forget all that is not the newest version of a key, as the API server has it do every five minutes. */
+/** Compacts etcd's history, as the API server does every five minutes. */
 export async function compact(cluster: RealCluster): Promise<void> {
   await ask(cluster, 'compaction', { revision: await revisionOf(cluster) });
 }
 
-/** Every state of every key that etcd still has: a journal lives for seconds, and its states are among them. */
+/** Returns every revision that etcd still has. This includes journals, which only exist for seconds. */
 export async function readEtcd(cluster: RealCluster): Promise<readonly EtcdKey[]> {
   const last = Number(await revisionOf(cluster));
   const found = new Map<string, string[]>();
@@ -81,7 +81,7 @@ async function ask(cluster: RealCluster, call: string, body: object): Promise<un
   return answer.json();
 }
 
-/** Where it listens for clients, as it says itself at its start. */
+/** The client URL that etcd logs at startup. */
 async function addressOf({ folder }: RealCluster): Promise<string> {
   const log = await readFile(join(folder, 'etcd.log'), 'utf8');
   const address = /"advertise-client-urls":\["(http:[^"]+)"\]/.exec(log)?.[1];

@@ -10,7 +10,7 @@ import { runChecks } from '../../src/ports/run-checks.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 
-/** In the configuration. */
+/** Settings for the configuration. */
 export interface Changes {
   readonly vault?: object;
   readonly kubernetes?: object;
@@ -20,7 +20,7 @@ export interface Changes {
   readonly only?: Area;
 }
 
-/** What `chatelaine doctor` finds with the bot's own credentials and this configuration. */
+/** Runs `chatelaine doctor` with the bot's credentials and this configuration, and returns the findings. */
 export async function examineAsBot(
   { url, vault: { address } }: RealCluster,
   files: BotFiles,

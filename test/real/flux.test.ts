@@ -71,7 +71,7 @@ async function deployKey(): Promise<string> {
 }
 
 describe('Flux', () => {
-  test('applies a Secret from a file encrypted by sops to an age key', async () => {
+  test('applies a Secret from a file that sops encrypted with an age key', async () => {
     const head = await repository.resolve('main');
     const applied = await apps.applied(head);
     expect(readyOf(applied)).toMatchObject({
@@ -95,7 +95,7 @@ describe('Flux', () => {
     ]);
   });
 
-  test('takes a new commit when asked, first the source and then the Kustomization', async () => {
+  test('applies a new commit after reconciling the source and then the Kustomization', async () => {
     const before = (await apps.read()).status;
     const commit = await repository.commit('main', 'Rotate the deploy key', {
       'apps/deploy-key.sops.yaml': await encrypted('second'),
@@ -108,7 +108,7 @@ describe('Flux', () => {
     expect(await deployKey()).toBe('second');
   });
 
-  test('has applied nothing new before the source was asked', async () => {
+  test('applies nothing new until the source is reconciled', async () => {
     const before = await repository.resolve('main');
     await repository.commit('main', 'Wait', {
       'apps/waiting.yaml': stringify({
@@ -121,7 +121,7 @@ describe('Flux', () => {
     expect(status.lastAppliedRevision).toBe(`main@sha1:${before}`);
   });
 
-  test('suspended, it answers a request and applies nothing', async () => {
+  test('acknowledges a request but applies nothing while suspended', async () => {
     const before = (await apps.read()).status;
     await cluster().adminApi.patch('merge', apps.kustomization, { spec: { suspend: true } });
     const commit = await repository.commit('main', 'Go', {
@@ -137,7 +137,7 @@ describe('Flux', () => {
     expect(await deployKey()).toBe('third');
   });
 
-  test('removes a restart by kubectl when it next applies, and leaves ours', async () => {
+  test('reverts a kubectl restart annotation on the next apply, but keeps the bot’s', async () => {
     const { adminApi } = cluster();
     const restart = (manager: string, annotation: string): Promise<Answer> =>
       adminApi.patch('strategic', `${deployment}?fieldManager=${manager}`, {
@@ -155,7 +155,7 @@ describe('Flux', () => {
     expect(spec.template.metadata.annotations).toEqual({ 'chatelaine.dev/restarted-by': 'now' });
   });
 
-  test('says which revision it tried and failed to apply, and keeps the last that it did', async () => {
+  test('reports the failed revision, and keeps the last applied one', async () => {
     const before = await repository.resolve('main');
     const broken = await repository.commit('main', 'Break', { 'apps/broken.yaml': 'kind: ConfigMap\n' });
     await apps.ask(apps.source);
@@ -181,13 +181,13 @@ describe('Flux', () => {
   });
 });
 
-describe('a value that Flux fills into manifests, and that the bot rotates', () => {
+describe('a rotated value that Flux substitutes into manifests', () => {
   let bundle: Bundle;
   let site: BotSite;
 
   beforeAll(async () => {
     const { adminApi, vault } = cluster();
-    // Its namespace comes with it.
+    // The manifests include their namespace.
     await apps.applied(await repository.resolve('main'));
     const asRoot = vaultCall(vault.address, vault.rootToken);
     await asRoot('POST', 'kv/data/media/words', { options: { cas: 0 }, data: { word: 'before' } });
@@ -227,7 +227,7 @@ describe('a value that Flux fills into manifests, and that the bot rotates', () 
     await bundle?.remove();
   });
 
-  test('is in them when the card says so', async () => {
+  test('is in the manifests when the bot reports success', async () => {
     const { adminApi } = cluster();
     let said = '';
     const write = (line: string): void => {
@@ -244,7 +244,7 @@ describe('a value that Flux fills into manifests, and that the bot rotates', () 
   });
 });
 
-test('a Kustomization that waits isn’t Ready while an ExternalSecret lacks its value', async () => {
+test('a Kustomization with `wait` isn’t Ready while an ExternalSecret lacks its value', async () => {
   const { adminApi, flux, folder } = cluster();
   const address = 'https://git.example.org/home/waiting.git';
   const own = await makeBareRepository(join(folder, 'waiting.git'));
@@ -264,7 +264,7 @@ test('a Kustomization that waits isn’t Ready while an ExternalSecret lacks its
   });
   const { namespace } = flux;
   const spec = { wait: true, timeout: '10s' };
-  // Flux takes one for healthy that External Secrets hasn't looked at yet.
+  // Flux treats an ExternalSecret as healthy until External Secrets has reconciled it.
   await applyManifests(adminApi, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'waiting' } }]);
   await applyManifests(adminApi, [externalSecret]);
   const path = '/apis/external-secrets.io/v1/namespaces/waiting/externalsecrets/pending';

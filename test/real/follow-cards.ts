@@ -4,20 +4,20 @@ import type { Entry } from '../../playground/slack/shapes.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
 
-/** Waits until the card has this title; answers all of it, as people read it. */
+/** Waits until the message has this title, and returns its full text. */
 export type Follow = (title: RegExp) => Promise<string>;
 
-/** Who asks for new secrets, in the channel in which they do. */
+/** The user who requests new secrets, and the channel they use. */
 export interface Asker {
-  /** Asks by one line, all of it said; answers how its one card is followed. */
+  /** Sends a complete command, and returns a tracker for its message. */
   ask(line: string): Promise<Follow>;
-  /** Fills in the form; answers the same. */
+  /** Submits the form, and returns a tracker for its message. */
   askByForm(category: string, fields: Readonly<Record<string, string>>): Promise<Follow>;
-  /** Follows the one card that comes next. What comes from now on is no more of what was followed before. */
+  /** Tracks the next message. Earlier trackers ignore messages from now on. */
   followNext(): Follow;
 }
 
-/** Somebody who may propose, and sees what Slack shows them. `output`: what the bot logged, for a failure's message. */
+/** A user who can propose changes and read the replies. `output` is the bot's log, for failure messages. */
 export function askIn(slack: SlackStandIn, output: () => string): Asker {
   const said = { user: people.requester, channel: channels.platform };
   const cards = (): readonly Entry[] =>
@@ -25,7 +25,7 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
       .conversation(said.user, said.channel)
       .filter(({ fromApp, threadTs }) => fromApp && threadTs === undefined);
 
-  /** What was there each time that somebody began to follow. */
+  /** The messages that existed when each tracker started. */
   const begun: ReadonlySet<string>[] = [];
 
   function followNext(): Follow {
@@ -45,7 +45,7 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
     };
   }
 
-  /** Chooses the category as a person does, and waits until the form has followed. */
+  /** Selects the category as a user would, and waits for the form to update. */
   async function choose(category: string): Promise<void> {
     const { id, hash } = await slack.until(() => slack.modal(said.user), 'the form', 15_000);
     await slack.press({ user: said.user, viewId: id, actionId: 'field:category', value: category });
@@ -71,7 +71,7 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
   };
 }
 
-/** The number of the pull request that a card names. */
+/** The number of the pull request that a message names. */
 export function numberIn(text: string): number {
   return Number(/pull request #(\d+)/i.exec(text)?.[1]);
 }

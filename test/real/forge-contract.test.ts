@@ -28,7 +28,7 @@ let repository: ForgeRepository;
 let at: string;
 let tokens: Readonly<Record<Token, string>>;
 const base = BranchName.parse('main');
-/** More than Gitea has in one page of a tree. */
+/** More entries than fit in one page of a Gitea tree. */
 const many = Array.from({ length: 1_200 }, (_, index) => `file-${index}.yaml`);
 
 function connect(
@@ -75,7 +75,7 @@ describe.skipIf(missing !== false)('a real Gitea', () => {
   });
   afterAll(() => processes?.stop());
 
-  test('gives a tree of two pages whole, and a folder of it at once', async () => {
+  test('returns all of a two-page tree, and a subdirectory in one request', async () => {
     const { transport, rounds } = sendInRounds(new Transport());
     const { gitHost: forge, close } = connect('bot', transport);
     const call = { signal: new AbortController().signal, requestId: 'r-pages' };

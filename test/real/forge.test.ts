@@ -15,7 +15,7 @@ let forge: Gitea;
 let repository: ForgeRepository;
 let at: string;
 
-/** A repository in which the bot and the reviewer may write, and `main` is protected as the bot asks for. */
+/** A repository that the bot and the reviewer can write to, with `main` protected as the bot recommends. */
 beforeAll(async () => {
   if (missing !== false) return;
   processes = await openProcesses();
@@ -81,7 +81,10 @@ function tryMerge({ number }: { number: number }, head?: string): Promise<Answer
   return forge.reviewer.call('POST', `${at}/pulls/${number}/merge`, body);
 }
 
-/** Asks for the merge until the forge has looked at it: before, it answers 405 "Please try again later". */
+/**
+ * Retries the merge until Gitea has checked the pull request. Until then, it returns 405 "Please try again
+ * later".
+ */
 function decided(of: { number: number }, head?: string): Promise<Answer> {
   return until(
     async () => {
@@ -108,7 +111,7 @@ describe('Gitea', () => {
     expect(await onDisk.read('main', 'apps/a.yaml')).toBe('a: 1\n');
   });
 
-  test('refuses a branch that is there, and a file that is other than was read, and makes no branch', async () => {
+  test('rejects an existing branch or a changed file without creating a branch', async () => {
     const again = await commit('several', [create('apps/d.yaml', 'd: 1\n')]);
     expect([again.status, again.body.message]).toEqual([422, 'branch already exists [name: several]']);
     const stale = { ...(await update('apps/a.yaml', 'a: 3\n')), sha: '0'.repeat(40) };
@@ -118,7 +121,7 @@ describe('Gitea', () => {
     expect((await forge.bot.call('GET', `${at}/branches/stale`)).status).toBe(404);
   });
 
-  test('opens one pull request for a branch, and says its head', async () => {
+  test('opens one pull request per branch, and reports its head', async () => {
     const head = (await forge.bot.need('GET', `${at}/branches/several`)).commit.id;
     const body = { head: 'several', base: 'main', title: 'Several' };
     const opened = await forge.bot.need('POST', `${at}/pulls`, body);
@@ -133,7 +136,7 @@ describe('Gitea', () => {
     expect(found.map((each: { number: number }) => each.number)).toEqual([opened.number]);
   });
 
-  test('sends no ETag to ask by', async () => {
+  test('sends no ETag for conditional requests', async () => {
     const answer = await fetch(`${forge.address}/api/v1/${at}/pulls`, {
       headers: { authorization: `token ${forge.bot.token}` },
     });
@@ -141,7 +144,7 @@ describe('Gitea', () => {
     expect([answer.status, answer.headers.get('etag')]).toEqual([200, null]);
   });
 
-  test('takes a review by a second account, for one commit', async () => {
+  test('accepts a review from a second account for one commit', async () => {
     const opened = await propose('reviewed', [create('apps/r.yaml', 'r: 1\n')]);
     const first: string = opened.head.sha;
     const reviews = `${at}/pulls/${opened.number}/reviews`;
@@ -170,7 +173,7 @@ describe('Gitea', () => {
     expect((await pull(opened)).head.sha).not.toBe(first);
   });
 
-  test('merges only once the required status of that very commit is a success', async () => {
+  test('merges only after the required status succeeds on that exact commit', async () => {
     const opened = await propose('checked', [create('apps/k.yaml', 'k: 1\n')]);
     const first: string = opened.head.sha;
     expect((await setStatus(first, 'success')).status).toBe(201);
@@ -200,7 +203,7 @@ describe('Gitea', () => {
     expect(await onDisk.read('main', 'apps/l.yaml')).toBe('l: 1\n');
   });
 
-  test('lets anybody who may write set that status, as it would the bot', async () => {
+  test('lets anyone with write access set that status, just like the bot', async () => {
     const opened = await propose('forged', [create('apps/f.yaml', 'f: 1\n')]);
     const by = await forge.reviewer.need('POST', `${at}/statuses/${opened.head.sha}`, {
       context,
@@ -209,7 +212,7 @@ describe('Gitea', () => {
     expect(by).toMatchObject({ status: 'success', creator: { login: 'reviewer' } });
   });
 
-  test('closes without a merge, and takes the branch away', async () => {
+  test('closes a pull request without merging, and deletes the branch', async () => {
     const opened = await propose('closed', [create('apps/x.yaml', 'x: 1\n')]);
     await forge.bot.need('PATCH', `${at}/pulls/${opened.number}`, { state: 'closed' });
     expect(await pull(opened)).toMatchObject({ state: 'closed', merged: false, merge_commit_sha: null });
@@ -237,7 +240,7 @@ describe('Gitea', () => {
     );
     expect(seen.merge_base).not.toBe(moved);
     expect((await decided(other)).status).toBe(200);
-    // A conflict is answered in the words of "still looking": only that it stays so tells them apart.
+    // A conflict returns the same error as a pending check. It can only be recognised because it persists.
     expect((await tryMerge(same)).body.message).toBe('Please try again later');
     expect(await pull(same)).toMatchObject({ state: 'open', merged: false, mergeable: false });
   });
@@ -249,7 +252,7 @@ describe('Gitea', () => {
 });
 
 describe('Gitea refuses', () => {
-  test('a token whose scopes are too narrow, and says which it wants', async () => {
+  test('a token with insufficient scopes, and names the required ones', async () => {
     const narrow = await forge.narrow(forge.bot, ['read:repository']);
     expect((await narrow.call('GET', `${at}/branches/main`)).status).toBe(200);
     const write = await commit('narrow', [create('apps/n.yaml', 'n: 1\n')], narrow);
@@ -260,7 +263,7 @@ describe('Gitea refuses', () => {
     expect((await narrow.call('GET', 'user')).status).toBe(403);
   });
 
-  test('an account that may only read', async () => {
+  test('a read-only account', async () => {
     const opened = await propose('reader', [create('apps/q.yaml', 'q: 1\n')]);
     await forge.admin.need('PUT', `${at}/collaborators/chatelaine`, { permission: 'read' });
     expect((await forge.bot.need('GET', at)).permissions).toEqual({ admin: false, push: false, pull: true });
@@ -270,7 +273,7 @@ describe('Gitea refuses', () => {
     expect([merging.status, merging.body.message]).toEqual([405, 'User not allowed to merge PR']);
   });
 
-  test('an account without any right as if the repository were not there, and an unknown token', async () => {
+  test('an unknown token, and an account without access as if the repository didn’t exist', async () => {
     await forge.admin.need('DELETE', `${at}/collaborators/chatelaine`);
     expect((await forge.bot.call('GET', at)).status).toBe(404);
     const answer = await fetch(`${forge.address}/api/v1/${at}`, {

@@ -12,7 +12,7 @@ interface GiteaStatus {
   readonly creator: { readonly login: string };
 }
 
-/** What a person with an account does on Gitea, in the repository `repos/owner/name`. */
+/** A user's actions on Gitea, in the repository `repos/owner/name`. */
 export function personOn(at: string, { name, call, need }: ForgeAccount): Person {
   return {
     login: name,
@@ -28,7 +28,7 @@ export function personOn(at: string, { name, call, need }: ForgeAccount): Person
     },
     open: async (head, title) => (await need('POST', `${at}/pulls`, { head, base: 'main', title })).number,
     async merge(number, method) {
-      // Gitea may merge without an answer; asked once more, it no longer finds the branch.
+      // Gitea may merge without responding. A retry then fails to find the branch.
       const { merged } = await need('GET', `${at}/pulls/${number}`);
       if (merged !== true) await need('POST', `${at}/pulls/${number}/merge`, { Do: method });
     },

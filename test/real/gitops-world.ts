@@ -18,27 +18,29 @@ import { until } from '../servers/until.ts';
 import { type BotSite, type SiteOptions, startSite } from './bot-world.ts';
 import { personOn } from './gitea-person.ts';
 
-/** What a proposal needs of real servers. */
+/** The real servers that a proposal needs. */
 export const gitopsServers = { flux: true, gitea: true } as const;
 export type GitopsCluster = ClusterWith<typeof gitopsServers>;
 
 /** A cluster with a Git host, whichever deployer it runs. */
 export type GitHostCluster = ClusterWith<{ readonly gitea: true }>;
 
-/** Where the apps of the repository are. */
+/** The directory of the repository's apps. */
 export const appsFolder = 'kubernetes/apps/media';
 
 /** A repository on the Git host, whose `main` only accepts pull requests. */
 export interface HostedRepository {
   readonly repository: ForgeRepository;
-  /** What the Git host itself keeps on disk. */
+  /** The repository's directory on the Git host's disk. */
   readonly bare: BareRepository;
   readonly reviewer: Person;
-  /** Whoever asks in Slack, as the account that the repository belongs to. */
+  /** The Slack requester, using the repository owner's account. */
   readonly owner: Person;
-  /** Changes `main` on the Git host's own disk, whatever protects it and whoever merges meanwhile. */
+  /**
+   * Changes `main` directly on the Git host's disk, regardless of branch protection and concurrent merges.
+   */
   change(message: string, changes: Changes): Promise<void>;
-  /** Ends a pull request as the reviewer does, without a merge. */
+  /** Closes a pull request as the reviewer, without merging. */
   closePull(number: number): Promise<void>;
 }
 
@@ -47,7 +49,7 @@ export interface Homelab extends HostedRepository {
   readonly applied: FluxFolder;
 }
 
-/** An app that is there already, its folder built by a kustomization of its own. */
+/** An existing app whose directory has its own kustomization. */
 export function appFiles(name: string, more: Readonly<Record<string, string>> = {}): Changes {
   const resources = ['configmap.yaml', ...Object.keys(more)];
   const kustomization = `---
@@ -80,7 +82,7 @@ spec:
 ${target}${reads}`;
 }
 
-/** An ExternalSecret that reads properties of its own path by their names. */
+/** An ExternalSecret that reads keys of its own path by name. */
 export function readsByName(name: string, properties: readonly string[]): string {
   const entries = properties.map(
     (property) => `    - secretKey: ${property}
@@ -92,7 +94,10 @@ export function readsByName(name: string, properties: readonly string[]): string
   return externalSecret(name, '', `  data:\n${entries.join('')}`);
 }
 
-/** One that takes all of a path, its own unless told; a template says what of it the Secret gets, where it has lines. */
+/**
+ * An ExternalSecret that extracts a whole path, by default its own. If lines are given, a template selects
+ * the Secret's keys.
+ */
 export function readsWhole(
   name: string,
   {
@@ -105,7 +110,7 @@ export function readsWhole(
   return externalSecret(name, template, `  dataFrom:\n    - extract:\n        key: kv/data/media/${path}\n`);
 }
 
-/** Makes an age key, and lets Flux decrypt with it. */
+/** Creates an age key, and configures Flux to decrypt with it. */
 export async function giveFluxAgeKey({
   adminApi,
   flux,
@@ -129,13 +134,13 @@ export async function giveFluxAgeKey({
 
 export interface HomelabOptions {
   readonly files: Changes;
-  /** The folder that Flux applies; that of the apps unless told. */
+  /** The directory that Flux applies. Default: the apps directory. */
   readonly path?: string;
-  /** What the Kustomization's spec has beside the usual. */
+  /** Extra fields for the Kustomization's spec. */
   readonly spec?: object;
 }
 
-/** Makes the repository, gives both accounts their rights in it, and has Flux apply it. */
+/** Creates the repository, gives both accounts access, and configures Flux to apply it. */
 export async function seedHomelab(
   cluster: GitopsCluster,
   { files, path = appsFolder, spec = {} }: HomelabOptions,
@@ -189,11 +194,11 @@ export async function hostRepository(
 export interface GitopsSiteOptions extends SiteOptions {
   readonly cluster: GitHostCluster;
   readonly homelab: HostedRepository;
-  /** What `git` of the configuration has beside the usual, or in its place. */
+  /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
 }
 
-/** A site whose bots propose on the Git host, which they reach through a proxy as well. */
+/** A site whose bots open pull requests on the Git host, also through a proxy. */
 export async function startGitopsSite(options: GitopsSiteOptions): Promise<BotSite> {
   const { cluster, homelab, bundle, record, gate } = options;
   const { gitea } = cluster;
@@ -223,7 +228,7 @@ export async function startGitopsSite(options: GitopsSiteOptions): Promise<BotSi
   return { ...site, close };
 }
 
-/** Every object that the Git host keeps, branches that are gone among them, and what it tells of each pull request. */
+/** Every object on the Git host, including those of deleted branches, and the data of each pull request. */
 export async function allOfGit(
   { gitea }: GitHostCluster,
   { repository }: HostedRepository,

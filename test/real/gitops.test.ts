@@ -32,10 +32,10 @@ const forms = ['data', 'extract'] as const;
 const cluster = useClusterWith({ flux: true, certManager: true });
 let repository: BareRepository;
 let folder: FluxFolder;
-/** What is on the branch. */
+/** The files on the branch. */
 const files: Record<string, string> = {};
 
-/** As the bot asks: under its own account, which has no right of its own for this. */
+/** Send the request with the bot's own account, which has no dedicated permission for this. */
 async function manifests() {
   const asBot = await cluster().apiOf(bot);
   const call = { signal: AbortSignal.timeout(60_000), requestId: 'test' };
@@ -46,7 +46,7 @@ async function manifests() {
 
 const target = (name: string) => ({ namespace: 'media' as Namespace, name: name as ResourceName });
 
-/** In the usual layout the namespace is Flux's to set, and it substitutes. */
+/** In the usual layout, Flux sets the namespace and substitutes variables. */
 function place(seen: Files): RepositorySnapshot {
   return snapshotOf(seen, { path: `./${apps}`, targetNamespace: 'media' as Namespace, substitute: {} });
 }
@@ -85,14 +85,14 @@ function changesOf({ files: planned }: Plan): Changes {
   return Object.fromEntries(planned.map((file) => [file.path, 'text' in file ? file.text : null]));
 }
 
-/** Commits a plan as it is, and has Flux apply it. */
+/** Commits a plan unchanged, and waits for Flux to apply it. */
 async function applyPlan(plan: Plan): Promise<void> {
   const made = await commit('Propose', changesOf(plan));
   await folder.reconcile();
   await folder.applied(made);
 }
 
-/** An app that is there already, its folder built by a kustomization of its own. */
+/** An existing app whose directory has its own kustomization. */
 function appOf(name: string): Changes {
   const kustomization = `---
 # yaml-language-server: $schema=https://json.schemastore.org/kustomization
@@ -144,8 +144,8 @@ beforeAll(async () => {
   await folder.applied(begun);
 });
 
-describe('what the bot proposes, at the real API server', () => {
-  test.each(forms)('an ExternalSecret by %s is taken, and nothing is added to it', async (how) => {
+describe('proposed manifests on the real API server', () => {
+  test.each(forms)('an ExternalSecret using %s is accepted without added defaults', async (how) => {
     const plan = await plannedSecret(`dry-${how}`, how, snapshotOf({}));
     const manifest = parse(textIn(plan, plan.object.path));
     const path = `${externalSecrets}/dry-${how}?fieldManager=test&fieldValidation=Strict&dryRun=All`;
@@ -154,7 +154,7 @@ describe('what the bot proposes, at the real API server', () => {
     expect(body.spec).toEqual(manifest.spec);
   });
 
-  test('a Certificate is taken, and nothing is added to it', async () => {
+  test('a Certificate is accepted without added defaults', async () => {
     const plan = await plannedCertificate(snapshotOf({}));
     const manifest = parse(textIn(plan, plan.object.path));
     const path = `${certificates}/jellyfin?fieldManager=test&fieldValidation=Strict&dryRun=All`;
@@ -164,8 +164,8 @@ describe('what the bot proposes, at the real API server', () => {
   });
 });
 
-describe('what the bot proposes, applied by Flux', () => {
-  test('stays as it is: neither Flux nor the operators change it again', async () => {
+describe('proposed manifests applied by Flux', () => {
+  test('are not changed again by Flux or the operators', async () => {
     for (const name of forms) await applyPlan(await plannedSecret(name, name, place(files)));
     await applyPlan(await plannedCertificate(place(files)));
     expect(files[`${apps}/data/app/kustomization.yaml`]).toContain('- ./externalsecret.yaml\n');
@@ -176,7 +176,7 @@ describe('what the bot proposes, applied by Flux', () => {
         deadlineMs: 60_000,
       });
     }
-    // cert-manager has looked at it as well: there is no such issuer.
+    // Wait for cert-manager too. It reports that the issuer doesn't exist.
     await folder.seen('cert-manager to have looked', ({ status }) => status?.conditions, seen.at(-1));
     const look = (): Promise<Answer['body'][]> => Promise.all(seen.map((path) => folder.read(path)));
     const before = await look();
@@ -187,7 +187,7 @@ describe('what the bot proposes, applied by Flux', () => {
     for (const { metadata } of after) expect(metadata.generation).toBe(1);
   });
 
-  test('an ExternalSecret is known to be as people approved it, until somebody adds to it in the cluster', async () => {
+  test('an ExternalSecret counts as approved until someone extends it in the cluster', async () => {
     const written = {
       apiVersion: 'external-secrets.io/v1',
       kind: 'ExternalSecret',
@@ -211,7 +211,7 @@ describe('what the bot proposes, applied by Flux', () => {
     expect(readExternalSecret(after).isAsApplied).toBe(false);
   });
 
-  test('a key added to its file is all that changes, and a property taken out takes its keys along', async () => {
+  test('adding a key changes nothing else, and removing a Vault key removes its Secret keys', async () => {
     const change = {
       target: target('data'),
       path: 'media/data' as VaultPath,
@@ -228,7 +228,7 @@ describe('what the bot proposes, applied by Flux', () => {
     });
   });
 
-  test('a whole ExternalSecret taken out of Git goes, and its folder is built as before', async () => {
+  test('removing an ExternalSecret from Git deletes it, and its directory still builds', async () => {
     const plan = await (await manifests()).remove(place(files), {
       kind: 'ExternalSecret',
       target: target('extract'),
@@ -241,7 +241,7 @@ describe('what the bot proposes, applied by Flux', () => {
     );
   });
 
-  test('an encrypted Secret is decrypted on the way, whatever Flux would substitute in it', async () => {
+  test('an encrypted Secret is decrypted intact, even if it contains Flux variables', async () => {
     const encrypter = createEncrypter({ random: randomBytes, clock: systemClock });
     const values = new Map(
       ['${APP}', 'two\nlines\n', 'größer 漢字 "x" $${APP}'].map((text, index) => [
@@ -280,7 +280,7 @@ async function keysOf(secret: string): Promise<readonly string[]> {
   return Object.keys(body?.data ?? {});
 }
 
-/** What Flux and the operators would change if they did not agree. */
+/** The fields that would change if Flux and the operators disagreed. */
 function stable({ metadata, spec }: Answer['body']): object {
   const applied = metadata.managedFields.filter((each: Answer['body']) => each.subresource === undefined);
   return { spec, generation: metadata.generation, applied };

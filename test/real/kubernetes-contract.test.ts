@@ -13,7 +13,7 @@ const cluster = useCluster(async (made) => {
   await asRoot('POST', 'kv/data/contract/app', { options: { cas: 0 }, data: { 'api-key': 'first' } });
   token = await made.tokenOf(bot);
   await policyInForce(await made.apiOf(bot));
-  // What a store of some minutes' age has forgotten.
+  // Compacts the history, as would happen after a few minutes.
   await compact(made);
 });
 
@@ -24,8 +24,8 @@ function server(): ContractServer {
 
 runKubernetesContract('a real API server', server);
 
-// On the real one only: in the stand-in fields have no managers.
-describe('what Flux applies again', () => {
+// This only runs on the real server, because the mock has no field managers.
+describe('a repeated apply by Flux', () => {
   const labels = { app: 'applied' };
   const deployment = {
     apiVersion: 'apps/v1',
@@ -49,7 +49,7 @@ describe('what Flux applies again', () => {
       mark('op-1'),
     ],
     ['the restart of a workload', `${at.deployments}/applied`, deployment, restart('op-1')],
-  ])('leaves %s as it is', async (_what, path, manifest, change) => {
+  ])('leaves %s unchanged', async (_what, path, manifest, change) => {
     const { adminApi, apiOf } = cluster();
     const apply = () =>
       adminApi.patch('apply', `${path}?fieldManager=kustomize-controller&force=true`, manifest);
@@ -63,10 +63,10 @@ describe('what Flux applies again', () => {
     const own = again.body.metadata.managedFields.find(
       ({ manager }: { manager: string }) => manager === 'chatelaine',
     );
-    // One annotation is all that the bot owns.
+    // The bot owns only one annotation.
     expect(JSON.stringify(own.fieldsV1).match(/"f:[^"]+":\{\}/g)).toHaveLength(1);
   });
 });
 
-// Last: it deletes the CronJob.
+// This runs last, because it deletes the CronJob.
 runSnapshotJobs('snapshots on a real API server', server);

@@ -22,7 +22,7 @@ const merge = { 'content-type': 'application/merge-patch+json' };
 
 type Case = [what: string, method: string, path: string, body?: unknown, headers?: Record<string, string>];
 
-/** Rights that the account doesn't have: RBAC's own 403. */
+/** Permissions that the account lacks, so that RBAC returns 403. */
 const withoutRight: readonly Case[] = [
   ['read a Secret', 'GET', paths.secret],
   ['list the Secrets of a namespace', 'GET', secrets],
@@ -154,7 +154,7 @@ const withoutRight: readonly Case[] = [
   ['use Leases of another namespace', 'GET', '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases'],
 ];
 
-describe("the bot's account has no right to", () => {
+describe('the bot’s account has no permission to', () => {
   test.each(withoutRight)('%s', async (_what, method, path, body, headers) => {
     const answer = await asBot.call(method, path, body, headers);
     expect(answer.status, JSON.stringify(answer.body)).toBe(403);
@@ -163,7 +163,7 @@ describe("the bot's account has no right to", () => {
   });
 });
 
-describe("the bot's account may", () => {
+describe('the bot’s account can', () => {
   test.each([
     ['ExternalSecrets', '/apis/external-secrets.io/v1/externalsecrets'],
     ['SecretStores', '/apis/external-secrets.io/v1/secretstores'],
@@ -176,8 +176,8 @@ describe("the bot's account may", () => {
     ['ServiceAccounts', '/api/v1/serviceaccounts'],
     ['Events', '/api/v1/events'],
     ['Pods', '/api/v1/pods'],
-  ])('list %s, and finds no value in them', async (_kind, path) => {
-    // For a moment after its CRD was applied, a kind answers 429: its storage is being set up.
+  ])('list %s, which contain no values', async (_kind, path) => {
+    // Right after its CRD is applied, a kind returns 429 while its storage is initialised.
     const { status, body } = await until(
       async () => {
         const answer = await asBot.call('GET', path);
@@ -189,7 +189,7 @@ describe("the bot's account may", () => {
     expect(JSON.stringify(body)).not.toContain(canary);
   });
 
-  test('keep Leases in its own namespace', async () => {
+  test('manage Leases in its own namespace', async () => {
     const leases = '/apis/coordination.k8s.io/v1/namespaces/chatelaine/leases';
     const lease = { metadata: { name: 'op-1', annotations: { step: '1' } }, spec: { holderIdentity: 'a' } };
     const made = await asBot.need('POST', leases, lease);

@@ -1,19 +1,19 @@
 import type { Answer, Api } from '../servers/api.ts';
 
-/** What the bot must never see: it is in a Secret, and nowhere else in the cluster. */
+/** A value that the bot must never see. It exists only in one Secret. */
 export const canary = 'canary-9c2e-not-for-the-bot';
 
 const namespace = '/api/v1/namespaces/media';
 const labels = { app: 'jellyfin' };
 
-/** Where each object that the tests aim at is. */
+/** The API path of each object that the tests use. */
 export const paths = {
   secret: `${namespace}/secrets/jellyfin`,
   deployment: '/apis/apps/v1/namespaces/media/deployments/jellyfin',
   statefulSet: '/apis/apps/v1/namespaces/media/statefulsets/jellyfin',
   daemonSet: '/apis/apps/v1/namespaces/media/daemonsets/jellyfin',
   externalSecret: '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/jellyfin',
-  // Without annotations, in the pod template neither: the policy has to cope with maps that aren't there.
+  // No annotations, not even in the pod template, because the policy must handle missing maps.
   bareDeployment: '/apis/apps/v1/namespaces/media/deployments/bare',
   bareExternalSecret: '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/bare',
   store: '/apis/external-secrets.io/v1/clustersecretstores/vault',
@@ -23,7 +23,7 @@ export const paths = {
 export const workloads = [paths.deployment, paths.statefulSet, paths.daemonSet] as const;
 export const stores = [paths.store, paths.ownStore] as const;
 
-/** Makes a Secret, three workloads that don't use it, and an ExternalSecret, as an administrator. */
+/** Creates a Secret, three workloads that don't use it, and an ExternalSecret, as an admin. */
 export async function prepareWorld(api: Api): Promise<void> {
   await api.need('POST', '/api/v1/namespaces', meta('v1', 'Namespace', 'media'));
   await api.need('POST', `${namespace}/secrets`, {
@@ -62,13 +62,13 @@ export async function prepareWorld(api: Api): Promise<void> {
   await api.need('POST', parent(paths.externalSecret), externalSecret('bare'));
 }
 
-/** A Deployment of its own, that uses nothing. */
+/** A separate Deployment that uses no Secret. */
 export function newDeployment(name: string): object {
   const template = { metadata: { labels }, spec: { containers: [{ name: 'app', image: 'mine:1' }] } };
   return { ...meta('apps/v1', 'Deployment', name), spec: { selector: { matchLabels: labels }, template } };
 }
 
-/** An ExternalSecret as people write them. */
+/** A typical ExternalSecret. */
 export function externalSecret(name: string, annotations?: Record<string, string>): object {
   return {
     ...meta('external-secrets.io/v1', 'ExternalSecret', name, annotations),
@@ -81,12 +81,15 @@ export function externalSecret(name: string, annotations?: Record<string, string
   };
 }
 
-/** What must be the same after a refusal: all but what controllers and the API server write by themselves. */
+/**
+ * The fields that a refused request must not change: all except those that controllers and the API server
+ * write.
+ */
 export async function frozen(api: Api, path: string): Promise<Answer['body']> {
   const { metadata, spec } = await api.need('GET', path);
   const { labels, annotations, ownerReferences, finalizers = [], name } = metadata;
-  // The deployment controller counts its rollouts in an annotation, and External Secrets adds a finalizer,
-  // each some moments after the object was made.
+  // Shortly after creation, the Deployment controller adds a revision annotation and External Secrets adds a
+  // finalizer.
   const { 'deployment.kubernetes.io/revision': _revision, ...others } = annotations ?? {};
   const kept = finalizers.filter(
     (each: string) => each !== 'externalsecrets.external-secrets.io/externalsecret-cleanup',

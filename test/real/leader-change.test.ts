@@ -12,11 +12,11 @@ import { policyInForce, writeBotFiles } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
 /*
- * The whole bot, the active replica of Vault lost in the middle of a rotation: before it has the write, and after it
- * has it and before the bot has the answer. Another takes over; the rotation has to end by itself, with one version.
+ * Takes the active Vault node down during a rotation, either before the write or between the write and its
+ * response. Another node takes over, and the rotation must finish automatically with one new version.
  */
 
-/** How the active one is lost, when, and whether its answer is lost with it. */
+/** How and when the active node fails, and whether its response is lost. */
 interface Loss {
   readonly name: string;
   readonly app: string;
@@ -37,7 +37,7 @@ const cluster = useClusterWith({ vault: 'raft' }, async (made) => {
   await Promise.all(losses.map(({ app }) => addApp(made, app, { 'api-key': `first-of-${app}` })));
 });
 
-describe('on a real Raft, the active replica lost in the middle of a rotation', () => {
+describe('losing the active node of a real Raft cluster during a rotation', () => {
   let bundle: Bundle;
   let site: BotSite;
   let process: BotProcess;
@@ -60,7 +60,7 @@ describe('on a real Raft, the active replica lost in the middle of a rotation', 
         trap = undefined;
         lost = await cluster().vault.active();
         await cluster().vault[how](lost);
-        // What a killed one had to say died with it.
+        // A killed node's response is lost.
         if (moment === 'done') throw new Error('the answer is lost');
       },
     });
@@ -76,7 +76,7 @@ describe('on a real Raft, the active replica lost in the middle of a rotation', 
     await bundle?.remove();
   });
 
-  /** Brings the lost one back, and waits until two follow: without that the next loss would end the majority. */
+  /** Restores the lost node and waits for two followers. Otherwise the next failure would lose the quorum. */
   async function fix(how: Loss['how']): Promise<void> {
     const { vault } = cluster();
     if (lost === undefined) throw new Error('nothing was lost');
@@ -108,9 +108,9 @@ describe('on a real Raft, the active replica lost in the middle of a rotation', 
     const [card = '', ...more] = last();
     expect(more).toEqual([]);
     expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
-    // Who asks without having the answer can't know whose version the next one is.
+    // Without the response, the bot can't know who wrote the next version.
     expect(stateOf(card)).toBe(loss.moment === 'done' ? 'warning' : 'success');
-    // The administrator's own connection may still lead to the one that was sealed.
+    // The admin's connection may still point to the sealed node.
     const { version, inVault, inSecret } = await until(() => valuesOf(cluster(), loss.app), {
       what: 'the administrator to reach the new one',
     });

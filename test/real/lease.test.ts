@@ -30,7 +30,7 @@ const lookUp = 'auth/token/lookup-self';
 describe.each([
   ['OpenBao', (each: Processes) => startVault(each, join(repository, 'manifests/vault/server.hcl'))],
   ['HashiCorp Vault', startHashicorpVault],
-] as const)('access for a while, by %s', (name, start) => {
+] as const)('temporary access with %s', (name, start) => {
   let processes: Processes;
   let postgres: Postgres;
   let vault: Vault;
@@ -39,7 +39,7 @@ describe.each([
   const tokens = new Map<string, string>();
   const as = (who: string): VaultCall => vaultCall(vault.address, tokens.get(who));
 
-  /** Types commands as they are shown, as somebody who is logged in to Vault. */
+  /** Runs commands as shown, in a shell that is logged in to Vault. */
   async function type(commands: string, who: string): Promise<string> {
     const isOpenBao = name === 'OpenBao';
     const typed = isOpenBao ? commands : commands.replaceAll('BAO_TOKEN', 'VAULT_TOKEN');
@@ -92,7 +92,7 @@ describe.each([
     tokens.set('kim by an orphan token', orphan.body.auth.client_token);
     const commands = await setUpCommands();
     if (name === 'OpenBao') await type(commands.replace("people='kim robin'", 'people=kim'), 'root');
-    // Also as to add somebody.
+    // The same commands also add a user.
     await type(commands, 'root');
     const policy = await readFile(join(repository, 'manifests/vault/chatelaine.hcl'), 'utf8');
     await asRoot('PUT', 'sys/policies/acl/chatelaine', { policy });
@@ -115,7 +115,7 @@ describe.each([
     await processes?.stop();
   });
 
-  /** The bot in memory, with this Vault for all that is about access. */
+  /** The in-memory bot, using this Vault for all access operations. */
   function openLeasing(): House {
     const house = openHouse({
       peopleInVault: { [admin.id]: RoleName.parse('robin'), [mediaPerson.id]: RoleName.parse('kim') },
@@ -126,7 +126,7 @@ describe.each([
     return house;
   }
 
-  /** Waits for a card, and answers the command on it. */
+  /** Waits for a message, and returns its command. */
   async function commandOn(cards: () => Card | undefined, words: string): Promise<string> {
     const find = async (): Promise<Card | undefined> => {
       const card = cards();
@@ -136,7 +136,7 @@ describe.each([
     return plainText(lines.at(-1) ?? '');
   }
 
-  /** Lets kim in for so many seconds, and answers the token. */
+  /** Grants kim access for this many seconds, and returns the token. */
   async function letIn(ticket: string, seconds: number): Promise<string> {
     await as('robin')('POST', `${role}/kim/token-ttl`, { token_ttl: `${seconds}s` });
     await as('robin')('POST', `${role}/kim/custom-secret-id`, { secret_id: ticket });
@@ -146,7 +146,7 @@ describe.each([
     return body.auth.client_token;
   }
 
-  test('the commands on the cards lead to a login to PostgreSQL, and to its end', async () => {
+  test('the suggested commands create a PostgreSQL login that is later revoked', async () => {
     const house = openLeasing();
     const ended = house.ask('secret lease database/readonly --for 1h --reason invoices', mediaPerson);
     const newest = (): Card | undefined => house.messages.at(-1)?.at(-1);
@@ -169,14 +169,14 @@ describe.each([
     await until(async () => !(await postgres.canLogIn(username, password)), { what: 'the user to be gone' });
   });
 
-  /** What a login fetches: a user of PostgreSQL. */
+  /** The login fetches a PostgreSQL user. */
   async function fetchUser(token: string): Promise<() => Promise<boolean>> {
     const { body } = await vaultCall(vault.address, token)('GET', 'database/creds/readonly');
     const { username, password } = body.data;
     return () => postgres.canLogIn(username, password);
   }
 
-  test('Vault ends it without the bot, and after an unseal if it was sealed then', async () => {
+  test('Vault revokes access without the bot, after an unseal if necessary', async () => {
     const token = await letIn('short', 2);
     const canLogIn = await fetchUser(token);
     expect(await canLogIn()).toBe(true);
@@ -193,7 +193,7 @@ describe.each([
     expect((await vaultCall(vault.address, login)('GET', 'database/creds/readonly')).status).toBe(403);
   });
 
-  test('Vault ends it once the database is back', async () => {
+  test('Vault revokes access once the database is back', async () => {
     const canLogIn = await fetchUser(await letIn('down', 3));
     const end = Date.now() + 3_000;
     await postgres.stop();
@@ -202,7 +202,7 @@ describe.each([
     await until(async () => !(await canLogIn()), { what: 'Vault to remove the user after all' });
   });
 
-  test('an administrator ends it by the command on the card', async () => {
+  test('an admin revokes access with the suggested command', async () => {
     const canLogIn = await fetchUser(await letIn('ended', 60));
     const readonly = { mount: RoleName.parse('database'), name: RoleName.parse('readonly') };
     const call = { signal: AbortSignal.timeout(60_000), requestId: 'test' };
@@ -242,19 +242,19 @@ describe.each([
       (who) =>
         [who, 'register a ticket', who, 'POST', `${role}/kim/custom-secret-id`, { secret_id: 'a' }] as const,
     ),
-    // Vault takes the names of AppRoles in any case.
+    // AppRole names are case-insensitive in Vault.
     ['a person', 'call themselves KIM', 'kim', 'POST', `${role}/KIM/custom-secret-id`, { secret_id: 'a' }],
     ['a person', 'say how long KIM may', 'kim', 'POST', `${role}/Kim/token-ttl`, { token_ttl: '4h' }],
     ['a person', 'have Vault make their own ticket', 'kim', 'POST', `${role}/kim/secret-id`, {}],
     ['a person', 'say how long they may', 'kim', 'POST', `${role}/kim/token-ttl`, { token_ttl: '4h' }],
     ['a person', 'change their AppRole', 'kim', 'POST', `${role}/kim`, { secret_id_num_uses: 0 }],
     ['who approves', 'read the role id', 'robin', 'GET', `${role}/kim/role-id`],
-  ] as const)('%s may not %s', async (_who, _what, who, method, at, body?: object) => {
+  ] as const)('%s can’t %s', async (_who, _what, who, method, at, body?: object) => {
     expect((await as(who)('GET', lookUp)).status).toBe(200);
     expect((await as(who)(method, at, body)).status).toBe(403);
   });
 
-  test('a ticket opens nothing for others, and nothing twice, and no login is prolonged', async () => {
+  test('a ticket works only once and only for its user, and a login can’t be extended', async () => {
     const logIn = async (who: string, ticket: string): Promise<number> => {
       const { data } = (await as(who)('GET', `${role}/${who}/role-id`)).body;
       const halves = { role_id: data.role_id, secret_id: ticket };
@@ -278,7 +278,7 @@ describe.each([
     expect((await as('kim')('POST', 'auth/token/renew', { token, ...increment })).status).toBe(403);
   });
 
-  test('who is taken out approves nothing any more', async () => {
+  test('a removed user can no longer approve', async () => {
     const page = await readFile(join(repository, 'docs', 'access.md'), 'utf8');
     const ticket = { secret_id: 'late' };
     expect((await as('robin')('POST', `${role}/kim/custom-secret-id`, ticket)).status).toBe(200);

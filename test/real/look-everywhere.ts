@@ -9,16 +9,16 @@ import type { RealCluster } from '../servers/cluster.ts';
 import { readEtcd } from './etcd.ts';
 import { type BotFiles, type VaultCall, vaultCall } from './support.ts';
 
-/** A cluster at which a bot has worked, and all that passed between them. */
+/** A cluster that a bot has used, and all traffic between them. */
 export interface Seen {
   readonly cluster: RealCluster;
   readonly slack: SlackStandIn;
   /** What the bot wrote to its standard output and standard error. */
   readonly output: string;
   readonly transcript: readonly Received[];
-  /** Of the bot at the Git host, whose server is a stand-in. */
+  /** The bot's token for the mock Git host. */
   readonly gitToken: string;
-  /** Names of the secrets that it worked at, below `media/`. */
+  /** The names of the secrets that the bot used, under `media/`. */
   readonly names: readonly string[];
 }
 
@@ -29,7 +29,7 @@ export async function versionOf(cluster: RealCluster, name: string): Promise<num
   return (await rootOf(cluster)('GET', `kv/metadata/media/${name}`)).body.data.current_version;
 }
 
-/** Values of every version that Vault has, and of every write that was asked for. */
+/** The values of every Vault version and every attempted write. */
 export async function secretValues({ cluster, names, transcript }: Seen): Promise<readonly Quarry[]> {
   const values = new Map<string, string>();
   const note = (name: string, data: Record<string, string>): void => {
@@ -54,12 +54,12 @@ const homes = [
   'etcd /registry/secrets/media/',
 ];
 
-/** Where a value below `media/` belongs: on its way to Vault, and in a Secret. */
+/** The allowed locations of a value under `media/`: the write to Vault, and a Secret. */
 export function isAtHome({ at }: Place): boolean {
   return homes.some((home) => at.startsWith(home));
 }
 
-/** The bot's own tokens, each at home in one header or in the login of its own server. */
+/** The bot's own tokens. Each is allowed only in one header or in the login request to its own server. */
 export async function ownTokens({ transcript, gitToken }: Seen, files: BotFiles): Promise<readonly Quarry[]> {
   const vaultTokens = new Set(transcript.flatMap(({ headers }) => headers['x-vault-token'] ?? []));
   const [kubernetesToken, loginToken] = await Promise.all([
@@ -80,7 +80,7 @@ function own(name: string, value: string, home: string): Quarry {
   return { name, value, whole: true, mayBeAt: ({ at }) => at === home };
 }
 
-/** All that the bot sent, said and logged, every server's log, and every state of every key of etcd. */
+/** The bot's requests, messages and log, every server's log, and every revision in etcd. */
 export async function everywhere({
   cluster,
   slack,
@@ -108,7 +108,7 @@ export async function everywhere({
   ];
 }
 
-/** Go writes three characters of JSON as escapes, which no other encoder does. */
+/** Go escapes three characters in JSON that other encoders don't. */
 function asRead(text: string): string {
   return text.replaceAll('\\u003c', '<').replaceAll('\\u003e', '>').replaceAll('\\u0026', '&');
 }

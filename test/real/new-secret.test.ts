@@ -34,8 +34,8 @@ import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge, expectStory, throughReview } from './through-review.ts';
 
 /*
- * `/secret new` from the form in Slack until the secret is applied: the bot as people run it, under its own rights, and every
- * server but Slack a real one. A second person approves and merges on Gitea, and Flux applies what is merged.
+ * Tests `/secret new` from the Slack form until the secret is applied. The bot runs with its own permissions,
+ * and only Slack is simulated. A second user approves and merges on Gitea, and Flux applies the change.
  */
 
 const servers = { ...gitopsServers, certManager: true } as const;
@@ -51,7 +51,7 @@ let asker: Asker;
 let noted: NotedValues;
 const replicas = keepReplicas();
 const transcript: Received[] = [];
-/** What the one-time page answered. */
+/** The responses of the one-time page. */
 const pages: string[] = [];
 
 async function seed(): Promise<void> {
@@ -94,7 +94,7 @@ async function startTheBot(): Promise<void> {
     configuration: {
       grants: [{ to: [people.requester], may: ['read', 'propose', 'remove', 'set'], namespaces: ['media'] }],
       gitops: { issuer: { name: 'letsencrypt' } },
-      // No replica dies here: on a busy machine one is not to be taken for dead.
+      // No bot dies in these tests, so don't let a slow one on a busy machine count as dead.
       operations: { leaseSeconds: 15 },
     },
   });
@@ -121,8 +121,8 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-describe('from the form to live', () => {
-  test('an application secret', async () => {
+describe('a request from the form', () => {
+  test('creates an application secret', async () => {
     const card = await asker.askByForm('application', {
       target: 'media/jellyseerr',
       properties: 'api-key',
@@ -142,7 +142,7 @@ describe('from the form to live', () => {
     );
   });
 
-  test('an infrastructure secret', async () => {
+  test('creates an infrastructure secret', async () => {
     const card = await asker.askByForm('infrastructure', {
       target: 'media/postgres',
       properties: 'username\npassword',
@@ -161,7 +161,7 @@ describe('from the form to live', () => {
     );
   });
 
-  test('a bootstrap secret, which no Vault ever holds', async () => {
+  test('creates a bootstrap secret without storing it in Vault', async () => {
     const card = await asker.askByForm('bootstrap', {
       target: 'media/recyclarr',
       properties: 'webhook-token',
@@ -176,7 +176,7 @@ describe('from the form to live', () => {
     expect((await asRoot('GET', 'kv/metadata/media/recyclarr')).status).toBe(404);
   });
 
-  test('a certificate, of which no value ever passes', async () => {
+  test('creates a certificate without handling any value', async () => {
     const card = await asker.askByForm('certificate', {
       target: 'media/overseerr',
       dns: 'overseerr.example.org',
@@ -193,7 +193,7 @@ describe('from the form to live', () => {
   });
 });
 
-test('one that is closed instead leaves nothing', async () => {
+test('leaves nothing behind if its pull request is closed', async () => {
   const card = await asker.askByForm('application', { target: 'media/prowlarr', properties: 'api-key' });
   const number = numberIn(await card(/waiting for approval/));
   await homelab.closePull(number);
@@ -204,7 +204,7 @@ test('one that is closed instead leaves nothing', async () => {
   expect((await cluster.adminApi.call('GET', `${objects}/prowlarr`)).status).toBe(404);
 });
 
-/** Changes `main` by a pull request: Gitea looks anew then which others conflict. */
+/** Changes `main` with a pull request, which makes Gitea recheck the others for conflicts. */
 async function mergeByPerson(
   branch: string,
   changes: Readonly<Record<string, string | null>>,
@@ -219,7 +219,7 @@ async function mergeByPerson(
   await until(() => reviewer.merge(number, 'merge').then(() => true), { what: `the merge of #${number}` });
 }
 
-test('one that conflicts with what was merged meanwhile is proposed again by another pull request', async () => {
+test('is proposed again in a new pull request after a conflict', async () => {
   const card = await asker.ask('/secret new media/tautulli api-key --category application');
   const before = numberIn(await card(/waiting for approval/));
   await homelab.reviewer.review(before, 'approve');
@@ -236,7 +236,7 @@ test('one that conflicts with what was merged meanwhile is proposed again by ano
   );
 });
 
-test('a property is added to one that is there, and written after the merge', async () => {
+test('adds a key to an existing secret, and writes it after the merge', async () => {
   const card = await asker.ask('/secret new media/jellyseerr webhook-token --category application');
   expect(await card(/waiting for approval/)).toContain('write webhook-token to kv/media/jellyseerr');
   const before = await noted.inSecret('jellyseerr-secret', 'api-key');
@@ -248,7 +248,7 @@ test('a property is added to one that is there, and written after the merge', as
   expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(before);
 });
 
-test('one that is removed goes from Git, from the cluster, and out of Vault', async () => {
+test('removes a secret from Git, the cluster and Vault', async () => {
   const card = await asker.ask('/secret remove media/postgres --confirm');
   const { live } = await throughReview(homelab, card);
   expect(live).toMatch(/^✅ media\/postgres has been removed\n +Deleted kv\/media\/postgres/);
@@ -260,7 +260,7 @@ test('one that is removed goes from Git, from the cluster, and out of Vault', as
   expect(data.versions['1']).toMatchObject({ destroyed: false, deletion_time: expect.stringMatching(/^20/) });
 });
 
-test('a value that only a person has is asked for after the merge, and makes the path', async () => {
+test('asks for a user-provided value after the merge, and creates the path', async () => {
   const typed = 'CANARY-page "&<ä>-41d7f0';
   const card = await asker.ask('/secret new media/sonarr token --category application --kind typed');
   await card(/waiting for approval/);
@@ -276,14 +276,14 @@ test('a value that only a person has is asked for after the merge, and makes the
   expect(await bring(url, 'CANARY-again')).toContain('This link has already been used');
 });
 
-/** Gives a value on the page; answers what it says then. */
+/** Submits a value on the page, and returns the response. */
 async function bring(url: string, value: string): Promise<string> {
   const said = await bringByPage(url, value);
   pages.push(said.opened, said.given);
   return said.given;
 }
 
-describe('where only a webhook has the bot look', () => {
+describe('with webhooks instead of polling', () => {
   const namespace = 'chatelaine-hooked';
   const secret = 'CANARY-hook-2b7e90d4c1aa';
   const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases?`;
@@ -291,7 +291,7 @@ describe('where only a webhook has the bot look', () => {
   let hook: { url: string; id?: number };
   let by: Asker;
 
-  /** How often it has looked for proposals that somebody asked to be looked at; only who leads does. */
+  /** How often the bot has checked for proposals that a webhook flagged. Only the leader does this. */
   const looks = (): number =>
     transcript.filter(({ url }) => url.startsWith(leases) && url.includes('proposal')).length;
 
@@ -312,12 +312,12 @@ describe('where only a webhook has the bot look', () => {
     by = askIn(hooked.slack, replicas.output);
     hook = { url: `http://127.0.0.1:${port}/webhook` };
     await replicas.start(hooked);
-    // The one look of an hour is over.
+    // The hourly poll has finished.
     await until(async () => looks() > 0, { what: 'the bot to lead' });
   });
   afterAll(() => hooked?.close());
 
-  /** Registers it anew: Gitea changes no secret of one that is there. */
+  /** Registers the webhook again, because Gitea can't change the secret of an existing one. */
   async function register(signedWith: string): Promise<void> {
     const hooks = `repos/${homelab.repository.path}/hooks`;
     const { admin } = cluster.gitea;
@@ -327,7 +327,7 @@ describe('where only a webhook has the bot look', () => {
     hook.id = (await admin.need('POST', hooks, { type: 'gitea', active: true, events, config })).id;
   }
 
-  test('one that is signed with another secret changes nothing, the right one brings it live', async () => {
+  test('ignores a webhook with the wrong signature, and goes live after a valid one', async () => {
     const card = await by.ask('/secret new media/bazarr api-key --category application');
     const number = numberIn(await card(/waiting for approval/));
     await register('another-secret-altogether');
@@ -351,7 +351,7 @@ describe('where only a webhook has the bot look', () => {
     expect(await noted.inSecret('bazarr-secret', 'api-key')).toBe(await noted.inVault('bazarr', 'api-key'));
   });
 
-  test('and one that is closed leaves nothing', async () => {
+  test('leaves nothing behind after a pull request is closed', async () => {
     await register(secret);
     const card = await by.ask('/secret new media/lidarr api-key --category application');
     const number = numberIn(await card(/waiting for approval/));
@@ -359,7 +359,7 @@ describe('where only a webhook has the bot look', () => {
     await card(/was not added/);
   });
 
-  test('and its secret is told to nobody', () => {
+  test('never reveals the webhook secret', () => {
     const texts = [replicas.output(), JSON.stringify(hooked.slack.history), JSON.stringify(transcript)];
     expect(
       hunt(
@@ -370,7 +370,7 @@ describe('where only a webhook has the bot look', () => {
   });
 });
 
-test('no value is in Git, in what Slack was told, or in a log', async () => {
+test('leaks no value to Git, Slack or a log', async () => {
   const names = ['jellyseerr', 'postgres', 'sonarr', 'bazarr'];
   const gitToken = cluster.gitea.bot.token;
   const seen = await everywhere({

@@ -4,14 +4,14 @@ import type { RealCluster } from '../servers/cluster.ts';
 import { isAtHome } from './look-everywhere.ts';
 import { vaultCall } from './support.ts';
 
-/** Reads values where they belong, below `media/`, and keeps those that must be nowhere else. */
+/** Reads values from their allowed locations under `media/`, and records them for the leak search. */
 export interface NotedValues {
   readonly all: readonly Quarry[];
-  /** `mayBeAt`: where else it belongs, by the beginning of the place's name. */
+  /** `mayBeAt` lists the prefixes of other allowed locations. */
   note(name: string, value: string, mayBeAt?: string): void;
-  /** Of the newest version in Vault, which is this one; noted. */
+  /** Reads and records the value of the latest Vault version, which must be the given version. */
   inVault(name: string, property: string, version?: number): Promise<string>;
-  /** What the cluster's Secret holds; empty where it has no such key. */
+  /** The value in the cluster's Secret, or an empty string if the key is missing. */
   inSecret(name: string, key: string): Promise<string>;
   /** The keys of the cluster's Secret, in order. */
   keysOf(name: string): Promise<readonly string[]>;

@@ -8,23 +8,23 @@ import type { AgeKey } from '../servers/sops.ts';
 
 const run = promisify(execFile);
 
-/** Somebody at a desk of their own: a clone of the repository, git, sops, and the age key that the bot never has. */
+/** A user with a clone of the repository, git, sops, and the age key that the bot never has. */
 export interface PersonWithSops {
-  /** Types a command in the clone. `becomes`: what they make of the text that an editor opens for it. */
+  /** Runs a command in the clone. `becomes` edits the text if the command opens an editor. */
   type(command: string, becomes?: string): Promise<void>;
   read(path: string): Promise<string>;
 }
 
 export interface Desk {
-  /** Of their own; it is made. */
+  /** The user's own directory, which will be created. */
   readonly folder: string;
   readonly repository: ForgeRepository;
-  /** As whom they clone and push. */
+  /** The account for cloning and pushing. */
   readonly account: ForgeAccount;
   readonly key: AgeKey;
 }
 
-/** Clones the repository, as it is now. */
+/** Clones the repository in its current state. */
 export async function sitDown({ folder, repository, account, key }: Desk): Promise<PersonWithSops> {
   await mkdir(folder, { mode: 0o700 });
   const clone = join(folder, 'clone');
@@ -54,7 +54,7 @@ export async function sitDown({ folder, repository, account, key }: Desk): Promi
   };
 }
 
-/** The commands that a card gives, each as it stands there. */
+/** The commands in a message, exactly as shown. */
 export function commandsIn(card: string): readonly string[] {
   return [...card.matchAll(/^ *((?:git|sops) .*)$/gm)].map(([, command = '']) => command);
 }

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../servers/until.ts';
 
-/* `npm run playground -- --real` as a person starts it: a process of its own, seen from outside only. */
+/* Black-box tests of `npm run playground -- --real`, run as a separate process. */
 
 const run = promisify(execFile);
 
@@ -29,7 +29,7 @@ afterEach(async () => {
 function play(args: readonly string[], env: Readonly<Record<string, string>> = {}): ChildProcess {
   child = spawn(process.execPath, ['playground/main.ts', '--real', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    // The servers' folder is made below it, which tells them from those of others.
+    // The servers' directory is created under this one, which distinguishes them from other runs.
     env: { ...process.env, TMPDIR: folder, ...env },
   });
   child.stdout?.on('data', (chunk: Buffer) => (said.out += chunk.toString()));
@@ -37,12 +37,12 @@ function play(args: readonly string[], env: Readonly<Record<string, string>> = {
   return child;
 }
 
-/** The programs that run in the folder or name it. */
+/** The processes that run in the directory or mention it in their arguments. */
 async function running(): Promise<readonly string[]> {
   const { stdout } = await run('ps', ['-A', '-o', 'pid=,args=']);
   const all = await Promise.all(
     stdout.split('\n').map(async (line) => {
-      // Where the system has no /proc, those that name the folder have to do.
+      // Without /proc, only the processes that mention the directory can be found.
       const place = await readlink(`/proc/${line.trim().split(' ')[0]}/cwd`).catch(() => '');
       return line.includes(folder) || place.startsWith(folder) ? [line] : [];
     }),
@@ -58,7 +58,7 @@ async function nothingIsLeft(): Promise<void> {
 }
 
 describe('the playground on real servers', () => {
-  test('rotates to the proof, has a new secret approved and merged, and leaves nothing behind', async () => {
+  test('verifies a rotation, merges a new secret after approval, and leaves nothing behind', async () => {
     const rotation = ['--say', '/secret rotate media/jellyfin api-key'];
     const proposal = ['--say', '/secret new media/jellyseerr api-key --category application'];
     const ended = once(play([...rotation, ...proposal, '--git', 'approve', '--git', 'merge']), 'close');
@@ -71,14 +71,14 @@ describe('the playground on real servers', () => {
     expect(said.out).toContain('✅ media/jellyseerr has been applied');
     expect(said.out).toMatch(/✓ Flux applied [0-9a-f]{7} \(media\/jellyseerr\)/);
     expect(said.out).toContain('✓ media/jellyseerr Ready with v1');
-    // Conversation and progress go two ways: what is said can be piped.
+    // The conversation and the progress use separate streams, so that the conversation can be piped.
     expect(said.out).not.toContain('Starting');
     expect(said.err).toContain('Starting OpenBao');
     expect(await running()).toEqual([]);
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('shows what is there without a look at any value, and nothing outlives it when it is killed', async () => {
+  test('shows its state without reading any value, and leaves no process behind when killed', async () => {
     play(['--port', '0']);
     const address = await until(async () => /http:\/\/127\.0\.0\.1:\d+/.exec(said.out)?.[0], {
       what: 'the page to be served',
@@ -98,13 +98,14 @@ describe('the playground on real servers', () => {
     await page.act('switch', { id: 'kubernetes-policy', on: false });
     await page.showsNoPull();
     expect(await readersOfValues()).toEqual(['kubernetes-external-secrets-external-secrets']);
-    // etcd, the API server, its controllers, three replicas, External Secrets, Flux, cert-manager, Gitea, and the guard.
+    // etcd, the API server, its controllers, three Vault nodes, External Secrets, Flux, cert-manager, Gitea,
+    // and the guard.
     expect((await running()).length).toBeGreaterThanOrEqual(11);
     child?.kill('SIGKILL');
     await nothingIsLeft();
   });
 
-  test('says what to install where nothing is built and there is no Go', async () => {
+  test('says what to install if nothing is built and Go is missing', async () => {
     const nowhere = { PATH: dirname(process.execPath), XDG_CACHE_HOME: join(folder, 'cache') };
     const [code] = await once(play(['--say', '/vault status'], nowhere), 'close');
     expect(code).toBe(2);
@@ -114,7 +115,7 @@ describe('the playground on real servers', () => {
   });
 });
 
-/** Who read values, by the audit records of the replica that was the active one. */
+/** The accounts that read values, according to the active node's audit log. */
 async function readersOfValues(): Promise<readonly string[]> {
   const [servers = ''] = await readdir(folder);
   const log = await readFile(join(folder, servers, 'vault-0.log'), 'utf8');
@@ -135,7 +136,7 @@ interface Shown {
   readonly panels: readonly { readonly id: string; readonly rows: readonly Row[] }[];
 }
 
-/** The page as its own script uses it. */
+/** Call the page's API as its own script does. */
 class Page {
   readonly #address: string;
   readonly #token: string;
@@ -172,7 +173,7 @@ class Page {
     await until(look, { what: `${panel} to show ${id} as ${badge}` });
   }
 
-  /** The Git host is there, and nothing was proposed yet. */
+  /** The Git host is running, and has no pull requests yet. */
   async showsNoPull(): Promise<void> {
     await until(async () => this.#pulls !== undefined, { what: 'the Git host to be shown' });
     expect(this.#pulls).toEqual({ pulls: [], accounts: ['robin', 'ada', 'sam'] });

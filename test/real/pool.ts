@@ -1,4 +1,4 @@
-/** Things that are there once each, and used by one at a time: who comes while none is free waits its turn. */
+/** A pool of resources that have one user at a time. Callers wait until a resource is free. */
 export class Pool<T> {
   readonly #free: T[] = [];
   readonly #waiting: ((one: T) => void)[] = [];
@@ -9,7 +9,7 @@ export class Pool<T> {
     else next(one);
   }
 
-  /** Works with one of them, and gives it back whatever comes of it. */
+  /** Runs a function with one resource, and always returns the resource to the pool. */
   async use<R>(work: (one: T) => Promise<R>): Promise<R> {
     const one = this.#free.pop() ?? (await new Promise<T>((resolve) => this.#waiting.push(resolve)));
     try {

@@ -2,7 +2,7 @@
 
 import { adding, approving, closing, type Effect, landing, proposing, retiring } from './proposal-effects.ts';
 
-/** What is asked for, and what people do about it. */
+/** The request, and what users do with it. */
 export interface Tale {
   readonly what: string;
   readonly line: (app: string) => string;
@@ -39,27 +39,28 @@ export type TaleName = keyof typeof tales;
 
 export type Phase = 'until it waits' | 'while it is reviewed' | 'after its end';
 
-/** What becomes of the one who has an effect: it is killed, or loses the answer. */
+/** The fault at a side effect: the bot is killed, or the response is lost. */
 export interface Trap {
   readonly phase: Phase;
   readonly effect: Effect;
   readonly blow: 'kill' | 'lose';
 }
 
-/** A tale in which something happens several times, one after the other. */
+/** A scenario with several consecutive faults. */
 export interface Case {
   readonly name: string;
   readonly app: string;
   readonly tale: TaleName;
   readonly traps: readonly Trap[];
-  /** Nobody runs when people end it. */
+  /** No bot is running when users end the proposal. */
   readonly isAway?: true;
 }
 
 /**
- * Each effect on another server in one case, and the blows of one case as far from each other as can be: a replica that goes
- * on must get somewhere before it is the next one. Of those that change something for others the answer is lost as well.
- * A replica that dies between two saves of a journal is one that dies after the effect before: test/crash has each of these.
+ * Assigns each external side effect to one case, and spaces a case's faults as far apart as possible, so that
+ * a resuming bot makes progress before its own fault. Effects that others can see also get a lost response.
+ * Dying between two journal saves is equivalent to dying after the previous effect, and test/crash covers
+ * those points.
  */
 function casesOf(tale: TaleName, effects: readonly (readonly [Phase, readonly Effect[]])[]): Unnumbered[] {
   const kills = effects.flatMap(([phase, of]) =>
@@ -79,7 +80,7 @@ function casesOf(tale: TaleName, effects: readonly (readonly [Phase, readonly Ef
   ];
 }
 
-/** Not only a save of the journal: a Lease that others look at, or something on another server. */
+/** More than a journal save: a Lease that others read, or a change on another server. */
 function isOutside({ lossy, name }: Effect): boolean {
   return (
     lossy === true ||
@@ -88,7 +89,7 @@ function isOutside({ lossy, name }: Effect): boolean {
 }
 
 type Unnumbered = Omit<Case, 'app'>;
-/** Work that ten replicas left is ended rather than tried again: no operation comes near to that. */
+/** An operation is ended after ten bots have abandoned it. No case comes close to that limit. */
 const mostBlows = 5;
 const after = 'after its end';
 

@@ -67,13 +67,16 @@ interface CrashSetup<Servers extends { readonly gitea: true }> {
   readonly selects?: (each: Case) => boolean;
 }
 
-/** One bot at a time, with a Slack and Leases of its own. The bot that ends the work is the next one to be killed. */
+/**
+ * One bot at a time, with its own Slack and Leases. The bot that finishes an operation is the next to be
+ * killed.
+ */
 interface Lane extends Stage {
   readonly site: BotSite;
   bot: BotProcess;
-  /** What is still to happen in this phase. */
+  /** The faults that remain in this phase. */
   traps: Trap[];
-  /** What passed since the work was asked for. */
+  /** The traffic since the request. */
   passed: Received[];
 }
 
@@ -120,7 +123,7 @@ export function testProposalCrashes<const Servers extends { readonly gitea: true
     await cluster?.stop();
   });
 
-  test.each(baselines)('every effect of $tale has its case', ({ tale }) => {
+  test.each(baselines)('every side effect of $tale has a test case', ({ tale }) => {
     const known = [receiving, proposing, approving, landing, adding, retiring, closing].flat();
     expect(unnamed(undisturbed.get(tale)?.passed ?? [], known)).toEqual([]);
   });
@@ -132,7 +135,7 @@ export function testProposalCrashes<const Servers extends { readonly gitea: true
     },
   );
 
-  describe.each(baselines)('a replica at $tale', ({ tale }) => {
+  describe.each(baselines)('a bot that fails during $tale', ({ tale }) => {
     test.concurrent.each(selected.filter((each) => each.tale === tale))('$name', async (each) => {
       const calmly = undisturbed.get(tale);
       const { end, versions } = await free.use((lane) => play(lane, each));
@@ -215,7 +218,7 @@ function withoutDoubt(end: object): object {
   ) as object;
 }
 
-/** Whether it died over Vault's answer, or lost it. */
+/** Whether the bot died before handling Vault's response, or lost the response. */
 function leavesDoubt({ traps }: Case): boolean {
   return traps.some(({ effect }) => effect.name === 'the value is written');
 }
@@ -271,7 +274,7 @@ async function tell(lane: Lane, each: Case): Promise<Played> {
     await reach(`${open()?.effect.name}`, () => open() === undefined);
   };
 
-  // It may have been started anew a moment ago.
+  // The bot may have just restarted.
   await lane.bot.ready;
   await until(async () => slack.connections >= 2, { what: 'the bot to connect', deadlineMs: 60_000 });
   lane.passed = [];
@@ -312,7 +315,7 @@ async function tell(lane: Lane, each: Case): Promise<Played> {
   return { passed: [...lane.passed], ...(await endOf(lane, app, number, ended)) };
 }
 
-/** Leases by which somebody would still be at work, or wait. */
+/** The Leases that indicate work in progress or waiting. */
 async function leftIn(cluster: GitHostCluster, namespace: string): Promise<readonly string[]> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
   const { items } = await cluster.adminApi.need('GET', path);
@@ -326,7 +329,7 @@ async function leftIn(cluster: GitHostCluster, namespace: string): Promise<reado
   });
 }
 
-/** What is there at the end, everywhere; without what differs from one to the next. */
+/** The final state of all servers, without the parts that differ between runs. */
 async function endOf(
   stage: Stage,
   app: string,
@@ -356,7 +359,7 @@ async function endOf(
       .replaceAll(new RegExp(`v${versions}(?!\\d)`, 'g'), 'the newest')
       .replaceAll(/(merged(?: by [a-z]+)? as|applied) [0-9a-f]{7}/g, '$1 COMMIT')
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'THEN')
-      // A reply repeats the first line of the card, which may be that an answer was lost.
+      // A reply repeats the message's first line, which may mention a lost response.
       .replaceAll(/^( +@robin) .*$/gm, '$1')
       .replaceAll(/(?: {2,}|Took )\d+(?:\.\d)? (?:ms|s)\.?$/gm, '');
   const end = {
@@ -364,7 +367,7 @@ async function endOf(
     pulls: pulls.length,
     pull: { state, merged, labels: labels.map(({ name }: { name: string }) => name) },
     texts: [title, body].map(calmly),
-    // Whoever closes a proposal may be faster than the leader's first look at it.
+    // A proposal may be closed before the leader first polls it.
     status: merged && (await gitea.admin.need('GET', `${at}/commits/${head.sha}/status`)).state,
     hasBranch: (await gitea.admin.call('GET', `${at}/branches/${encodeURIComponent(branch)}`)).status,
     keys,

@@ -2,17 +2,17 @@ import { z } from 'zod';
 import type { Received } from '../../playground/http-stand-in.ts';
 
 /*
- * What a proposal changes on other servers, told apart by what it is; so that a test can end a replica at each of it, and
- * see that nothing was left out.
+ * Classifies a proposal's side effects on other servers, so that a test can kill the bot at each one and
+ * check that none is missed.
  */
 
-/** One effect. Of a journal: the first save that has it. */
+/** One side effect. For a journal, this is the first save that contains the change. */
 export interface Effect {
   readonly name: string;
   readonly is: (received: Received) => boolean;
-  /** It changes something for others than the bot, so the answer is lost as well. */
+  /** Others can see this effect, so it is also tested with a lost response. */
   readonly lossy?: true;
-  /** It may not be needed: Flux has fetched for somebody else a moment before. */
+  /** This effect may not occur, because Flux may have just fetched for another request. */
   readonly optional?: true;
 }
 
@@ -48,7 +48,7 @@ function isNewLease(received: Received, start: string): boolean {
   return isLease(received, 'POST') && nameOf(received).startsWith(start);
 }
 
-/** Of the Lease that a request is about. */
+/** The name of the Lease that a request is about. */
 function nameOf({ url, body }: Received): string {
   const inUrl = /\/leases\/([^/?]+)/.exec(url)?.[1];
   return inUrl ?? Lease.parse(JSON.parse(body)).metadata.name;
@@ -63,7 +63,7 @@ const asked = (...wanted: readonly [string, string, RegExp]): Pick<Effect, 'is' 
   is: (each) => isAsked(each, wanted),
   lossy: true,
 });
-/** By the journal's kind: what an operation is called is left to chance. */
+/** Match by the journal's kind, because operation names are random. */
 const begun = (kind: string): Pick<Effect, 'is'> => ({
   is: (each) => isNewLease(each, 'op-') && entryOf(each)?.kind === kind,
 });
@@ -88,7 +88,7 @@ const shown = (words: RegExp): Pick<Effect, 'is'> => ({
 const ended = (kind: string): readonly Effect[] => [
   { name: 'the end is journalled', ...saved(kind, ({ phase }) => phase === 'ended') },
 ];
-/** In the thread of the card. */
+/** A reply in the message's thread. */
 const replied: Effect = {
   name: 'whoever asked is told',
   is: ({ url, body }) => url.endsWith('/chat.postMessage') && body.includes('thread_ts'),
@@ -97,14 +97,14 @@ const closed = (kind: string): readonly Effect[] => [
   { name: 'the journal is closed', ...saved(kind, ({ phase }) => phase === 'closed') },
 ];
 
-/** Slack is only told that we have a request once it is kept. */
+/** The bot acknowledges a request to Slack only after saving it. */
 export const receiving: readonly Effect[] = [
   { name: 'the request is kept', ...begun('request') },
   ...ended('request'),
   ...closed('request'),
 ];
 
-/** Until it waits on the Git host. */
+/** The effects until the proposal waits on the Git host. */
 export const proposing: readonly Effect[] = [
   { name: 'the journal is begun', ...saved('propose', () => true) },
   { name: 'the lock is taken', is: (each) => isNewLease(each, 'lock-') },
@@ -131,7 +131,7 @@ const forgotten: Effect = {
 
 const approvedStatus = /"state":"success"/;
 
-/** While it waits, and when a second person approves it. */
+/** The effects while the proposal waits, and when a second user approves it. */
 export const approving: readonly Effect[] = [
   {
     name: 'the status says that it waits',
@@ -159,7 +159,7 @@ export const approving: readonly Effect[] = [
   },
 ];
 
-/** After the merge of a new one, in order. */
+/** The effects after a new secret is merged, in order. */
 export const landing: readonly Effect[] = [
   { name: 'what follows is begun', ...begun('apply') },
   { name: 'that it is to be applied is journalled', ...told('apply', 'applied', 'working') },
@@ -197,7 +197,7 @@ export const landing: readonly Effect[] = [
   forgotten,
 ];
 
-/** Of values, which are written after the merge. */
+/** The effects of writing values after the merge. */
 export const adding: readonly Effect[] = [
   { name: 'the lock is taken', is: (each) => isNewLease(each, 'lock-') },
   { name: 'the write is intended', ...saved('apply', ({ state }) => state.write?.state === 'intended') },
@@ -212,7 +212,7 @@ export const adding: readonly Effect[] = [
   { name: 'its author is recorded', ...asked('vault', 'PATCH', /^\/v1\/kv\/metadata\//) },
 ];
 
-/** Of a removal, when the cluster has let go of it. */
+/** The effects of a removal, once the cluster has deleted the object. */
 export const retiring: readonly Effect[] = [
   { name: 'the versions are deleted', ...asked('vault', 'POST', /^\/v1\/kv\/delete\//) },
   {
@@ -223,7 +223,7 @@ export const retiring: readonly Effect[] = [
   { name: 'that it is deleted is journalled', ...told('apply', 'deleted') },
 ];
 
-/** After a close. */
+/** The effects after a pull request is closed. */
 export const closing: readonly Effect[] = [
   { name: 'the branch is deleted', ...asked('gitea', 'DELETE', /\/branches\//) },
   { name: 'the last card is shown', ...shown(/was not added/) },
@@ -232,8 +232,8 @@ export const closing: readonly Effect[] = [
 ];
 
 /**
- * Those of what passed that changed something, in order; without what is said again and again: renewals of a Lease, elections,
- * logins, and cards while work goes on.
+ * The requests that changed something, in order. Excludes recurring ones: Lease renewals, elections, logins
+ * and progress updates.
  */
 export function effectsIn(passed: readonly Received[]): readonly Received[] {
   const journals = new Map<string, string>();
@@ -252,7 +252,7 @@ export function effectsIn(passed: readonly Received[]): readonly Received[] {
   });
 }
 
-/** The same text whichever way round it was written. */
+/** Returns the same text regardless of key order. */
 function inOrder(value: unknown): string {
   const sort = (_: string, each: unknown): unknown =>
     typeof each === 'object' && each !== null && !Array.isArray(each)
@@ -261,7 +261,10 @@ function inOrder(value: unknown): string {
   return JSON.stringify(value, sort);
 }
 
-/** What of it is none of these effects, in words. Of a journal each save that has something new must be the first of one. */
+/**
+ * Describes the requests that match none of these effects. Every journal save with new content must be the
+ * first save of an effect.
+ */
 export function unnamed(passed: readonly Received[], effects: readonly Effect[]): readonly string[] {
   const saved = new Set<Effect>();
   return effectsIn(passed).flatMap((each) => {

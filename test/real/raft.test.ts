@@ -20,7 +20,7 @@ const path = VaultPath.parse('raft/secret');
 let vault: RaftVault;
 let adapter: VaultAdapter;
 
-/** The bot's own adapter, with the address of the service and those of the replicas, as manifests/ has them. */
+/** The bot's Vault client, with the Service and node addresses configured as in manifests/. */
 beforeAll(async () => {
   ({ vault } = cluster());
   const tokenFile = join(cluster().folder, 'raft-token');
@@ -44,7 +44,7 @@ function passwordOf(text: string): Map<PropertyName, SecretValue> {
   return new Map([[PropertyName.parse('password'), new SecretValue(text)]]);
 }
 
-/** What the bot sees of the replicas: each one's name and state. */
+/** The name and state of each node, as the bot sees them. */
 async function seen(): Promise<Record<string, string>> {
   const replicas = await adapter.vault.replicas(call());
   return Object.fromEntries(replicas.map(({ name, state }) => [name, state]));
@@ -56,7 +56,7 @@ interface Said {
   readonly health: number;
 }
 
-/** What a replica says of itself, without a token. */
+/** A node's own status, read without a token. */
 async function say({ address }: Replica): Promise<Said> {
   const call = vaultCall(address);
   const [seal, leader, health] = await Promise.all([
@@ -95,8 +95,8 @@ test('a write raises the applied index of the active node, and each standby reac
   for (const node of others(active)) await expect.poll(() => indexOf(node)).toBeGreaterThanOrEqual(after);
 });
 
-/** Whether the login that an app gets is the newest is up to who answers External Secrets. */
-test('the doctor names a store that reads databases’ passwords from a standby', async () => {
+/** Whether an app gets the latest login depends on which node serves External Secrets. */
+test('the doctor flags a store that reads database passwords from a standby', async () => {
   const { adminApi } = cluster();
   const active = await vault.active();
   const standby = vault.replicas.find(({ name }) => name !== active.name);
@@ -127,8 +127,8 @@ test('the doctor names a store that reads databases’ passwords from a standby'
   );
 });
 
-describe('three replicas with Raft', () => {
-  test('each say who leads', async () => {
+describe('three Raft nodes', () => {
+  test('each report the leader', async () => {
     const active = await settled();
     for (const replica of vault.replicas) {
       const { seal, leader, health } = await say(replica);
@@ -143,7 +143,7 @@ describe('three replicas with Raft', () => {
     }
   });
 
-  test('are what the bot logs in to and writes to, at whichever it asks', async () => {
+  test('all accept the bot’s logins and writes', async () => {
     const jwt = await cluster().tokenOf(bot, 'vault');
     for (const [index, { address }] of vault.replicas.entries()) {
       const login = await vaultCall(address)('POST', 'auth/kubernetes/login', { role: 'chatelaine', jwt });
@@ -155,7 +155,7 @@ describe('three replicas with Raft', () => {
     }
   });
 
-  test('refuse to seal a standby, which is no way to lose one', async () => {
+  test('refuse to seal a standby', async () => {
     const [standby] = others(await settled());
     const answer = await vaultCall(standby?.address ?? '', vault.rootToken)('PUT', 'sys/seal');
     expect(answer.status).toBe(500);
@@ -163,8 +163,8 @@ describe('three replicas with Raft', () => {
   });
 });
 
-describe('one of them', () => {
-  test('comes back sealed from a restart, and the others serve on', async () => {
+describe('a single node', () => {
+  test('is sealed after a restart, while the others keep serving', async () => {
     const [standby] = others(await settled());
     if (!standby) throw new Error('there is no standby');
     await vault.restart(standby);
@@ -178,7 +178,7 @@ describe('one of them', () => {
     expect((await adapter.vault.metadata(path, call())).currentVersion).toBe(1);
   });
 
-  test('counts the shares that it was given, and opens with the third', async () => {
+  test('counts the submitted unseal keys, and unseals at the third', async () => {
     const sealed = await findWhere(true);
     const progress: number[] = [];
     const unseals: unknown[] = [];
@@ -194,7 +194,7 @@ describe('one of them', () => {
     expect((await say(sealed)).health).toBe(429);
   });
 
-  test('counts a share twice only once', async () => {
+  test('counts a repeated unseal key only once', async () => {
     const [standby] = others(await settled());
     if (!standby) throw new Error('there is no standby');
     await vault.seal(standby);
@@ -206,18 +206,18 @@ describe('one of them', () => {
   });
 });
 
-describe('the active one', () => {
+describe('the active node', () => {
   test.each([
     ['sealed', async (replica: Replica) => vault.seal(replica)],
     ['killed', async (replica: Replica) => vault.kill(replica)],
-  ] as const)('%s, another takes over, and the bot writes on with its token', async (what, lose) => {
+  ] as const)('%s: another node takes over, and the bot keeps writing with its token', async (what, lose) => {
     const before = await settled();
     const { currentVersion } = await adapter.vault.metadata(path, call());
     await lose(before);
     expect(await seen()).toMatchObject({ [before.name]: what === 'sealed' ? 'sealed' : 'unreachable' });
     const after = await vault.active();
     expect(after.name).not.toBe(before.name);
-    // A write is never repeated by itself, so it is asked for again until one goes through.
+    // The client never retries a write, so repeat it until one succeeds.
     const write = async (): Promise<boolean> => {
       const { version } = await adapter.vault.patch(path, passwordOf(what), currentVersion, call());
       return version === currentVersion + 1;
@@ -230,7 +230,7 @@ describe('the active one', () => {
     expect(Object.values(await seen()).toSorted()).toEqual(['active', 'standby', 'standby']);
   });
 
-  test('sealed, it answers a connection that is kept alive for ever: only a new one finds the next', async () => {
+  test('keeps serving a keep-alive connection when sealed, so only a new connection finds its successor', async () => {
     const before = await settled();
     const kept = new Pool(vault.address, { connections: 1, keepAliveTimeout: 60_000 });
     const health = async (): Promise<number> => {
@@ -249,8 +249,8 @@ describe('the active one', () => {
   });
 });
 
-describe('all of them', () => {
-  test('but one sealed: that one follows nobody, and answers neither yes nor no', async () => {
+describe('the whole cluster', () => {
+  test('with all but one node sealed, the last node has no leader and gives no definite answer', async () => {
     await settled();
     await vault.seal(await vault.active());
     await vault.seal(await vault.active());
@@ -262,13 +262,13 @@ describe('all of them', () => {
       },
       { what: 'the last one to stand by' },
     );
-    // It still names the last leader that it knew, which is sealed: only is_self can be believed.
+    // The node still names its last known leader, which is sealed. Only is_self is reliable.
     expect([seal.body.sealed, leader.status, health]).toEqual([false, 200, 429]);
     expect(leader.body).toMatchObject({ ha_enabled: true, is_self: false });
     expect(Object.values(await seen()).toSorted()).toEqual(['sealed', 'sealed', 'standby']);
   });
 
-  test('sealed: each says so, and nothing else is answered', async () => {
+  test('when sealed, reports the seal on each node and serves nothing else', async () => {
     await vault.seal(await findWhere(false));
     for (const replica of vault.replicas) {
       const { seal, health } = await say(replica);
@@ -279,7 +279,7 @@ describe('all of them', () => {
     expect(Object.values(await seen())).toEqual(['sealed', 'sealed', 'sealed']);
   });
 
-  test('unsealed in turn: the first alone serves nothing, the second makes a majority', async () => {
+  test('when unsealed node by node, serves requests once the second node restores the quorum', async () => {
     const [first, second, third] = vault.replicas;
     await vault.unseal(first);
     expect((await say(first)).seal.body.sealed).toBe(false);

@@ -27,7 +27,7 @@ export interface Hosted {
   readonly repository: ForgeRepository;
 }
 
-/** Vault has the mount and the logins that External Secrets needs, and none of what its setup made for the bot. */
+/** Vault has the mount and the logins that External Secrets needs, but nothing for the bot. */
 export async function forgetChatelaine({ vault }: RealCluster): Promise<void> {
   const asRoot = vaultCall(vault.address, vault.rootToken);
   const headers = ['Actor', 'Request'].map(
@@ -115,7 +115,7 @@ export async function commitAndPush(person: Stranger, message: string): Promise<
   await person.type(`git add --all && ${asRobin} commit --quiet --message '${message}' && git push --quiet`);
 }
 
-/** Stands in for helm-controller, and for the registry, whose chart is the one of this repository. */
+/** Replaces helm-controller and the registry, using this repository's chart. */
 export async function installRelease(
   { adminApi }: RealCluster,
   namespace: string,

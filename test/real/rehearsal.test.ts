@@ -31,23 +31,23 @@ import { startPod } from './start-pod.ts';
 import { vaultCall } from './support.ts';
 
 /*
- * The rehearsal: somebody who has never seen Chatelaine installs it by docs/install.md, and nothing else, into a cluster that
- * has never heard of it. A step that the page lacks fails here.
+ * The installation rehearsal: installs Chatelaine into a fresh cluster by following only docs/install.md. If
+ * the page omits a step, this test fails.
  */
 
 const missing = await whyNot('gitea');
 beforeEach(({ skip }) => skip(missing !== false, String(missing)));
 
-/** Not the one that everything is written for. */
+/** Deliberately not the default. */
 const namespace = 'keys';
 
 type HomelabCluster = ClusterWith<{ flux: true; gitea: true }>;
 
-/** A cluster as its owner has it on the day before. */
+/** A cluster just before the installation. */
 interface Homelab {
   readonly cluster: HomelabCluster;
   readonly repository: ForgeRepository;
-  /** Where Flux begins. */
+  /** The directory that Flux starts from. */
   readonly flux: FluxFolder;
 }
 
@@ -88,8 +88,8 @@ describe.each([
   ['a folder for each app', 'dev'],
   ['a folder for each namespace', 'hashicorp'],
   ['a base for several clusters', 'dev'],
-] as const)('where the repository has %s, and Vault is %s', (kind, vault) => {
-  test('the page leads to a bot that rotates and proposes', async () => {
+] as const)('if the repository has %s, and Vault is %s', (kind, vault) => {
+  test('the installation guide produces a bot that can rotate and open pull requests', async () => {
     const building = buildBundle();
     const [homelab, slack] = await Promise.all([
       startHomelab(vault, clusterRepositories[kind]),
@@ -110,7 +110,7 @@ describe.each([
     onTestFinished(() => bot.stop());
     await bot.ready;
 
-    // As the page says; until then that channel hears nothing.
+    // The guide requires this step. Until then, the channel gets no messages.
     slack.setMember(channels.random, app.botUser, true);
     expect(await sayIn(slack, '/vault doctor')).toMatch(/🟠 This installation has \d warnings?$/mu);
     expect(await sayIn(slack, '/secret rotate media/sonarr api_key --location vault-only')).toContain(

@@ -10,14 +10,14 @@ import { programPath } from '../servers/locate.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-test('the workflows are sound', async () => {
+test('the workflows are valid', async () => {
   const work = promisify(execFile)(await programPath('actionlint'), ['-no-color', '-shellcheck='], {
     cwd: root,
   });
   expect((await work).stdout).toBe('');
 });
 
-test('the chart of a release is packed as the workflow does it, and installs the image of that release', async () => {
+test('the chart, packaged as in the release workflow, installs the release’s image', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-release-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const digest = `sha256:${'a'.repeat(64)}`;

@@ -9,7 +9,7 @@ import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
 import { policyInForce, useCluster, writeBotFiles } from './support.ts';
 
-// Slack chooses a connection by chance: with so many tries both replicas have had their turn.
+// Slack picks a connection at random. This many attempts should reach both pods.
 const twice = Array.from({ length: 10 }, (_, index) => `twice-${index}`);
 const apps = [...twice, 'both', 'frozen'];
 const mostAsked = 14;
@@ -20,7 +20,7 @@ const cluster = useCluster(async (made) => {
   await Promise.all(apps.map((app) => addApp(made, app, { 'api-key': `first-of-${app}` })));
 });
 
-describe('two replicas on real servers', () => {
+describe('two bot pods on real servers', () => {
   let bundle: Bundle;
   let kubelet: ReturnType<typeof startKubelet>;
   let site: BotSite;
@@ -66,7 +66,7 @@ describe('two replicas on real servers', () => {
     await bundle?.remove();
   });
 
-  /** Journals that anybody tried to begin. */
+  /** The journals that either pod tried to create. */
   function noteBegun({ server, method, url, body }: Received): void {
     const name = /"name":"(op-[^"]+)"/.exec(body)?.[1];
     if (server === 'kubernetes' && method === 'POST' && url.includes('/leases') && name !== undefined) {
@@ -93,7 +93,7 @@ describe('two replicas on real servers', () => {
     expect(deployment.metadata.generation, 'restarted once').toBe(2);
   }
 
-  it('that are both handed the same request: one does it, once', async () => {
+  it('run a request once if both receive it', async () => {
     site.slack.faults.duplicate = 'other';
     const before = site.slack.history.length;
     const isSame = (): boolean => new Set(begun).size < begun.length;
@@ -112,7 +112,7 @@ describe('two replicas on real servers', () => {
     for (const answer of answers) expect(answer).toMatch(/Version 2 is live in |Synced v2 to /);
   });
 
-  it('that are asked for the same secret at once: one works, both say who', async () => {
+  it('rotate a secret once if both are asked at the same time, and both name the requester', async () => {
     const gate = Promise.withResolvers<void>();
     Object.assign(held, { app: 'both', until: gate.promise });
     const before = site.slack.history.length;
@@ -136,7 +136,7 @@ describe('two replicas on real servers', () => {
     await until(async () => (await locks()).length === 0, { what: 'the lock to be released' });
   });
 
-  it('one of which is asked for a freeze: the other stops before the next effect of what it is at', async () => {
+  it('stop an operation before its next side effect if the other pod sets a freeze', async () => {
     const gate = Promise.withResolvers<void>();
     Object.assign(held, { app: 'frozen', until: gate.promise, arrived: false });
     const before = site.slack.history.length;
@@ -160,7 +160,7 @@ describe('two replicas on real servers', () => {
     expect([version, inSecret]).toEqual([2, inVault]);
   });
 
-  /** Says a command, and waits until a replica has done it, or is in the middle of a rotation: that one. */
+  /** Sends a command, waits until a pod has finished it or is mid-rotation, and returns that pod. */
   async function run(command: string, args: string): Promise<BotProcess> {
     const moment = command === 'secret rotate' ? 'started' : 'ended';
     const times = ({ output }: BotProcess): number =>
@@ -185,7 +185,7 @@ describe('two replicas on real servers', () => {
       .filter((name: string) => name.startsWith('lock-'));
   }
 
-  /** What the other person was told: only they see it. */
+  /** The private reply to the other user. */
   function refusals(): readonly string[] {
     return site.slack
       .channelsOf(people.requester)

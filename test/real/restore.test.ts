@@ -20,9 +20,9 @@ import type { VaultCall } from './support.ts';
 import { vaultCall } from './support.ts';
 
 /*
- * A Raft cluster with content is lost, and restored into an empty one from a snapshot that the script of
- * the chart's CronJob took, by the commands of docs/runbooks/restore.md. Around it a new Kubernetes comes up from Git
- * and the age key, and External Secrets delivers what the snapshot held.
+ * Destroys a Raft cluster and restores it into an empty one, using a snapshot from the chart's CronJob script
+ * and the commands in docs/runbooks/restore.md. A new Kubernetes cluster is then rebuilt from Git and the age
+ * key, and External Secrets syncs the restored values.
  */
 
 const run = promisify(execFile);
@@ -58,7 +58,9 @@ afterAll(async () => {
   await Promise.all([before?.stop(), after?.stop()]);
 });
 
-/** As manifests/vault/setup.sh does, but that no API server vouches for the token: the same request logs in. */
+/**
+ * Like manifests/vault/setup.sh, except that no API server verifies the token. The login request is the same.
+ */
 async function logInBy(asRoot: VaultCall): Promise<void> {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
@@ -100,23 +102,23 @@ async function take(address: string) {
   return run('sh', [script], { env });
 }
 
-describe('the script that takes snapshots', () => {
-  test('takes one from the active replica, and finds it whole', async () => {
+describe('the snapshot script', () => {
+  test('takes a snapshot from the active node, and verifies it', async () => {
     const { address } = await lost.active();
     const { stdout } = await take(address);
     expect(stdout).toMatch(/^took vault-\d{8}T\d{6}Z-pod-1-\d+\.snap, \d+ bytes$/m);
     const [name = '', ...others] = await readdir(snapshots);
     expect(others).toEqual([]);
-    // As ciphertext only.
+    // The snapshot contains only ciphertext.
     expect((await readFile(join(snapshots, name))).includes(canary)).toBe(false);
   });
 
-  test('leaves nothing behind where Vault is away', async () => {
+  test('leaves nothing behind if Vault is unreachable', async () => {
     await expect(take('http://127.0.0.1:1')).rejects.toMatchObject({ code: expect.any(Number) as number });
     expect(await readdir(snapshots)).toHaveLength(1);
   });
 
-  test('logs in to do nothing else', async () => {
+  test('has no other permissions', async () => {
     const jwt = await readFile(join(after.folder, 'jwt'), 'utf8');
     const login = await vaultCall(lost.address)('POST', 'auth/kubernetes/login', {
       role: 'vault-snapshots',
@@ -134,8 +136,8 @@ describe('the script that takes snapshots', () => {
   });
 });
 
-describe('the state of Raft', () => {
-  test('is read under the policy of the bot, from the active replica or a standby', async () => {
+describe('the Raft state', () => {
+  test('can be read with the bot’s policy, from the active node or a standby', async () => {
     const asRoot = vaultCall(lost.address, lost.rootToken);
     const policy = await readFile(join(root, 'manifests', 'vault', 'chatelaine.hcl'), 'utf8');
     await asRoot('PUT', 'sys/policies/acl/chatelaine', { policy });
@@ -169,7 +171,7 @@ describe('the state of Raft', () => {
 });
 
 describe('the restore', () => {
-  test('brings the lost content back by the commands of the runbook', async () => {
+  test('recovers the lost data with the runbook’s commands', async () => {
     const [name = ''] = await readdir(snapshots);
     await lost.close();
     await Promise.all(lost.replicas.map((each) => lost.kill(each)));
@@ -183,7 +185,7 @@ describe('the restore', () => {
     expect(body.data.data).toEqual({ password: canary });
   });
 
-  test('makes all three its peers, each with a vote', async () => {
+  test('makes all three nodes voting peers', async () => {
     const asAdministrator = vaultCall(restored[0].address, lost.rootToken);
     const votes = async (): Promise<boolean> => {
       const { body } = await asAdministrator('GET', 'sys/storage/raft/configuration');
@@ -193,12 +195,12 @@ describe('the restore', () => {
     await until(votes, { what: 'three votes', deadlineMs: 45_000 });
   });
 
-  test('leaves no thrown away key behind', async () => {
+  test('leaves no temporary key behind', async () => {
     expect(await readdir(after.folder)).not.toContain('throwaway.json');
   });
 });
 
-describe('the cluster around it', () => {
+describe('the Kubernetes cluster', () => {
   const url = 'https://git.example.org/home/cluster.git';
   const tokens = { 'bot-token': 'bot-token-of-before-the-loss', 'app-token': 'app-token-of-before-the-loss' };
   let cluster: ClusterWith<{ flux: true }>;
@@ -206,7 +208,7 @@ describe('the cluster around it', () => {
   beforeAll(async () => {
     const [{ address }] = restored;
     const asAdministrator = vaultCall(address, lost.rootToken);
-    // The lost one had no API server to ask: its place is free for what setup.sh sets up.
+    // The lost Vault had no API server, so remove its mock login to make room for the one from setup.sh.
     await asAdministrator('DELETE', 'sys/auth/kubernetes');
     const { program, rootToken } = lost;
     const log = restored[0].log;
@@ -214,7 +216,7 @@ describe('the cluster around it', () => {
   });
   afterAll(() => cluster?.stop());
 
-  /** What was in Git before the loss. Nobody but the age key opens the tokens. */
+  /** The contents of Git before the loss. Only the age key can decrypt the tokens. */
   async function makeRepository(recipient: string): Promise<string> {
     const repository = await makeBareRepository(join(after.folder, 'cluster.git'));
     const secret = { metadata: { name: 'chatelaine-tokens', namespace: 'chatelaine' }, stringData: tokens };
@@ -254,11 +256,11 @@ describe('the cluster around it', () => {
     return Object.fromEntries(Object.entries(data).map(([key, text]) => [key, decode(text)]));
   }
 
-  test('comes back from Git and the age key, and delivers what the snapshot held', async () => {
+  test('is rebuilt from Git and the age key, and syncs the snapshot’s values', async () => {
     const { adminApi, flux } = cluster;
     const key = await makeAgeKey();
     flux.source.serve(url, await makeRepository(key.recipient));
-    // As the runbook has it: the one thing that neither Git nor the snapshot holds.
+    // As in the runbook, create the one thing that is in neither Git nor the snapshot.
     await adminApi.need('POST', `/api/v1/namespaces/${flux.namespace}/secrets`, {
       metadata: { name: 'sops-age' },
       stringData: { 'age.agekey': key.identity },

@@ -104,13 +104,13 @@ describe('the whole bot on real servers', () => {
     await kubelet?.();
   });
 
-  it('asks once where else a property lives', async () => {
+  it('asks once where else a key is stored', async () => {
     expect(await say('/secret rotate media/jellyfin api-key')).toBe(true);
     expect(said).toContain('where else is api-key stored?');
     expect(await secretValue(cluster().adminApi)).toBe(before);
   });
 
-  it('rotates, proves it, and restarts what reads it from its environment', async () => {
+  it('rotates, verifies, and restarts workloads that read the value from their environment', async () => {
     const ok = await say('/secret rotate media/jellyfin api-key --location vault-only --reason "first test"');
     expect(said).toContain(
       'Rotated api-key in media/jellyfin\n  Version 2 is live in media/jellyfin. Restarted the workload.',
@@ -147,14 +147,14 @@ describe('the whole bot on real servers', () => {
     }
   });
 
-  it('refuses who has no right, and changes nothing', async () => {
+  it('refuses a user without permission, and changes nothing', async () => {
     const value = await secretValue(cluster().adminApi);
     expect(await say('/secret rotate media/jellyfin api-key', people.viewer)).toBe(false);
     expect(said).toContain('You don’t have permission to rotate secrets');
     expect(await secretValue(cluster().adminApi)).toBe(value);
   });
 
-  it('can read neither the value in Vault nor the Secret, nor have it handed to it', async () => {
+  it('can’t read the value from Vault or the Secret, directly or indirectly', async () => {
     const asBot = await vaultAsBot(cluster());
     expect((await asBot('GET', 'kv/data/jellyfin')).status).toBe(403);
     const api = await cluster().apiOf(bot);

@@ -12,16 +12,16 @@ import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
 /*
- * The whole bot, two replicas of it, watches a real Vault of three replicas with Raft, and heals by the real External
- * Secrets: what the channel is told, and when.
+ * Two bot pods watch a real three-node Raft cluster, and resync through the real External Secrets. Checks
+ * which alerts the channel gets, and when.
  */
 
 const apps = ['jellyfin', 'sonarr', 'gallery', 'homarr'];
-/** Milliseconds within which a seal or a crash has to be told, with a poll every second and a half. */
+/** Milliseconds within which a seal or crash must be reported, when polling every 1.5 seconds. */
 const soon = 6_000;
 const minute = 60_000;
 
-// As it is by default: External Secrets does not look at a store again by itself while this runs.
+// Use the default, so that External Secrets doesn't recheck a store on its own during the test.
 const cluster = useClusterWith({ vault: 'raft', storeRequeue: '5m' }, async (made) => {
   const media = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'media' } };
   await made.adminApi.need('POST', '/api/v1/namespaces', media);
@@ -58,7 +58,7 @@ afterAll(async () => {
   await bundle?.remove();
 });
 
-/** The replica of the bot that leads: it is the one that said so last. */
+/** The leading bot pod, which is the last one that logged its election. */
 function leading(): Promise<BotProcess> {
   const since = ({ output }: BotProcess): number => {
     const line = output()
@@ -81,7 +81,7 @@ const alerts = (): readonly string[] =>
     .filter(({ threadTs }) => threadTs === undefined)
     .map(textOf);
 
-/** Waits until the message of an incident says all of this, and answers all that it says. */
+/** Waits until an incident's message contains all of this, and returns its full text. */
 function saying(number: number, ...words: readonly string[]): Promise<string> {
   const says = async (): Promise<string> => {
     const text = alerts()[number - 1] ?? '';
@@ -94,7 +94,7 @@ function saying(number: number, ...words: readonly string[]): Promise<string> {
 const messageOf = (number: number): Entry | undefined =>
   told().filter(({ threadTs }) => threadTs === undefined)[number - 1];
 
-/** What was told in the thread of an incident: what, and when it was so if that was long before. */
+/** The replies in an incident's thread, with the event's time if it was much earlier. */
 function threadOf(number: number): readonly { readonly at: number; readonly words: string }[] {
   const ts = messageOf(number)?.ts;
   return told()
@@ -116,7 +116,7 @@ const inThread = (number: number, words: string): Promise<boolean> =>
     { what: `the thread of ${number} to say ${words}` },
   );
 
-/** The message of an incident that began with something that was done just now. */
+/** The message of the incident that the last action caused. */
 async function expectSoon(number: number, done: number): Promise<void> {
   const { ts } = await until(async () => messageOf(number), { what: `message ${number}` });
   const [, since = ''] = /began (\S+Z)/.exec(alerts()[number - 1] ?? '') ?? [];
@@ -130,8 +130,8 @@ function others(replica: Replica): readonly Replica[] {
   return vault.replicas.filter(({ name }) => name !== replica.name);
 }
 
-describe('one replica', () => {
-  test('sealed: a warning, with the progress of its unseal, until all is well', async () => {
+describe('one Vault node', () => {
+  test('sealed: posts a warning with the unseal progress until the node is healthy', async () => {
     const active = await vault.active();
     const [sealed, third] = others(active);
     if (sealed === undefined || third === undefined) throw new Error('there are not three');
@@ -160,7 +160,7 @@ describe('one replica', () => {
     expect(JSON.stringify(site.slack.history)).not.toContain(first);
   });
 
-  test('killed, the active one: another serves, and it comes back sealed', async () => {
+  test('killed while active: another node takes over, and the killed one returns sealed', async () => {
     const active = await vault.active();
     const done = Date.now();
     await vault.kill(active);
@@ -181,13 +181,13 @@ describe('one replica', () => {
   });
 });
 
-describe('all replicas', () => {
-  test('restarted: an emergency that calls for the people with shares, until they unsealed them in turn', async () => {
+describe('all Vault nodes', () => {
+  test('restarted: raises an emergency that mentions the key holders until the nodes are unsealed', async () => {
     const [first, second, third] = vault.replicas;
     const done = Date.now();
     await Promise.all(vault.replicas.map((each) => vault.restart(each)));
     await expectSoon(3, done);
-    // What is due next is looked up after the alarm.
+    // The upcoming deadlines are looked up after the alert is posted.
     const consequences = 'Running apps keep their current secrets. The next sync that will fail is media/';
     const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
     expect(text).toContain('@ada You hold an unseal key, and 3 keys are required');
@@ -206,7 +206,7 @@ describe('all replicas', () => {
     expect(alerts()).toHaveLength(3);
   });
 
-  test('sealed, the bot’s leader killed and Slack away for a minute: all is told in the same message, and healed meanwhile', async () => {
+  test('sealed while the leader dies and Slack is down for a minute: keeps one message and still resyncs', async () => {
     const asRoot = vaultCall(vault.address, vault.rootToken);
     for (const app of apps)
       await asRoot('POST', `kv/data/media/${app}`, {
@@ -235,7 +235,7 @@ describe('all replicas', () => {
     }
     await until(async () => healed(), { what: 'the healing to end' });
     for (const app of apps) expect((await valuesOf(cluster(), app)).inSecret).toBe(`new-of-${app}`);
-    // One that External Secrets had tried again by itself a moment before needs no asking.
+    // An ExternalSecret that External Secrets has just retried needs no sync request.
     const marked = await marks();
     expect(marked.filter((mark) => !/^(?:seal-4-|while-sealed$)/.test(mark))).toEqual([]);
     expect(marked.some((mark) => mark.startsWith('seal-4-'))).toBe(true);
@@ -288,7 +288,7 @@ async function isReady(path: string): Promise<string> {
   return conditions.find(({ type }) => type === 'Ready')?.status ?? '';
 }
 
-/** External Secrets reads them all while Vault is sealed, and fails; then it finds the store not Ready. */
+/** External Secrets fails to read them all while Vault is sealed, then marks the store as not Ready. */
 async function failAll(): Promise<void> {
   const { adminApi } = cluster();
   for (const path of [...apps.map((app) => `${externalSecrets}/${app}`), store]) {
@@ -297,7 +297,7 @@ async function failAll(): Promise<void> {
   }
 }
 
-/** By whom each ExternalSecret was asked last. */
+/** Who last requested a sync of each ExternalSecret. */
 async function marks(): Promise<readonly string[]> {
   return Promise.all(
     apps.map(async (app) => {
@@ -307,7 +307,7 @@ async function marks(): Promise<readonly string[]> {
   );
 }
 
-/** What the bot keeps of incidents for its next leader. */
+/** The incident state that the bot stores for its next leader. */
 async function kept(): Promise<string> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${bot.namespace}/leases/incident-seals`;
   const { metadata } = await cluster().adminApi.need('GET', path);

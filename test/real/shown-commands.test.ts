@@ -13,7 +13,7 @@ import { healthOf } from '../servers/vault.ts';
 import { type CommandCase, commandCases } from './command-cases.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
-/* The commands that the bot shows, typed as they stand there, where the repository is checked out. */
+/* Runs the commands that the bot suggests, exactly as shown, in a checkout of the repository. */
 
 const run = promisify(execFile);
 const repository = join(import.meta.dirname, '../..');
@@ -37,7 +37,7 @@ beforeAll(async () => {
     BAO_TOKEN: vault.rootToken,
     SOPS_DISABLE_VERSION_CHECK: '1',
   });
-  // The chart's objects are there already; Helm has to know of them.
+  // The chart's objects already exist, so Helm must adopt them.
   const isHelm3 = (await type('helm version --short')).startsWith('v3.');
   const install = [
     'upgrade',
@@ -60,7 +60,7 @@ beforeAll(async () => {
 });
 afterAll(() => processes?.stop());
 
-/** What some of the commands are about; the pods are those that controllers would make. */
+/** The objects that some commands refer to, including the pods that controllers would create. */
 const prepareCluster = `
 kubectl create -f - <<'END'
 apiVersion: kustomize.toolkit.fluxcd.io/v1
@@ -104,7 +104,7 @@ bao kv put -mount=kv -cas=0 media/app key=value
 bao kv delete -mount=kv media/app
 `;
 
-/** A file that is encrypted to one key, beside a rule that names two. */
+/** A file that is encrypted for one key, next to a rule that lists two. */
 async function prepareSops(folder: string): Promise<void> {
   const [first, second] = [await makeAgeKey(), await makeAgeKey()];
   env['SOPS_AGE_KEY'] = first.identity;
@@ -117,7 +117,7 @@ async function prepareSops(folder: string): Promise<void> {
   await writeFile(join(env['SOPS_FOLDER'], 'secret.sops.yaml'), text);
 }
 
-/** Types a command, and in a terminal what it asks for. Answers all that it printed. */
+/** Runs a command, answering its prompts in a terminal. Returns all output. */
 async function type(command: string, answer?: string): Promise<string> {
   const cwd = /^sops|\| sops/.test(command) ? (env['SOPS_FOLDER'] ?? '') : repository;
   const shell = ['bash', '--norc', '-euo', 'pipefail', '-c', command];
@@ -129,14 +129,14 @@ async function type(command: string, answer?: string): Promise<string> {
   return stdout + stderr;
 }
 
-/** Where a person of that Vault is logged in. */
+/** An environment that is logged in to this Vault. */
 function addressesFor(command: string): Record<string, string> {
   return command.startsWith('bao operator')
     ? { BAO_ADDR: env['RAFT_0'] ?? '', BAO_TOKEN: env['RAFT_TOKEN'] ?? '' }
     : {};
 }
 
-/** The command as somebody types it who was shown it. */
+/** The command as a user would type it. */
 function typedOut(shown: string, { instead = {} }: CommandCase, fill: readonly string[]): string {
   const parts = shown.split('${}');
   const filled = parts.map((part, at) => part + withNames(fill[at] ?? '')).join('');
@@ -158,7 +158,7 @@ test.each(cases)('%s', async (shown, how) => {
       else await expect(typing).rejects.toThrow(how.fails);
     }
   }
-  // It can do nothing until it leads.
+  // The node can't serve requests until it is the leader.
   if (shown.startsWith('bao operator unseal'))
     await until(async () => (await healthOf(env['RAFT_0'] ?? '')) === 200, { what: 'it to be active' });
 });

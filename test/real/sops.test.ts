@@ -31,10 +31,10 @@ afterAll(async () => {
 
 const documents = 1020;
 
-describe('the sops program', () => {
-  test(`decrypts ${documents} random documents, by rules of all kinds, to what they were`, async () => {
+describe('the sops CLI', () => {
+  test(`decrypts ${documents} random documents correctly under every kind of rule`, async () => {
     const seed = randomBytes(4).readInt32BE();
-    // As many for each kind: left to chance, rules that select by comments are rare.
+    // Use equal numbers of each kind, because comment-based rules would be rare in a random sample.
     const drawn = selections.flatMap((selection, index) =>
       fc.sample(casesOf([selection]), { numRuns: documents / selections.length, seed: seed ^ index }),
     );
@@ -52,7 +52,7 @@ describe('the sops program', () => {
     await rm(join(folder, '.sops.yaml'));
   });
 
-  test('decrypts a document with all that one can hold, comments too', async () => {
+  test('decrypts a document with every supported type, including comments', async () => {
     const document = [
       '# head',
       'a: 1 # beside',
@@ -89,7 +89,7 @@ describe('the sops program', () => {
     expect(remarks(clear)).toEqual(remarks(document));
   });
 
-  test('refuses a file whose clear part was changed, as it does with its own', async () => {
+  test('rejects a file whose plaintext part was changed, as it does for its own files', async () => {
     const file = await encryptDocument(
       'kind: Secret\nstringData: {a: b}\n',
       makeRule([key.recipient]),
@@ -98,7 +98,7 @@ describe('the sops program', () => {
     await expect(decrypt(folder, key, file.replace('Secret', 'Other'))).rejects.toThrow(/MAC mismatch/);
   });
 
-  test('chooses the same rule for a path, and makes the same layout', async () => {
+  test('chooses the same rule for a path, and produces the same layout', async () => {
     const text = [
       'creation_rules:',
       `  - path_regex: ^talos/.*\\.yaml$\n    age: ${other.recipient}`,
@@ -133,12 +133,12 @@ describe('the sops program', () => {
   });
 });
 
-/** All but what differs in every file. */
+/** Everything except the parts that differ in every file. */
 function contentOf(file: string): string {
   return file.slice(0, file.indexOf('\nsops:')).replace(/data:[^,]*,iv:[^,]*,tag:[^,]*,/g, '');
 }
 
-describe('a Secret of ours', () => {
+describe('a Secret that the bot encrypted', () => {
   const value = randomBytes(24).toString('base64url');
   const path = 'deploy-key.sops.yaml';
 
@@ -163,7 +163,7 @@ describe('a Secret of ours', () => {
     return text;
   }
 
-  test('holds no value in clear, and what sops decrypts of it does', async () => {
+  test('contains no plaintext value until sops decrypts it', async () => {
     const text = await write();
     const quarry = { name: 'value', value };
     expect(hunt([quarry], [{ at: path, text }])).toEqual([]);
@@ -171,7 +171,7 @@ describe('a Secret of ours', () => {
     expect(clear).toContain(`first: ${value}`);
   });
 
-  test('is edited by sops, which changes one line beside its own', async () => {
+  test('can be edited with sops, which changes only one line besides its metadata', async () => {
     const before = await write();
     await runSops(folder, key, ['edit', path], `sed -i s/first:.*/first:\\ changed/`);
     const after = await readFile(join(folder, path), 'utf8');
@@ -180,7 +180,7 @@ describe('a Secret of ours', () => {
     expect(now?.filter((line, index) => line !== old?.[index])).toHaveLength(1);
   });
 
-  test('is given a new data key by sops rotate', async () => {
+  test('gets a new data key from sops rotate', async () => {
     const before = await write();
     await runSops(folder, key, ['rotate', '-i', path]);
     const after = await readFile(join(folder, path), 'utf8');
@@ -188,7 +188,7 @@ describe('a Secret of ours', () => {
     expect(await decrypt(folder, key, after)).toContain(`first: ${value}`);
   });
 
-  test('is given another recipient by sops updatekeys', async () => {
+  test('gets another recipient from sops updatekeys', async () => {
     const before = await write();
     await expect(decrypt(folder, other, before)).rejects.toThrow();
     await writeFile(
@@ -201,7 +201,7 @@ describe('a Secret of ours', () => {
     await rm(join(folder, '.sops.yaml'));
   });
 
-  test('has the layout that sops gives the same Secret', async () => {
+  test('has the same layout that sops would produce', async () => {
     const ours = await write();
     const theirs = await encrypt(folder, key.recipient, await runSops(folder, key, ['decrypt', path]));
     expect(contentOf(ours)).toBe(contentOf(theirs));

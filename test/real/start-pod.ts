@@ -14,15 +14,15 @@ type Body = Answer['body'];
 export interface PodOptions {
   readonly cluster: RealCluster;
   readonly bundle: Bundle;
-  /** Its Deployment. */
+  /** The pod's Deployment. */
   readonly of: Account;
   readonly slackApiUrl: string;
 }
 
 /**
- * Stands in for the kubelet: starts the bot as a process with the arguments, environment, files and ServiceAccount that its
- * Deployment gives it, and nothing else. What differs from a pod is where the mounts are, as a process shares our file
- * system; where the API server and Slack are; and the port of its probes.
+ * Simulates the kubelet: starts the bot as a process with only the arguments, environment, files and
+ * ServiceAccount from its Deployment. The only differences from a pod are the mount paths, the API server and
+ * Slack addresses, and the probe port.
  */
 export async function startPod({ cluster, bundle, of, slackApiUrl }: PodOptions): Promise<BotProcess> {
   const { adminApi, folder, url, ca, tokenOf } = cluster;
@@ -70,7 +70,7 @@ async function write(path: string, text: string): Promise<void> {
   await writeFile(path, text, { mode: 0o600 });
 }
 
-/** What a volume has, by its paths there. */
+/** A volume's files, keyed by path. */
 async function filesOf(
   { adminApi, tokenOf }: RealCluster,
   account: Account,
@@ -94,7 +94,7 @@ async function filesOf(
   return { [path]: await tokenOf(account, audience) };
 }
 
-/** Names each mounted file by where it is here. One that no volume brings stays missing. */
+/** Maps each mounted file to its local path. A file that no volume provides stays missing. */
 function moveFiles(value: unknown, mounts: readonly string[], root: string): unknown {
   if (typeof value === 'string')
     return mounts.some((mount) => value.startsWith(`${mount}/`)) ? join(root, value) : value;

@@ -9,7 +9,7 @@ import { type VaultCall, vaultCall } from './support.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'manifests', 'vault');
 
-/** With the address of a cluster that nobody logs in from here. */
+/** Uses the address of a cluster that nothing logs in from in this test. */
 async function setUp(vault: Vault, home: string): Promise<void> {
   const caFile = join(home, 'ca.crt');
   await writeFile(caFile, rootCertificates[0] ?? '');
@@ -17,11 +17,11 @@ async function setUp(vault: Vault, home: string): Promise<void> {
   await setUpVault(join(folder, 'setup.sh'), vault, plane, 'e30.e30.e30');
 }
 
-/** What somebody can do who has the bot's token, and what is left of the secrets then. */
+/** Tests what an attacker can do with the bot's token, and which secrets survive. */
 describe.each([
   ['OpenBao', (processes: Processes) => startVault(processes, join(folder, 'server.hcl'))],
   ['HashiCorp Vault', startHashicorpVault],
-] as const)('with the bot’s token of %s', (_name, start) => {
+] as const)('with the bot’s token for %s', (_name, start) => {
   let processes: Processes;
   let vault: Vault;
   let asRoot: VaultCall;
@@ -44,7 +44,7 @@ describe.each([
   const patch = (cas: number, data: object) =>
     asThief('PATCH', 'kv/data/media/jellyfin', { options: { cas }, data });
 
-  test('a secret can be emptied and overwritten, and its good version is still there', async () => {
+  test('a secret can be emptied and overwritten, but its good version remains', async () => {
     expect((await patch(1, { 'api-key': null })).status).toBe(200);
     expect((await asRoot('GET', 'kv/data/media/jellyfin')).body.data.data).toEqual({});
     for (let version = 2; version < 30; version += 1) {
@@ -54,7 +54,7 @@ describe.each([
     expect(first.body.data.data).toEqual({ 'api-key': 'good' });
   });
 
-  test('its good version can be deleted, and an administrator brings it back', async () => {
+  test('the good version can be deleted, but an admin can restore it', async () => {
     const first = () => asRoot('GET', 'kv/data/media/jellyfin?version=1');
     expect((await asThief('POST', 'kv/delete/media/jellyfin', { versions: [1] })).status).toBe(204);
     expect((await first()).status).toBe(404);
@@ -67,7 +67,7 @@ describe.each([
     const quota = 'sys/quotas/rate-limit/kv-data';
     const { rate, path } = (await asRoot('GET', quota)).body.data;
     expect({ rate, path }).toEqual({ rate: 6000, path: 'kv/data/*' });
-    // Six thousand requests would prove no more.
+    // Sending six thousand requests wouldn't test anything more.
     await asRoot('POST', quota, { path, rate: 2, interval: '1h' });
     expect((await patch(30, { 'api-key': 'bad' })).status).toBe(200);
     expect((await patch(31, { 'api-key': 'bad' })).status).toBe(200);
@@ -78,7 +78,7 @@ describe.each([
     expect((await asThief('GET', 'kv/metadata/media/jellyfin')).status).toBe(200);
   });
 
-  test('setting it up again lowers nothing', async () => {
+  test('running the setup again lowers no limit', async () => {
     await asRoot('POST', 'kv/config', { max_versions: 900 });
     await setUp(vault, processes.folder);
     expect((await asRoot('GET', 'kv/config')).body.data).toMatchObject({

@@ -7,20 +7,20 @@ import type { ForgeRepository } from '../servers/gitea.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** Somebody at their laptop, who has the documentation, a clone of their cluster's repository, and a shell. */
+/** A new user with the documentation, a clone of their cluster's repository, and a shell. */
 export interface Stranger {
   readonly clone: string;
-  /** Types a line there; answers what it printed. Throws that if it ended with an error. */
+  /** Runs a command in that shell and returns its output. Throws the output if the command fails. */
   type(command: string, input?: string): Promise<string>;
-  /** Writes a file beside the clone's own. */
+  /** Writes a file into the clone. */
   write(path: string, text: string): Promise<void>;
 }
 
 export interface StrangerOptions {
-  /** Of their own. It goes with the cluster. */
+  /** The user's own directory, which is removed with the cluster. */
   readonly home: string;
   readonly repository: ForgeRepository;
-  /** As a credential helper would give it to git. */
+  /** The credentials, as a credential helper would pass them to git. */
   readonly gitEnv: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string>>;
   /** The file that the `chatelaine` command runs. Default: the source, which starts more slowly than the bundle. */
@@ -62,7 +62,7 @@ export async function sitDown(options: StrangerOptions): Promise<Stranger> {
   };
 }
 
-/** What docs/install.md has a person type, and the answers that it shows. */
+/** The commands and the sample answers in docs/install.md. */
 export async function readInstallPage() {
   const page = await readFile(join(root, 'docs', 'install.md'), 'utf8');
   const find = (what: RegExp): string => {

@@ -7,12 +7,12 @@ import { bot, type RealCluster } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
-/** A cluster for the tests of one file: `cluster()` inside a test or a hook. */
+/** A cluster for the tests of one file. Call `cluster()` inside a test or a hook. */
 export function useCluster(prepare?: (cluster: RealCluster) => Promise<void>): () => RealCluster {
   return useClusterWith({}, prepare);
 }
 
-/** Bare HTTP calls to Vault under one token. */
+/** Raw HTTP calls to Vault with one token. */
 export type VaultCall = (
   method: string,
   path: string,
@@ -20,7 +20,7 @@ export type VaultCall = (
   headers?: Record<string, string>,
 ) => Promise<Answer>;
 
-/** Calls Vault with a token, or with none. PATCH is sent as the merge patch that KV v2 asks for. */
+/** Calls Vault, with or without a token. PATCH uses the merge patch type that KV v2 requires. */
 export function vaultCall(address: string, token?: string): VaultCall {
   return async (method, path, body, headers) => {
     const answer = await fetch(`${address}/v1/${path}`, {
@@ -37,7 +37,7 @@ export function vaultCall(address: string, token?: string): VaultCall {
   };
 }
 
-/** Calls Vault as the bot: logged in with a token of its ServiceAccount. */
+/** Calls Vault as the bot, after logging in with its ServiceAccount token. */
 export async function vaultAsBot({ vault, tokenOf }: RealCluster): Promise<VaultCall> {
   const jwt = await tokenOf(bot, 'vault');
   const answer = await vaultCall(vault.address)('POST', 'auth/kubernetes/login', { role: 'chatelaine', jwt });
@@ -46,7 +46,7 @@ export async function vaultAsBot({ vault, tokenOf }: RealCluster): Promise<Vault
   return vaultCall(vault.address, answer.body.auth.client_token);
 }
 
-/** What a cluster's Secret holds, as an app finds it; nothing where there is no such Secret yet. */
+/** Returns a Secret's data as an app sees it, or nothing if the Secret doesn't exist yet. */
 export async function readSecretAsAdmin(
   { adminApi }: RealCluster,
   namespace: string,
@@ -57,22 +57,23 @@ export async function readSecretAsAdmin(
   return Object.fromEntries(encoded.map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]));
 }
 
-/** Has External Secrets read what an ExternalSecret names, and answers when it has. */
+/** Forces a sync of an ExternalSecret, and waits for it. */
 export async function forceSync(api: Api, externalSecret: string): Promise<void> {
   const mark = { metadata: { annotations: { 'force-sync': randomUUID() } } };
   const { body } = await api.patch('merge', externalSecret, mark);
   const before: string | undefined = body.status?.syncedResourceVersion;
   const isSynced = async (): Promise<boolean> => {
     const { status } = await api.need('GET', externalSecret);
-    // Not compared with what our change would make it: External Secrets itself changes an object that is new.
+    // Don't compare with the version that our patch would produce, because External Secrets also changes a
+    // new object.
     return status?.syncedResourceVersion !== undefined && status.syncedResourceVersion !== before;
   };
   await until(isSynced, { what: `${externalSecret} to be synced` });
 }
 
 /**
- * Waits until the admission policy is in force. The API server takes it up some moments after it was
- * written, and a test of refusals that began earlier would prove nothing.
+ * Waits until the admission policy is enforced. The API server loads it with a delay, and tests of refusals
+ * are meaningless before that.
  */
 export async function policyInForce(asBot: Api): Promise<void> {
   const path = '/apis/apps/v1/namespaces/chatelaine/deployments/chatelaine?dryRun=All';
@@ -81,14 +82,14 @@ export async function policyInForce(asBot: Api): Promise<void> {
   await until(isRefused, { what: 'the admission policy to be in force' });
 }
 
-/** What the bot reads in a pod, as files: its two tokens and the authority of the API server. */
+/** The files that the bot reads in a pod: its two tokens and the API server's CA certificate. */
 export interface BotFiles {
   readonly vaultToken: string;
   readonly kubernetesToken: string;
   readonly ca: string;
 }
 
-/** Writes the files that a pod of the bot would find mounted. They go with the cluster's folder. */
+/** Writes the files that would be mounted in a bot pod. They are removed with the cluster's directory. */
 export async function writeBotFiles({ folder, ca, tokenOf }: RealCluster): Promise<BotFiles> {
   const files = {
     vaultToken: join(folder, 'vault-token'),

@@ -47,7 +47,7 @@ function proven(patched: Answer['body']): Promise<Answer['body']> {
 }
 
 describe('a rotation by the bot, on the real servers', () => {
-  test('is proven by the version of the object that its own patch returned', async () => {
+  test('is verified against the object version that its patch returned', async () => {
     for (const [cas, value] of [
       [1, 'second'],
       [2, 'third'],
@@ -71,7 +71,7 @@ describe('a rotation by the bot, on the real servers', () => {
     expect(secret.metadata.annotations).not.toHaveProperty('chatelaine.dev/restarted-by');
   });
 
-  test('is not proven while External Secrets can not read the path', async () => {
+  test('is not verified while External Secrets can’t read the path', async () => {
     const { adminApi } = cluster();
     await adminApi.need('POST', parent(paths.externalSecret), externalSecret('missing'));
     const path = `${parent(paths.externalSecret)}/missing`;
@@ -101,7 +101,7 @@ describe('syncedResourceVersion', () => {
   });
 });
 
-/** Waits for a rollout the way the bot has to: the observed generation first, then the replicas. */
+/** Waits for a rollout as the bot must: first for the observed generation, then for the replicas. */
 function rolledOut(path: string): Promise<Answer['body']> {
   const look = async (): Promise<Answer['body']> => {
     const { metadata, spec, status } = await asBot.need('GET', path);

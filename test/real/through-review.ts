@@ -3,10 +3,10 @@ import { until } from '../servers/until.ts';
 import { type Follow, numberIn } from './follow-cards.ts';
 import type { Homelab } from './gitops-world.ts';
 
-/** What became of a proposal, and what its card said at each turn. */
+/** The outcome of a proposal, and its message at each stage. */
 export interface Reviewed {
   readonly number: number;
-  /** Of the merge, as cards write it. */
+  /** The merge commit, as messages show it. */
   readonly commit: string;
   readonly waits: string;
   readonly approved: string;
@@ -16,7 +16,7 @@ export interface Turns extends Reviewed {
   readonly live: string;
 }
 
-/** Waits until it is proposed; approved and merged by the second person then. */
+/** Waits for the pull request, then approves and merges it as the second user. */
 export async function approveAndMerge(homelab: Homelab, card: Follow): Promise<Reviewed> {
   const waits = await card(/waiting for approval/);
   const number = numberIn(waits);
@@ -32,7 +32,7 @@ export async function approveAndMerge(homelab: Homelab, card: Follow): Promise<R
   return { number, commit, waits, approved };
 }
 
-/** The same, and followed to its last card. */
+/** Like the above, but also waits for the final message. */
 export async function throughReview(homelab: Homelab, card: Follow): Promise<Turns> {
   const reviewed = await approveAndMerge(homelab, card);
   return { ...reviewed, live: await card(/^(?:✅|🟠|🔴)/u) };
@@ -43,13 +43,13 @@ export interface Expected {
   readonly change: string;
   /** `api-key in media/jellyfin is applied` */
   readonly outcome: string;
-  /** What else the card has in the end, such as what was written. */
+  /** Other text in the final message, such as the written version. */
   readonly written?: readonly string[];
-  /** How the cluster proves it in the end. */
+  /** The verification that the final message reports. */
   readonly seen: string;
 }
 
-/** What the card of every proposal tells that goes well. */
+/** Checks the text that every successful proposal's message has. */
 export function expectStory(
   { number, commit, waits, approved, live }: Turns,
   { change, outcome, written = [], seen }: Expected,

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from 'vitest';
 import { type ClusterOptions, type ClusterWith, startCluster } from '../servers/cluster.ts';
 
-/** A cluster with more servers, for the tests of one file: `cluster()` inside a test or a hook. */
+/** A cluster with extra servers for the tests of one file. Call `cluster()` inside a test or a hook. */
 export function useClusterWith<const O extends ClusterOptions>(
   options: O,
   prepare?: (cluster: ClusterWith<O>) => Promise<void>,

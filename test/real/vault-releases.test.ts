@@ -129,7 +129,7 @@ describe.each([
 
   // restore.test.ts covers OpenBao.
   if (cli === 'vault') {
-    test('is restored by the runbook', async () => {
+    test('can be restored by following the runbook', async () => {
       const empty = await openProcesses();
       onTestFinished(() => empty.stop());
       const snapshot = join(empty.folder, 'vault.snap');
@@ -142,7 +142,7 @@ describe.each([
     });
   }
 
-  test('gets new unseal keys by the runbook', async () => {
+  test('gets new unseal keys by following the runbook', async () => {
     const page = await readFile(join(root, 'docs/runbooks/sealed-vault.md'), 'utf8');
     const [, start = '', enter = ''] =
       new RegExp(`\`(${cli} operator \\S+ -init[^\`]+)\` \\| \`([^\`]+)\``).exec(page) ?? [];

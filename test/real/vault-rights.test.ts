@@ -75,7 +75,10 @@ const refused: readonly [what: string, method: string, path: string, body?: unkn
   ['wrap', 'POST', 'sys/wrapping/wrap', { a: 'b' }],
 ];
 
-/** The same rights and the same contracts on both servers: manifests/vault/setup.sh sets either up. */
+/**
+ * Both servers must have the same permissions and pass the same contracts. manifests/vault/setup.sh
+ * configures each.
+ */
 describe.each([
   ['OpenBao', 'dev'],
   ['HashiCorp Vault', 'hashicorp'],
@@ -102,14 +105,14 @@ describe.each([
     await asRoot('DELETE', 'kv/data/home/gone');
   });
 
-  describe("the bot's account in Vault may not", () => {
+  describe('the bot’s Vault account can’t', () => {
     test.each(refused)('%s', async (_what, method, path, body) => {
       const answer = await asBot(method, path, body);
       expect(answer.status).toBe(403);
       expect(JSON.stringify(answer.body)).not.toContain(canary);
     });
 
-    test('read a value wrapped for somebody else', async () => {
+    test('read a value that was wrapped for someone else', async () => {
       const answer = await asBot('GET', 'kv/data/media/jellyfin', undefined, { 'x-vault-wrap-ttl': '60' });
       expect(answer.status).toBe(403);
     });
@@ -126,7 +129,7 @@ describe.each([
       );
     });
 
-    test('be played by another account, or with a token made for the API server', async () => {
+    test('be impersonated by another account, or with a token meant for the API server', async () => {
       const call = vaultCall(cluster().vault.address);
       const other = await cluster().tokenOf({ namespace: 'chatelaine', name: 'default' }, 'vault');
       expect((await call('POST', 'auth/kubernetes/login', { role: 'chatelaine', jwt: other })).status).toBe(
@@ -138,7 +141,7 @@ describe.each([
       );
     });
 
-    test('have changed anything by trying', async () => {
+    test('change anything with these attempts', async () => {
       const read = await asRoot('GET', 'kv/data/media/jellyfin');
       expect(read.body.data.data).toEqual({ 'api-key': canary, other: canary });
       expect(read.body.data.metadata.version).toBe(2);
@@ -149,7 +152,7 @@ describe.each([
     });
   });
 
-  describe("the bot's account in Vault may", () => {
+  describe('the bot’s Vault account can', () => {
     test('write a new path, once', async () => {
       const first = { options: { cas: 0 }, data: { password: 'one', user: 'two' } };
       const answer = await asBot('POST', 'kv/data/home/new', first);
@@ -158,7 +161,7 @@ describe.each([
       expect((await asBot('POST', 'kv/data/home/new', first)).status).toBe(403);
     });
 
-    test('change one property, with the version that it replaces', async () => {
+    test('change one key, given the version that it replaces', async () => {
       const path = 'kv/data/home/patched';
       await asRoot('POST', path, { options: { cas: 0 }, data: { password: canary, user: canary } });
       const patched = await asBot('PATCH', path, { options: { cas: 1 }, data: { password: 'mine' } });
@@ -173,13 +176,13 @@ describe.each([
       ['no version', undefined, 'kv/data/media/jellyfin', 400],
       ['a path that does not exist', { cas: 0 }, 'kv/data/home/never', 404],
       ['a path whose newest version is deleted', { cas: 1 }, 'kv/data/home/gone', 404],
-    ])('be told that it patched with %s', async (_what, options, path, status) => {
+    ])('get an error if it patches with %s', async (_what, options, path, status) => {
       const answer = await asBot('PATCH', path, { ...(options && { options }), data: { 'api-key': 'mine' } });
       expect(answer.status).toBe(status);
       expect(JSON.stringify(answer.body ?? '')).not.toContain(canary);
     });
 
-    test('change and read the facts about a secret', async () => {
+    test('change and read a secret’s metadata', async () => {
       const path = 'kv/metadata/media/jellyfin';
       expect((await asBot('PATCH', path, { custom_metadata: { 'api-key': 'vault-only' } })).status).toBe(204);
       const answer = await asBot('GET', path);
@@ -190,18 +193,18 @@ describe.each([
       );
     });
 
-    test('set one fact and remove another, and leave the rest', async () => {
+    test('set one metadata key and remove another without affecting the rest', async () => {
       const path = 'kv/metadata/home/facts';
       await asRoot('POST', 'kv/data/home/facts', { options: { cas: 0 }, data: { a: canary } });
       expect((await asBot('PATCH', path, { custom_metadata: { kept: '1', gone: '2' } })).status).toBe(204);
       expect((await asBot('PATCH', path, { custom_metadata: { added: '3', gone: null } })).status).toBe(204);
       const { data } = (await asBot('GET', path)).body;
       expect(data.custom_metadata).toEqual({ kept: '1', added: '3' });
-      // The mount's default holds then, and the bot has no right to read it.
+      // The mount's default then applies, and the bot has no permission to read it.
       expect(data.max_versions).toBe(0);
     });
 
-    test('see what is left of a deleted secret, without its names', async () => {
+    test('see a deleted secret’s metadata, but not its key names', async () => {
       const subkeys = await asBot('GET', 'kv/subkeys/home/gone');
       expect(subkeys.status).toBe(404);
       expect(subkeys.body.data.metadata).toMatchObject({ version: 1, destroyed: false });
@@ -211,7 +214,7 @@ describe.each([
       expect((await asBot('GET', 'kv/subkeys/home/never')).status).toBe(404);
     });
 
-    test('see names, not values', async () => {
+    test('see key names, but not values', async () => {
       const keys = await asBot('GET', 'kv/subkeys/media/jellyfin');
       expect(keys.status).toBe(200);
       expect(keys.body.data.subkeys).toEqual({ 'api-key': null, other: null });
@@ -219,7 +222,7 @@ describe.each([
       expect((await asBot('LIST', 'kv/metadata/media')).body.data.keys).toEqual(['jellyfin']);
     });
 
-    test('look up, renew and give back its own token', async () => {
+    test('look up, renew and revoke its own token', async () => {
       const call = await vaultAsBot(cluster());
       const own = await call('GET', 'auth/token/lookup-self');
       expect(own.body.data).toMatchObject({ policies: ['chatelaine'], ttl: expect.any(Number) });
@@ -229,7 +232,7 @@ describe.each([
     });
   });
 
-  test('the audit log names who asked, and holds no value', async () => {
+  test('the audit log names the requester, and contains no value', async () => {
     const headers = { 'x-chatelaine-actor': 'U0ACTOR', 'x-chatelaine-request': 'r-7f3a9c' };
     await asBot('GET', 'kv/subkeys/media/jellyfin', undefined, headers);
     const records = async (): Promise<string | false> => {
@@ -242,6 +245,6 @@ describe.each([
   });
 
   runAdapterContract(`a real ${name}`, () => server);
-  // Last: it leaves Vault sealed.
+  // This runs last, because it leaves Vault sealed.
   runVaultContract(`a real ${name}`, () => server);
 });

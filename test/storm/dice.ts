@@ -1,11 +1,11 @@
 import { seededRandom } from '../support/seeded-random.ts';
 
-/** Chance that is the same for the same seed. */
+/** A seeded random number generator. */
 export interface Dice {
-  /** From `low` up to, and without, `high`. */
+  /** From `low` (inclusive) to `high` (exclusive). */
   between(low: number, high: number): number;
   pick<T>(from: readonly T[]): T;
-  /** Others for another purpose, which these don't depend on. */
+  /** Returns an independent generator for another purpose. */
   for(purpose: string): Dice;
 }
 

@@ -2,8 +2,8 @@ import type { Received } from '../../playground/http-stand-in.ts';
 import type { StoredMessage } from '../../playground/slack/shapes.ts';
 
 /*
- * What the servers recorded while people asked and the weather was bad. The judge sees this and nothing else. All times
- * are milliseconds of one clock: the servers', never the bot's.
+ * What the servers recorded during the storm. This is the judge's only input. All times are in milliseconds
+ * on the servers' clock, never the bot's.
  */
 export interface Evidence {
   readonly apps: readonly App[];
@@ -20,13 +20,13 @@ export interface Evidence {
   /** Every password that an app's database ever accepted, in order. */
   readonly passwords: readonly { readonly at: number; readonly app: string; readonly value: string }[];
   readonly pulls: readonly Pull[];
-  /** At the end. */
+  /** The final state. */
   readonly branches: readonly string[];
   readonly leases: readonly { readonly name: string; readonly text: string }[];
   readonly externalSecrets: readonly string[];
-  /** By which what was seen in the cluster may be late: real servers are watched over the network. */
+  /** The maximum delay of cluster observations, because real servers are watched over the network. */
   readonly toleranceMs: number;
-  /** All that the processes wrote. */
+  /** The output of all bot processes. */
   readonly logs: readonly string[];
   readonly crashes: readonly string[];
 }
@@ -36,30 +36,30 @@ export interface EarlierStage extends Pick<Evidence, 'apps' | 'delivered' | 'res
   readonly name: string;
 }
 
-/** Something that can't be true or should not exist, with the proof. */
+/** A false claim or an unexpected leftover, with its evidence. */
 export interface Contradiction {
   readonly what: string;
   readonly evidence: string;
 }
 
-/** Something that runs with a secret. */
+/** An app that uses a secret. */
 export interface App {
-  /** `media/storm-001`: the path in Vault, the ExternalSecret and the Deployment are called alike. */
+  /** The shared name of the Vault path, the ExternalSecret and the Deployment, such as `media/storm-001`. */
   readonly name: string;
   readonly property: string;
   /** The Secrets that should have its value: `media/storm-001-secret`. */
   readonly secrets: readonly string[];
   /** Whether its Deployment has to be restarted for a new value. */
   readonly isRestarted: boolean;
-  /** How it is rotated. An app of `undo` is rotated and rolled back in turns. */
+  /** The command that rotates it. An `undo` app is alternately rotated and rolled back. */
   readonly command: 'rotate' | 'batch' | 'leaked' | 'undo' | 'schedule';
   /** What sets the password, if the value is a database password. */
   readonly database?: 'operator' | 'static-role' | undefined;
 }
 
-/** What a person asked for, and what Slack showed them at once. */
+/** A user's request, and Slack's immediate response. */
 export interface Asked {
-  /** A Slack user, who asks for one thing at a time. */
+  /** A Slack user, who sends one request at a time. */
   readonly by: string;
   readonly what: Exclude<App['command'], 'schedule'> | 'new';
   /** The secrets in the command. */

@@ -5,7 +5,10 @@ import { judge } from './judge.ts';
 
 const value = 'f3b1c0de5a7e4911';
 
-/** A rotation as it should go: asked at 10, written at 20, delivered at 30, restarted at 40, ready at 45, told at 50. */
+/**
+ * A correct rotation: requested at 10, written at 20, synced at 30, restarted at 40, ready at 45, reported at
+ * 50.
+ */
 const good: Evidence = {
   apps: [
     {
@@ -61,11 +64,11 @@ function written(requestId: string, key: string): Evidence['received'][number] {
   };
 }
 
-test('nothing contradicts a rotation that went as the card says', () => {
+test('accepts a rotation that matches its message', () => {
   expect(judge(good)).toEqual([]);
 });
 
-test('an answer counts that comes after the next request, but only for one of them', () => {
+test('counts a reply that arrives after the next request, but only for one request', () => {
   const [first] = good.asked;
   const asked = [first!, { ...first!, at: 12 }];
   const late = card('🔴 media/app was not rotated', {
@@ -153,7 +156,7 @@ test.each<[string, Partial<Evidence>, string]>([
   ['a branch', { branches: ['main', 'chatelaine/new'] }, 'the branch chatelaine/new was left behind'],
   ['a value in a log', { logs: [`{"reason":"${value}"}`] }, 'key of media/app v2 was found in log'],
   ['a replica that crashed', { crashes: ['out of memory'] }, 'a replica ended by itself'],
-])('%s is found', (_what, wrong, words) => {
+])('detects %s', (_what, wrong, words) => {
   expect(judge({ ...good, ...wrong }).map(({ what }) => what)).toContainEqual(expect.stringContaining(words));
 });
 
@@ -169,7 +172,7 @@ function call(at: number, url: string, body = {}) {
   return { ...written('11111111', ''), at, method: 'POST', url, body: JSON.stringify(body) };
 }
 
-test('a red card about an unknown outcome may be followed by the result', () => {
+test('allows a result to follow a red message about an unknown outcome', () => {
   const messages = [card('🔴 The request may have been saved'), ...good.messages];
   expect(findings({ ...good, messages })).toEqual([]);
 });
@@ -330,7 +333,7 @@ describe('with an earlier stage', () => {
   };
   const outOfOrder = 'media/app was restarted before its pods in staging had the value';
 
-  test('nothing contradicts a rotation that reached staging first', () => {
+  test('accepts a rotation that reached staging first', () => {
     expect(inStaging()).toEqual([]);
   });
 
@@ -338,7 +341,7 @@ describe('with an earlier stage', () => {
     expect(inStaging(restarted(32, 42))).toEqual([outOfOrder]);
   });
 
-  test('a green card must also be true in staging', () => {
+  test('a green message must also be true in staging', () => {
     expect(inStaging(restarted(32, undefined))).toEqual([
       'in staging, a card is green for media/app, but its pods did not have the value',
       outOfOrder,

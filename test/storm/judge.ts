@@ -10,8 +10,8 @@ import type { Write } from './writes.ts';
 import { readWrites } from './writes.ts';
 
 /*
- * Compares what the bot said with what the servers recorded. Nothing here comes from the bot: neither its code nor its
- * word is taken for anything but a claim.
+ * Compares the bot's messages with what the servers recorded. It uses none of the bot's code, and treats
+ * every message as an unverified claim.
  */
 
 export function judge(evidence: Evidence): readonly Contradiction[] {
@@ -44,8 +44,8 @@ function crashed({ crashes }: Evidence): readonly Contradiction[] {
 }
 
 /**
- * Who was told by Slack that the bot has it must be told by the bot how it ended, however late: each request by a card of its
- * own. The last request has the fewest to choose from.
+ * Every acknowledged request must eventually get its own result message. Start with the last request, which
+ * has the fewest candidates.
  */
 function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contradiction[] {
   const free = new Set(cards.filter(({ title, isReply }) => !isReply && !title.startsWith('🔄')));
@@ -77,7 +77,7 @@ function unfinishedCards(cards: readonly Card[]): readonly Contradiction[] {
 
 function doubleCards(cards: readonly Card[]): readonly Contradiction[] {
   const byRequest = Map.groupBy(
-    // One that says what isn't known yet may be followed by another.
+    // A message about an unknown outcome may be followed by another.
     cards.filter(
       ({ requestId, title, isReply }) =>
         requestId !== '' && !isReply && !/\b(?:may|might) have\b|can’t tell/i.test(title),
@@ -86,7 +86,7 @@ function doubleCards(cards: readonly Card[]): readonly Contradiction[] {
   );
   return (
     [...byRequest.values()]
-      // The same twice is better than not at all, where Slack lost an answer.
+      // If Slack's response was lost, a duplicate message is better than none.
       .filter((same) => new Set(same.map(({ title }) => title)).size > 1)
       .map((same) => ({ what: `one request has ${same.length} cards`, evidence: same.map(quote).join('\n') }))
   );
@@ -200,14 +200,14 @@ function proposalsLeft({
     if (isMerged !== externalSecrets.includes(name))
       add(`${name} is ${isMerged ? 'not ' : ''}in the cluster`);
   }
-  // What was merged is deleted by the Git host, or by whoever merged it.
+  // A merged branch is deleted by the Git host or by the user who merged it.
   const known = new Set(pulls.filter(({ state }) => state !== 'closed').map(({ branch }) => branch));
   for (const branch of branches.filter((each) => each !== 'main' && !known.has(each)))
     found.push({ what: `the branch ${branch} was left behind`, evidence: 'it has no open pull request' });
   return found;
 }
 
-/** A card says of the pull request that it links to what became of it. */
+/** A message must report the actual outcome of the pull request that it links to. */
 function falseProposalCard(
   card: Card,
   { pulls, versions, delivered, toleranceMs }: Evidence,
@@ -236,7 +236,7 @@ function falseProposalCard(
     .map(([, , what]) => ({ what: `a card ${what}`, evidence: quote(card) }));
 }
 
-/** How much was carried out, by the servers' records: a bot that does nothing contradicts nothing. */
+/** Counts the completed work in the servers' records, because an idle bot would pass every other rule. */
 export function countDone(evidence: Evidence): {
   readonly rotations: number;
   readonly proposals: number;
@@ -261,7 +261,7 @@ export function countGreen(evidence: Evidence): ReadonlyMap<string, number> {
   return new Map([...Map.groupBy(kinds, (kind) => kind)].map(([kind, all]) => [kind, all.length]));
 }
 
-/** What work needs while it is under way, and nobody afterwards. */
+/** Temporary objects that must be gone once an operation ends. */
 export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contradiction[] {
   return leases
     .filter(({ name, text }) =>
@@ -270,7 +270,7 @@ export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contra
     .map(({ name, text }) => ({ what: `the Lease ${name} was left behind`, evidence: text.slice(0, 600) }));
 }
 
-/** A value may be in the write that brings it to Vault. */
+/** A value may appear in the request that writes it to Vault. */
 function values({ versions, passwords, received, logs, messages }: Evidence): readonly Contradiction[] {
   const quarries = new Map<string, Quarry>();
   const mayBeAt = ({ at }: { readonly at: string }): boolean =>

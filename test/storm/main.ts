@@ -15,18 +15,18 @@ import { openStandIns, type Stage } from './stage.ts';
 import { Weather } from './weather.ts';
 
 /*
- * `npm run test:storm`: two replicas of the bot as processes, people who ask them for rotations and proposals, and everything
- * around them failing in turns. Then a judge compares what the bot said with what the servers recorded. Exits 1 at a
- * contradiction, or if nothing was carried out.
+ * `npm run test:storm`: simulated users request rotations and proposals from two bot processes while faults
+ * hit every server. A judge then compares the bot's messages with what the servers recorded. Exits with 1 on
+ * a contradiction, or if no work was done.
  */
 
 const { values: given } = parseArgs({
   options: {
     rotations: { type: 'string', default: '500' },
     proposals: { type: 'string', default: '100' },
-    /** Afterwards nobody asks for anything new. */
+    /** No new requests are sent after this time. */
     minutes: { type: 'string', default: '5' },
-    /** How many ask at once. */
+    /** The number of concurrent users. */
     people: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e6)) },
     /** With 2, most apps also run in staging, which is sometimes cut off. Not available with --real. */
@@ -46,7 +46,9 @@ const end = Date.now() + Number(given.minutes) * 60_000;
 const jobs = planJobs(rotations, given.real);
 const apps = jobs.flatMap((job) => job.apps);
 
-/** Real servers need most of two cores themselves: with as many people and faults, hardly a proposal gets through. */
+/**
+ * Real servers need most of two cores. With the same number of users and faults, few proposals would finish.
+ */
 const pace = given.real ? { people: 10, pauseMs: 8_000 } : { people: 40, pauseMs: 2_500 };
 
 const everybody = crowd(Number(given.people ?? pace.people));
@@ -83,7 +85,8 @@ async function storm(): Promise<Evidence> {
     await weather.calm();
     await raging;
     const isAtRest = async (): Promise<boolean> => {
-      // Whoever was told by Slack that nobody answers has asked again: then there may be two for one thing, the other one late.
+      // A user repeats a command if Slack reports no response. The original may still run late, giving two
+      // results for one request.
       for (const { number } of await stage.git.openPulls())
         await stage.git.act('close', number).catch(() => undefined);
       return !stage.slack.history.some(isAtWork) && leftovers({ leases: await stage.leases() }).length === 0;
@@ -114,7 +117,7 @@ function spareUntilScheduled(replica: Replica | undefined, { slack }: Stage): vo
     !slack.history.some(({ versions }) => JSON.stringify(versions[0]).includes(due.name));
 }
 
-/** How often people were answered in each way. */
+/** The number of replies of each kind. */
 const answers = new Map<Answer, number>();
 
 function describeAnswers(): string {
@@ -143,12 +146,15 @@ function proposeAll(people: readonly Person[]): Promise<void> {
   );
 }
 
-/** Spread over the alphabet: what is beside each other in a list of files conflicts, and has to be approved again. */
+/**
+ * Spread the names over the alphabet, because adjacent entries in a file list conflict and need a new
+ * approval.
+ */
 function nameOf(index: number): string {
   return `${String.fromCharCode(97 + ((index * 11) % 26))}-new-${String(index).padStart(3, '0')}`;
 }
 
-/** Each takes the next as soon as they are done with theirs. */
+/** Each user takes the next job after finishing the previous one. */
 async function share<T>(
   all: readonly T[],
   people: readonly Person[],

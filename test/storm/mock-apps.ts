@@ -31,7 +31,7 @@ export function watchDatabases(
   return passwords;
 }
 
-/** Makes the rollouts of the apps that hang do so for `milliseconds`, counted from their first restart. */
+/** Makes the hanging apps' rollouts hang for `milliseconds` after their first restart. */
 export function hangFirstRollouts(
   { kubernetes }: Pick<World, 'kubernetes'>,
   apps: readonly StormApp[],

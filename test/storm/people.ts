@@ -7,21 +7,21 @@ import type { Dice } from './dice.ts';
 import type { App, Asked } from './evidence.ts';
 import type { Stage } from './stage.ts';
 
-/** Milliseconds after which somebody gives up on an answer. */
+/** Milliseconds after which a user stops waiting for a reply. */
 const patience = 120_000;
 
 /** Milliseconds after which a pull request that the Git host won't merge is closed. */
 const mergeable = 60_000;
 
-/** After so many refusals somebody thinks of something else. */
+/** After this many refusals, a user moves on to the next job. */
 const mostTries = 10;
 
-/** Ids of so many people. */
+/** Returns this many user IDs. */
 export function crowd(size: number): readonly string[] {
   return Array.from({ length: size }, (_, index) => `U0STORM${String(index).padStart(2, '0')}`);
 }
 
-/** The homelab's workspace with these people in the channel of the platform. */
+/** The homelab's Slack workspace, with these users in the platform channel. */
 export function workspaceOf(ids: readonly string[]): SlackSeed {
   const ada = homelab.users.find(({ id }) => id === people.admin);
   if (ada === undefined) throw new Error('the homelab has no Ada');
@@ -34,22 +34,22 @@ export function workspaceOf(ids: readonly string[]): SlackSeed {
   };
 }
 
-/** What somebody has been answered: by its sign, since words change. */
+/** The kind of reply that a user got. It is read from the state icon, because the wording can change. */
 export type Answer = 'done' | 'refused' | 'unsure' | 'none';
 
 type Request = Pick<Asked, 'what' | 'names' | 'firstAt'>;
 
 interface Common {
   readonly dice: Dice;
-  /** What all of them asked, for the judge. */
+  /** The requests of all users, for the judge. */
   readonly asked: Asked[];
-  /** How often all of them were answered in each way. */
+  /** The number of replies of each kind, across all users. */
   readonly answers: Map<Answer, number>;
-  /** When nobody asks again for what was refused. */
+  /** The time after which users stop retrying refused requests. */
   readonly end: number;
 }
 
-/** Somebody who asks for one thing at a time, and waits for the answer. */
+/** A user who sends one request at a time, and waits for the reply. */
 export class Person {
   readonly #id: string;
   readonly #stage: Stage;
@@ -76,7 +76,7 @@ export class Person {
     if (command === 'undo' && Date.now() < this.#common.end) await ask(command, `undo ${name} --version 1`);
   }
 
-  /** Proposes a secret, and has somebody else approve and merge it, or close it. */
+  /** Proposes a secret. Another user then approves and merges it, or closes it. */
   async propose(name: string, end: 'merge' | 'close'): Promise<void> {
     const command = `/secret new ${this.#stage.clusterPrefix ?? ''}${name} api-key --category application`;
     if ((await this.#insist('new', [name], command)) === 'none') return;
@@ -91,7 +91,7 @@ export class Person {
     }
   }
 
-  /** False where the Git host refuses it for now. */
+  /** Returns false if the Git host refuses for now. */
   async #decide(number: number, end: 'merge' | 'close'): Promise<boolean> {
     const { git } = this.#stage;
     try {
@@ -103,7 +103,7 @@ export class Person {
     }
   }
 
-  /** Asks again for what was refused: something was out of order then. */
+  /** Retries a refused request, because a fault probably caused the refusal. */
   async #insist(what: Asked['what'], names: Asked['names'], text: string): Promise<Answer> {
     const { answers: counts, end } = this.#common;
     const firstAt = Date.now();
@@ -115,7 +115,7 @@ export class Person {
     }
   }
 
-  /** Says it until the bot has taken it, and waits for a card that is final. */
+  /** Repeats the command until the bot accepts it, then waits for a final message. */
   async #ask(request: Request, text: string): Promise<Answer> {
     const deadline = Date.now() + patience;
     while (Date.now() < deadline) {

@@ -28,11 +28,11 @@ import {
 } from './stage.ts';
 
 /*
- * The same on real servers: OpenBao, Kubernetes, External Secrets, Flux and Gitea, which the replicas reach through a
- * proxy each. Only Slack is a stand-in.
+ * The storm on real servers: OpenBao, Kubernetes, External Secrets, Flux and Gitea, each behind a proxy for
+ * the bots. Only Slack is simulated.
  */
 
-/** By how much our own watches may be behind the bot's. */
+/** How far the test's watches may lag behind the bot's. */
 const toleranceMs = 1_000;
 
 const Configuration = z.looseObject({
@@ -55,7 +55,7 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   });
   const ask = askVault(servers.vault);
   await plant(servers, ask, apps);
-  // Two replicas on one machine can't have the same ports.
+  // Two bots on one machine can't share ports.
   const {
     vault,
     kubernetes,
@@ -82,7 +82,7 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   return {
     slack: scene.slack,
     git: {
-      // As issues: for each pull request in a list Gitea starts git.
+      // List them as issues, because Gitea starts git for each entry in a pull request list.
       openPulls: () => allPages(servers, Issue, `${at}/issues?type=pulls&state=open`),
       act: (act, number) => scene.git.act({ act, number, login: reviewer }),
     },
@@ -144,7 +144,7 @@ async function plant(servers: Servers, ask: CallVault, apps: StageOptions['apps'
   await servers.apply(own.map((object) => NamedManifest.parse(object)));
 }
 
-/** A stand-in that passes everything on to the real server: it has the faults of all stand-ins. */
+/** A proxy to the real server that supports the same faults as the mock servers. */
 async function startProxy(
   name: string,
   to: string,
@@ -165,7 +165,7 @@ async function startProxy(
     if (isLost) faults.loseAnswer -= 1;
     return {
       take(response) {
-        // A body that is destroyed before its end says so by an error.
+        // A body that is destroyed early emits an error.
         answer.body.on('error', () => response.destroy());
         if (isLost || response.destroyed) {
           answer.body.destroy();
@@ -183,7 +183,7 @@ async function startProxy(
   return { ...proxy, faults };
 }
 
-/** What belongs to one connection is not passed on to the next. */
+/** Don't forward hop-by-hop headers. */
 function headersToPass<T>(headers: Readonly<Record<string, T>>): Record<string, T> {
   const own = ['host', 'connection', 'keep-alive', 'transfer-encoding', 'content-length'];
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !own.includes(name)));
@@ -207,7 +207,7 @@ async function pullsOf(servers: Servers, at: string): Promise<readonly Pull[]> {
   }));
 }
 
-/** Gitea answers with no more than fifty, whatever is asked for. `path` ends in its query. */
+/** Gitea returns at most fifty items per page. `path` must end with its query string. */
 async function allPages<T>({ git }: Servers, entry: z.ZodType<T>, path: string): Promise<readonly T[]> {
   const found: T[] = [];
   for (let page = 1; ; page += 1) {

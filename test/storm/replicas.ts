@@ -7,12 +7,12 @@ export interface ReplicaOptions {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** One place for a replica, as a Deployment has it: where a process ended, another is started. */
+/** A slot for one bot pod. Like a Deployment, it starts a new process when one exits. */
 export class Replica {
   readonly name: string;
   readonly #options: ReplicaOptions;
   readonly #ended: string[] = [];
-  /** Processes that ended without having been told to. */
+  /** Processes that exited unexpectedly. */
   readonly crashes: string[] = [];
   /** While this returns true, faults don't end the process. They can still pause it. */
   isSpared = (): boolean => false;
@@ -44,12 +44,12 @@ export class Replica {
     return this.#running !== undefined;
   }
 
-  /** Without a chance to say anything. */
+  /** Kills the process without a graceful shutdown. */
   async kill(): Promise<void> {
     await this.#take()?.kill();
   }
 
-  /** As a rollout does. */
+  /** Stops the process gracefully, as a rollout does. */
   async stop(): Promise<void> {
     const bot = this.#take();
     bot?.child.kill('SIGCONT');
@@ -64,7 +64,7 @@ export class Replica {
     this.#running?.child.kill('SIGCONT');
   }
 
-  /** All that its processes ever wrote. */
+  /** The output of all of this slot's processes. */
   output(): string {
     return [...this.#ended, this.#running?.output() ?? ''].join('\n');
   }

@@ -13,21 +13,21 @@ import { hangFirstRollouts, watchDatabases } from './mock-apps.ts';
 import { forAllClusters, outagesOf, remoteObjectsOf, watchRemote } from './remote-clusters.ts';
 import { seedOf } from './seed.ts';
 
-/** Everything around the replicas: what people use, what can go wrong, and what was recorded. */
+/** The bots' environment: the user interfaces, the available faults, and the recordings. */
 export interface Stage {
   readonly slack: SlackStandIn;
   readonly git: GitHost;
-  /** Of the bot, with all that its environment has to hold. */
+  /** The bot's configuration, and the environment variables that it needs. */
   readonly configuration: object;
   readonly env: Readonly<Record<string, string>>;
   readonly faults: Readonly<Record<string, Faults>>;
-  /** What else can go wrong for a while, by its name; each answers how to end it. */
+  /** Other temporary faults, by name. Each returns a function that ends it. */
   readonly troubles: Readonly<Record<string, () => () => void | Promise<void>>>;
   /** The ways in which a remote cluster can become unreachable. */
   readonly outages?: Stage['troubles'];
   /** What a new secret's name starts with, to select the bot's own cluster among several. */
   readonly clusterPrefix?: string;
-  /** Those of the bot, as they are now. */
+  /** The bot's current Leases. */
   leases(): Promise<Evidence['leases']>;
   /** Writes the data of an earlier version as a new one, like `kv rollback`. */
   rollBack(path: string, version: number): Promise<void>;
@@ -36,18 +36,21 @@ export interface Stage {
 }
 
 export interface Faults extends CommonFaults {
-  /** So many of the next requests that change something are done, and the connection is cut instead of an answer. */
+  /**
+   * The next write requests, up to this number, take effect but get a dropped connection instead of a
+   * response.
+   */
   loseAnswer: number;
 }
 
-/** The Git host as somebody uses it who approves what others ask for. */
+/** The Git host, as used by the reviewer. */
 export interface GitHost {
   openPulls(): Promise<readonly Pick<Pull, 'number' | 'title'>[]>;
-  /** Throws what the host refuses. */
+  /** Throws if the host refuses. */
   act(act: 'approve' | 'merge' | 'close', number: number): Promise<void>;
 }
 
-/** What the judge is shown, but for what people asked and the processes wrote. */
+/** The evidence for the judge, except for the users' requests and the bots' output. */
 export type Found = Omit<Evidence, 'apps' | 'asked' | 'logs' | 'crashes'>;
 
 export interface StageOptions {
@@ -57,7 +60,7 @@ export interface StageOptions {
   readonly clusters: number;
 }
 
-/** Of the bot, whatever it runs on: as quick as it can be set, and nobody is refused. */
+/** The bot's configuration on every stage: the shortest timings, and permissions for everyone. */
 export const quickConfiguration = {
   limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 20, rolloutSeconds: 20 },
   operations: { leaseSeconds: 3 },
@@ -70,13 +73,13 @@ export const quickConfiguration = {
 /** After this long, a Deployment reports that its hanging rollout has failed. */
 const progressDeadlineMs = 5_000;
 
-/** How many versions Vault keeps of each path: the bot writes half as many a day at most. */
+/** The number of versions that Vault keeps per path. The bot writes at most half that many a day. */
 export const keptVersions = 100;
 
-/** Who approves, merges and closes. */
+/** The account that approves, merges and closes pull requests. */
 export const reviewer = 'sam';
 
-/** Stand-ins for all servers. */
+/** A stage with mocks for all servers. */
 export async function openStandIns({ apps, workspace, clusters }: StageOptions): Promise<Stage> {
   const received: Found['received'][number][] = [];
   const { objects, vaultSeed } = seedOf(apps);
@@ -172,7 +175,7 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
   };
 }
 
-/** All messages. What stands in somebody's direct conversation is for them alone, too. */
+/** All messages. A direct message also counts as private. */
 export function messagesOf(slack: Pick<SlackStandIn, 'history' | 'seed' | 'channelsOf'>): Found['messages'] {
   const people = new Map(
     slack.seed.users.flatMap(({ id }) =>

@@ -2,23 +2,23 @@ import type { Dice } from './dice.ts';
 import type { Replica } from './replicas.ts';
 import type { Stage } from './stage.ts';
 
-/** Something that goes wrong for a while. */
+/** A temporary fault. */
 interface Spell {
   readonly name: string;
-  /** Milliseconds, from and to. */
+  /** The minimum and maximum duration, in milliseconds. */
   readonly lasts: readonly [number, number];
-  /** Answers how to end it. */
+  /** Starts the fault, and returns a function that ends it. */
   begin(dice: Dice): End | Promise<End>;
 }
 
 type End = () => void | Promise<void>;
 
-/** Everything that can go wrong, in turns that the seed decides. */
+/** Injects all faults, in an order that the seed determines. */
 export class Weather {
   readonly #spells: readonly Spell[];
   readonly #dice: Dice;
   readonly #running = new Set<Promise<void>>();
-  /** How often each came. */
+  /** How often each fault occurred. */
   readonly told = new Map<string, number>();
   #isOver = false;
   #wake = (): void => undefined;
@@ -38,21 +38,21 @@ export class Weather {
     this.#dice = dice;
   }
 
-  /** Until it is calmed. At most two spells at a time, so that something gets done. */
+  /** Runs until stopped. At most two faults are active at a time, so that the bots can make progress. */
   async rage(longestPauseMs: number): Promise<void> {
     while (!this.#isOver) {
       await this.#pause(this.#dice.between(300, longestPauseMs));
       if (this.#running.size >= 2 || this.#isOver) continue;
       const spell = this.#dice.pick(this.#spells);
       const [least, most] = spell.lasts;
-      // Most are short.
+      // Most faults are short.
       const lasts = least + this.#dice.between(0, 1) ** 2 * (most - least);
       const running = this.#cast(spell, lasts).finally(() => this.#running.delete(running));
       this.#running.add(running);
     }
   }
 
-  /** Ends what is wrong, and resolves when all is as it was. */
+  /** Ends all faults, and resolves when everything has recovered. */
   async calm(): Promise<void> {
     this.#isOver = true;
     this.#wake();
@@ -66,7 +66,7 @@ export class Weather {
     await end();
   }
 
-  /** Shorter once it is over. */
+  /** The wait is cut short once the storm is over. */
   #pause(milliseconds: number): Promise<void> {
     if (this.#isOver) return Promise.resolve();
     return new Promise((resolve) => {
@@ -155,7 +155,7 @@ function spellsOfReplica(replica: Replica): readonly Spell[] {
   ];
 }
 
-/** Not back to what it was: two spells of a kind may overlap. */
+/** Don't restore the previous value, because two faults of the same kind may overlap. */
 function set<Faults, Key extends keyof Faults>(faults: Faults, key: Key, value: Faults[Key]): End {
   faults[key] = value;
   return () => {

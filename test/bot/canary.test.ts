@@ -338,7 +338,7 @@ function answersSince(before: number): readonly string[] {
     .map(({ versions }) => versions.at(-1)?.text ?? '');
 }
 
-test('has exercised all commands and code paths', () => {
+test('has run every command and produced every message state', () => {
   const log = world.log();
   for (const { name } of commands) expect(log).toContain(`"command":"${name}"`);
   expect(log.length).toBeGreaterThan(20_000);

@@ -83,7 +83,7 @@ test('checks the pull request immediately on a signed delivery, and ignores an u
   expect(world.log()).not.toContain(secret);
 });
 
-test('the doctor finds the port listening, and reports which events the bot doesn’t receive', async () => {
+test('the doctor finds the port listening, and reports the repository’s webhook as not checked', async () => {
   const { text } = await world.say('/vault doctor --all');
   // This finding comes from the seed data, not from the port.
   expect(text).toContain('has 1 warning');

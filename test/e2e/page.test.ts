@@ -142,7 +142,7 @@ async function postCard(client: App['client'], channel: string): Promise<void> {
   await client.apiCall('chat.update', { ...card('✅ Version 8 is live'), ts });
 }
 
-/** A message with two thread replies, and a message that is deleted. */
+/** Posts a message with three thread replies, then deletes one of the replies. */
 async function postThread(client: App['client'], channel: string): Promise<void> {
   const post = async (text: string, thread_ts?: string): Promise<string> => {
     const answer = await client.apiCall('chat.postMessage', { channel, text, thread_ts });

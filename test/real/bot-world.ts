@@ -93,7 +93,7 @@ export interface Replicas {
   output(): string;
   /** Resolves when the bot is ready and connected to Slack. */
   start(site: BotSite, options?: { readonly page: boolean }): Promise<void>;
-  /** Like the above, but replaces the most recently started bot. */
+  /** Like `start`, but replaces the most recently started bot. */
   replace(site: BotSite, options?: { readonly page: boolean }): Promise<void>;
 }
 

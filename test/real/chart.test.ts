@@ -194,7 +194,7 @@ test('covers every chart value', async () => {
 });
 
 describe.each(Object.entries(cases))('with %s', (_, values) => {
-  test('passes helm’s checks', async () => {
+  test('passes helm lint', async () => {
     expect(await runHelm(['lint', '--strict', '--quiet', chart], values)).toBe('');
   });
 

@@ -75,7 +75,7 @@ describe.skipIf(missing !== false)('a real Gitea', () => {
   });
   afterAll(() => processes?.stop());
 
-  test('returns all of a two-page tree, and a subdirectory in one request', async () => {
+  test('reads both pages of a large tree, and lists directories without further requests', async () => {
     const { transport, rounds } = sendInRounds(new Transport());
     const { gitHost: forge, close } = connect('bot', transport);
     const call = { signal: new AbortController().signal, requestId: 'r-pages' };

@@ -35,7 +35,7 @@ let folder: FluxFolder;
 /** The files on the branch. */
 const files: Record<string, string> = {};
 
-/** Send the request with the bot's own account, which has no dedicated permission for this. */
+/** Sends its requests with the bot's own account, which has no dedicated permission for this. */
 async function manifests() {
   const asBot = await cluster().apiOf(bot);
   const call = { signal: AbortSignal.timeout(60_000), requestId: 'test' };

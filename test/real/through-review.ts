@@ -32,7 +32,7 @@ export async function approveAndMerge(homelab: Homelab, card: Follow): Promise<R
   return { number, commit, waits, approved };
 }
 
-/** Like the above, but also waits for the final message. */
+/** Like `approveAndMerge`, but also waits for the final message. */
 export async function throughReview(homelab: Homelab, card: Follow): Promise<Turns> {
   const reviewed = await approveAndMerge(homelab, card);
   return { ...reviewed, live: await card(/^(?:✅|🟠|🔴)/u) };

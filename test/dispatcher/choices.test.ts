@@ -23,7 +23,7 @@ describe('choices', () => {
     return found.map(({ value }) => value);
   }
 
-  test('suggest secrets that the person may see, those that begin with the typed text first', async () => {
+  test('suggest the secrets that the user can see, prefix matches first', async () => {
     expect(await choose('secret rotate', 'target', '')).toHaveLength(8);
     expect(await choose('secret rotate', 'target', 'HO')).toEqual([
       'home/homarr',
@@ -41,7 +41,7 @@ describe('choices', () => {
     expect(await choose('secret rotate', 'target', '', { rawArgs: { target: 'x' } })).toHaveLength(8);
   });
 
-  test("suggest properties from Vault, and from the ExternalSecret if Vault doesn't answer", async () => {
+  test('suggest keys from Vault, or from the ExternalSecret if Vault doesn’t respond', async () => {
     const rawArgs = { target: 'media/jellyfin' };
     expect(
       await choose('secret rotate', 'properties', '', { rawArgs: { target: 'home/paperless' } }),
@@ -52,7 +52,7 @@ describe('choices', () => {
     expect(await choose('secret rotate', 'properties', '')).toEqual([]);
   });
 
-  test("suggest a choice's own options, and nothing for a text", async () => {
+  test('suggest the options of a choice field, and nothing for a text field', async () => {
     expect(await choose('secret rotate', 'kind', 'base')).toEqual(['base64', 'base64url']);
     expect(await choose('secret rotate', 'reason', '')).toEqual([]);
   });

@@ -97,7 +97,7 @@ describe('the dispatcher', () => {
     expect(runs).toBe(2);
   });
 
-  test('the request id is on the card, and is the same for the same delivery in every replica', async () => {
+  test('shows the request ID in the reply, and derives the same ID for a delivery in every pod', async () => {
     const command = commandThat(async () => ({ card: { state: 'info', title: 'done' } }));
     const answers = await Promise.all([1, 2].map(() => dispatcherOf(command).run(requestFor(command))));
     expect(answers.map(({ card }) => card?.requestId)).toEqual([requestIdOf('d1'), requestIdOf('d1')]);
@@ -105,7 +105,7 @@ describe('the dispatcher', () => {
     expect(requestIdOf('d2')).not.toBe(requestIdOf('d1'));
   });
 
-  test('checks the right before it parses the arguments', async () => {
+  test('checks the permission before parsing the arguments', async () => {
     let ran = false;
     const command = commandThat(async () => {
       ran = true;
@@ -125,7 +125,7 @@ describe('the dispatcher', () => {
     expect(plainText(card?.lines?.[0] ?? '')).toContain('count must be a whole number');
   });
 
-  test('turns an error into a card: what the person did not get, why, the state of things, what to do next', async () => {
+  test('turns an error into a reply with what failed, why, the current state and the next step', async () => {
     const told = new ChatelaineError({
       code: 'vault-sealed',
       doing: 'writing kv/media/jellyfin',
@@ -171,7 +171,7 @@ describe('the dispatcher', () => {
         throw undefined as unknown as Error;
       },
     ],
-  ])('replaces %s that is not ours by a generic message', async (_what, fail) => {
+  ])('replaces %s from outside our code with a generic message', async (_what, fail) => {
     const command = commandThat(async () => fail());
     const { card } = await dispatcherOf(command).run(requestFor(command));
     expect(card).toEqual(
@@ -206,7 +206,7 @@ describe('the dispatcher', () => {
 });
 
 describe('the audit record', () => {
-  test('has who ran what, how it ended and how long it took, and nothing else', async () => {
+  test('contains only the user, the command, the outcome and the duration', async () => {
     const house = openHouse();
     await house.ask('secret status media/sonarr');
     await house.ask('secret rotate media/jellyfin', stranger);
@@ -261,7 +261,7 @@ describe('the audit record', () => {
     }
   });
 
-  test("of an unexpected error has log level error, and only the error's class", async () => {
+  test('logs an unexpected error at level error, with only its class', async () => {
     const house = openHouse();
     house.vault.fails.set('metadata', Object.assign(new TypeError(canary), { code: 'ECONNRESET' }));
     const card = await house.ask('secret rotate media/jellyfin');
@@ -276,7 +276,7 @@ describe('the audit record', () => {
   });
 });
 
-test('a request that another replica took over while it was planned starts nothing', async () => {
+test('a request starts nothing if another pod took it over during planning', async () => {
   const taken = new AbortController();
   const house = openHouse();
   const parsed = house.read('secret rotate media/jellyfin api-key');
@@ -301,7 +301,7 @@ describe('the buttons of a refusal', () => {
   const buttonsOf = async (house: House, line: string, actor = admin): Promise<readonly string[]> =>
     ((await house.ask(line, actor)).actions ?? []).map(({ label, command }) => `${label}: ${command}`);
 
-  test('are the commands that it names, for who may use them', async () => {
+  test('offer the suggested commands to users who can run them', async () => {
     const house = openHouse();
     const line = 'secret rotate home/paperless smtp-password';
     expect(await buttonsOf(house, line)).toEqual(['Enter a value: secret set home/paperless smtp-password']);
@@ -310,14 +310,14 @@ describe('the buttons of a refusal', () => {
     expect(await buttonsOf(house, 'secret rotate media/plex claim', mediaPerson)).toEqual([]);
   });
 
-  test('are the properties, if none was named, with all else that was', async () => {
+  test('offer the keys if none was given, and keep the other arguments', async () => {
     const house = openHouse();
     const [first] = await buttonsOf(house, 'secret rotate home/paperless --length 40 --reason leak');
     expect(first).toBe('db-password: secret rotate home/paperless db-password --length 40 --reason leak');
     expect(await buttonsOf(house, 'secret rotate home/paperless db-pasword')).toEqual([]);
   });
 
-  test('are the same command again, if what is wrong passes by itself', async () => {
+  test('offer the same command again if the error is transient', async () => {
     const house = openHouse();
     house.vault.fails.set('metadata', fault('vault-sealed'));
     expect(await buttonsOf(house, 'secret rotate media/jellyfin api-key')).toContain(

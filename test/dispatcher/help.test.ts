@@ -22,7 +22,7 @@ function formIn(card: Card): string {
 
 describe('help', () => {
   test.each(commands)(
-    'of $name mentions every argument with what it is, its right, and works by every door',
+    'for $name describes every argument and the permission, however it is requested',
     (command) => {
       const card = helpFor(command);
       const text = (card.fields ?? []).flatMap(({ label, value }) => [label, plainText(value)]).join('\n');
@@ -41,7 +41,7 @@ describe('help', () => {
   );
 
   test.each(commands.flatMap((command) => command.examples.map((example) => [example, command.name])))(
-    'the example /%s is read',
+    'can parse the example /%s',
     (example, name) => {
       const words = example.match(/"[^"]*"|\S+/g)?.map((word) => word.replaceAll('"', '')) ?? [];
       const parsed = dispatcher.parse(words, admin);
@@ -50,7 +50,7 @@ describe('help', () => {
     },
   );
 
-  test.each(commands)('of $name fits in a Slack message', (command) => {
+  test.each(commands)('for $name fits in a Slack message', (command) => {
     expect(JSON.stringify(renderCard(helpFor(command)).blocks)).not.toContain('…');
   });
 

@@ -17,8 +17,8 @@ function titles(cards: readonly Card[]): readonly string[] {
 
 const commandsOf = ({ actions = [] }: Card): readonly string[] => actions.map(({ command }) => command);
 
-describe('a person’s own page', () => {
-  test('has a button for each thing that they may do, and says that all is well', async () => {
+describe('a user’s home page', () => {
+  test('has a button for each permitted action, and reports a healthy state', async () => {
     const house = openHouse();
     const [mine, vault] = await pageOf(house, mediaPerson);
     expect(mine?.title).toBe('Nothing needs your attention');
@@ -29,7 +29,7 @@ describe('a person’s own page', () => {
     await expect(pageOf(house, stranger)).rejects.toMatchObject({ code: 'not-permitted' });
   });
 
-  test('names what fails, but only to those who may see it', async () => {
+  test('names failing secrets only to users who can see them', async () => {
     const house = openHouse();
     const name = { namespace: 'security' as Namespace, name: 'dex' as ResourceName };
     house.cluster.failed = [
@@ -39,7 +39,7 @@ describe('a person’s own page', () => {
     expect(titles(await pageOf(house, mediaPerson))).not.toContain('security/dex can’t be synced');
   });
 
-  test('begins with a Vault that serves nothing, and has who froze what', async () => {
+  test('shows an unavailable Vault first, and lists freezes with their authors', async () => {
     const house = openHouse();
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     await house.ask('secret freeze media/** --reason maintenance');
@@ -48,7 +48,7 @@ describe('a person’s own page', () => {
     expect(titles(cards)).toContain('Secret changes in media/** are frozen');
   });
 
-  test('asks for an approval of whoever may give it, and never of who asked', async () => {
+  test('asks eligible approvers for approval, but never the requester', async () => {
     const house = openProposingHouse();
     await house.ask('secret new media/jellyseerr api-key --category application');
     const [hers] = await pageOf(house, mediaPerson);
@@ -61,7 +61,7 @@ describe('a person’s own page', () => {
     expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing needs your attention');
   });
 
-  test('has the rotations that are overdue, for those who may do them', async () => {
+  test('lists overdue rotations for users who can run them', async () => {
     const house = openHouse();
     const custom = {
       'chatelaine-every': 'api-key=30d',
@@ -73,7 +73,7 @@ describe('a person’s own page', () => {
     expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing needs your attention');
   });
 
-  test('ends with the last ten changes that they may see, and who made them', async () => {
+  test('ends with the last ten visible changes and their authors', async () => {
     const house = openHouse();
     const latestOf = async (actor: Actor): Promise<readonly string[]> =>
       (await pageOf(house, actor)).at(-1)?.lines?.map(plainText) ?? [];
@@ -88,7 +88,7 @@ describe('a person’s own page', () => {
     expect((await latestOf(mediaPerson))[0]).toMatch(/ froze secret changes in media: “audit”$/);
   });
 
-  test('says which changes it can’t know while Vault is sealed', async () => {
+  test('says which changes can’t be listed while Vault is sealed', async () => {
     const house = openHouse();
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     const latest = (await pageOf(house, admin)).at(-1);
@@ -102,7 +102,7 @@ describe('a person’s own page', () => {
     expect(house.leases.stored.get(lease.name)).toEqual(lease);
   });
 
-  test('is known to all replicas while it is open', async () => {
+  test('is known to all pods while it is open', async () => {
     const house = openHouse();
     const other = openHouse({ over: house });
     await house.dispatcher.homes.opened(admin.id, call);
@@ -113,7 +113,7 @@ describe('a person’s own page', () => {
   });
 });
 
-test('the one secret that a text names is found in full, or else by its name', () => {
+test('finds the one secret that a text mentions, by its full or bare name', () => {
   const { dispatcher } = openHouse();
   const named = (text: string): string | undefined => dispatcher.secretNamedIn(text, admin);
   expect(named('kv/media/sonarr/token is public')).toBe('media/sonarr');

@@ -29,7 +29,7 @@ function formIn(card: Card): string {
   return plainText(card.lines?.[0] ?? '');
 }
 
-describe('parsing words', () => {
+describe('argument parsing', () => {
   test.each<[string, unknown]>([
     ['secret rotate media/jellyfin', { target: 'media/jellyfin' }],
     ['secret rotate jellyfin api-key', { target: 'media/jellyfin', properties: ['api-key'] }],
@@ -120,7 +120,7 @@ describe('parsing words', () => {
     });
   });
 
-  test('checks the fields of a form like words, and ignores unknown ones', () => {
+  test('validates form fields like arguments, and ignores unknown ones', () => {
     const rotate = commands.find(({ name }) => name === 'secret rotate');
     if (rotate === undefined) throw new Error('there is no rotate');
     expect(
@@ -152,7 +152,7 @@ describe('parsing words', () => {
     });
   });
 
-  test('suggests a command for an unknown one by buttons, and none that changes anything', () => {
+  test('suggests only read-only commands as buttons for an unknown command', () => {
     const buttons = (line: string): unknown => cardOf(line).actions?.map(({ command }) => command);
     expect(buttons('secret statsu media/jellyfin')).toEqual(['secret status media/jellyfin', 'secret help']);
     expect(buttons('secret lits')).toEqual(['secret help']);
@@ -171,7 +171,7 @@ describe('parsing words', () => {
     ['delete', 'secret remove'],
     ['renew', 'secret rotate'],
     ['Status', 'secret status'],
-  ])('knows “%s” as /%s', (word, name) => {
+  ])('recognises “%s” as /%s', (word, name) => {
     const line = name === 'secret list' ? `secret ${word}` : `secret ${word} media/jellyfin`;
     expect(house.read(line)).toMatchObject({ kind: 'ready', command: { name } });
   });
@@ -186,7 +186,7 @@ describe('parsing words', () => {
     'KV/media/jellyfin/',
     'jellyfin-credentials',
     'media/jellyfin-credentials',
-  ])('takes %s as media/jellyfin', (typed) => {
+  ])('resolves %s to media/jellyfin', (typed) => {
     const named = openHouse();
     named.cluster.add(
       externalSecret('media/jellyfin', ['media/jellyfin#api-key'], {
@@ -196,7 +196,7 @@ describe('parsing words', () => {
     expect(named.read(`secret rotate ${typed}`)).toMatchObject({ rawArgs: { target: 'media/jellyfin' } });
   });
 
-  test('asks nobody for more who may not do it anyway', () => {
+  test('doesn’t prompt a user who lacks the permission', () => {
     const parsed = house.read('secret rotate', stranger);
     expect(parsed).toMatchObject({
       kind: 'answer',
@@ -205,7 +205,7 @@ describe('parsing words', () => {
   });
 });
 
-describe('any words', () => {
+describe('arbitrary arguments', () => {
   const hostile = fc.constantFrom(
     '',
     ' ',
@@ -236,7 +236,7 @@ describe('any words', () => {
   );
   const firstTwo = fc.constantFrom(...commands.map(({ name }) => name.split(' ')), [], ['secret'], ['help']);
 
-  test('never throw, and give one card of limited size without control characters', () => {
+  test('never throw, and produce one bounded reply without control characters', () => {
     fc.assert(
       fc.property(
         firstTwo,
@@ -256,7 +256,7 @@ describe('any words', () => {
     );
   });
 
-  test('in any fields never throw either', () => {
+  test('never throw in form fields either', () => {
     const value = fc.oneof(word, fc.array(word, { maxLength: 3 }), fc.boolean(), fc.double());
     const keys = fc.constantFrom(
       'target',

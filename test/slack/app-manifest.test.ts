@@ -24,7 +24,7 @@ interface Manifest {
 const file = new URL('../../manifests/slack/app-manifest.yaml', import.meta.url);
 const manifest = parse(await readFile(file, 'utf8')) as Manifest;
 
-test('the manifest asks for the scopes of the methods that we call and of our events, and for no others', () => {
+test('the manifest requests exactly the scopes that the bot’s methods and events need', () => {
   const used = Object.values({ ...methodScopes, ...eventScopes }).filter((scope) => scope !== undefined);
   expect(new Set(manifest.oauth_config.scopes.bot)).toEqual(new Set(['commands', ...used]));
   expect(manifest.oauth_config.scopes.user).toBeUndefined();
@@ -41,7 +41,7 @@ test('no other method is called anywhere', async () => {
   expect([...called].sort()).toEqual(Object.keys(methodScopes).sort());
 });
 
-test('it subscribes to what is said to the bot, and to its Home tab', () => {
+test('the manifest subscribes to messages to the bot and to its Home tab', () => {
   const events = Object.keys(eventScopes).toSorted();
   expect(manifest.settings.event_subscriptions.bot_events).toEqual(events);
   expect(homelab.app.events?.toSorted()).toEqual(events);
@@ -52,7 +52,7 @@ test('it subscribes to what is said to the bot, and to its Home tab', () => {
   });
 });
 
-test('each shortcut is of a command, once for everywhere and once for a message', () => {
+test('each shortcut maps to a command, and has a global and a message variant', () => {
   const { shortcuts } = manifest.features;
   const names = commands.map(({ name }) => name);
   for (const type of ['global', 'message']) {

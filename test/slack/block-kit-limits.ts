@@ -1,6 +1,6 @@
 /**
- * What Slack refuses as `invalid_blocks`, written down from its documentation, and independent of the code that has
- * to obey it. Returns one line for each violation.
+ * Checks the limits that Slack rejects with `invalid_blocks`. They are taken from its documentation,
+ * independently of the code under test. Returns one line per violation.
  */
 export function brokenLimits(message: { text: string; blocks: readonly unknown[] }): readonly string[] {
   const faults: string[] = [];

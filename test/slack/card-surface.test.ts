@@ -17,7 +17,7 @@ const done: Card = { state: 'success', title: 'Live' };
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };
 
 describe('the surface', () => {
-  test('shows a card to everybody, and edits it in place', async () => {
+  test('posts a public message, and edits it in place', async () => {
     const { slack, bot } = await startBot();
     const shown = await bot.surface.show(place, working, call);
     expect(Object.keys(shown).toSorted()).toEqual(['channel', 'ts']);
@@ -75,7 +75,7 @@ describe('the surface', () => {
     expect(visibleMessages(slack, robin.user, robin.channel)).toEqual(['🔄 Rotating']);
   });
 
-  test('finds a post whose answer was lost again, and shows no second card', async () => {
+  test('finds a post whose response was lost, and posts no duplicate', async () => {
     const { slack, bot } = await prepareBot({ clock: hastyClock(20) });
     slack.faults.loseAnswer = 1;
     const shown = await bot.surface.show(place, working, call);
@@ -83,7 +83,7 @@ describe('the surface', () => {
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live']);
   });
 
-  test('edits the card of the same name that a dead replica, or a lost answer, left behind', async () => {
+  test('edits a message of the same name left by a dead pod or a lost response', async () => {
     const { slack, bot } = await prepareBot({ clock: hastyClock(20) });
     slack.faults.loseAnswer = 2;
     await expect(bot.surface.show(place, working, call, 'op-1')).rejects.toMatchObject({
@@ -97,21 +97,21 @@ describe('the surface', () => {
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live', '🔄 Rotating']);
   });
 
-  test('shows a new card where the one of the same name was deleted', async () => {
+  test('posts a new message if the one with the same name was deleted', async () => {
     const { slack, bot } = await prepareBot();
     await bot.surface.remove(await bot.surface.show(place, working, call, 'op-1'), call);
     await bot.surface.show(place, done, call, 'op-1');
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live']);
   });
 
-  test('shows a last card before it resolves, also where another replica had posted the first', async () => {
+  test('shows the final state before resolving, even if another pod posted the message', async () => {
     const { slack, bot } = await prepareBot();
     await bot.surface.show(place, working, call, 'op-1');
     await bot.surface.show(place, done, call, 'op-1');
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live']);
   });
 
-  test('repeats an edit whose answer was lost', async () => {
+  test('repeats an edit whose response was lost', async () => {
     const { slack, bot } = await prepareBot({ clock: hastyClock(20) });
     const shown = await bot.surface.show(place, working, call);
     slack.faults.loseAnswer = 1;
@@ -176,7 +176,7 @@ describe('the surface', () => {
     });
   });
 
-  test('throws slack-unreachable when there is no Slack at all', async () => {
+  test('throws slack-unreachable if Slack can’t be reached', async () => {
     const { slack, bot } = await prepareBot();
     await slack.close();
     const ended = AbortSignal.timeout(50);

@@ -15,7 +15,7 @@ import {
 afterEach(closeAll);
 
 describe('connections', () => {
-  test('are two, and a refresh of one leaves no gap', async () => {
+  test('are opened as a pair, so that refreshing one leaves no gap', async () => {
     const { slack, bot, dispatcher } = await startBot();
     await expect.poll(() => bot.health()).toEqual({ connections: 2, problems: [] });
     slack.disconnect('refresh_requested', 'one');
@@ -95,7 +95,7 @@ describe('connections', () => {
     ['a bot token', { botToken: 'xoxb-canary-1f3c' }],
     ['an app token', { mode: { mode: 'socket', appToken: 'xapp-canary-1f3c' } as const }],
     ['a workspace', { teamId: 'T0ANOTHER' }],
-  ])('are not opened with %s that is not right, and the error holds no token', async (_, wrong) => {
+  ])('are not opened if %s is invalid, and the error contains no token', async (_, wrong) => {
     const { bot, dispatcher, logged } = await prepareBot(wrong);
     const error: unknown = await bot.start(dispatcher).then(
       () => undefined,
@@ -108,7 +108,7 @@ describe('connections', () => {
 });
 
 describe('closing', () => {
-  test('waits for running work, which can still answer, and receives nothing more', async () => {
+  test('waits for running work and lets it reply, but accepts no new requests', async () => {
     const { slack, bot, dispatcher } = await startBot();
     let finish = (): void => undefined;
     dispatcher.onRun = async ({ replyTo: place, signal }) => {
@@ -135,7 +135,7 @@ describe('closing', () => {
     expect(bot.health().connections).toBe(0);
   });
 
-  test('leaves no connection behind that was being opened', async () => {
+  test('also closes a connection that was still opening', async () => {
     let release = (): void => undefined;
     const held = new Promise<void>((resolve) => {
       release = resolve;
@@ -157,7 +157,7 @@ describe('closing', () => {
     expect(bot.health().connections).toBe(0);
   });
 
-  test('aborts work that does not end, and ends anyway', async () => {
+  test('aborts work that never ends, and still completes', async () => {
     const { slack, bot, dispatcher } = await startBot({ drainTimeoutMs: 50 });
     let reason: unknown;
     dispatcher.onRun = async ({ signal }) => {
@@ -220,7 +220,7 @@ describe('signed HTTP', () => {
     expect(dispatcher.requests).toHaveLength(1);
   });
 
-  test('reads no more than a megabyte of a request, whoever sends it', async () => {
+  test('reads at most one megabyte of any request', async () => {
     const { requestUrl, dispatcher } = await startHttpBot();
     const body = `text=${'x'.repeat(1024 * 1024)}`;
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
@@ -228,7 +228,7 @@ describe('signed HTTP', () => {
     expect(dispatcher.readings).toEqual([]);
   });
 
-  test('reports a port that is taken', async () => {
+  test('reports a port that is in use', async () => {
     const { port } = await startHttpBot();
     const { bot, dispatcher } = await prepareBot({ mode: { mode: 'http', signingSecret, port, path: '/' } });
     await expect(bot.start(dispatcher)).rejects.toMatchObject({ code: 'config-invalid' });

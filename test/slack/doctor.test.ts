@@ -88,7 +88,7 @@ test('tokens that can’t be read are left to the configuration’s findings', a
   expect(problemsIn(await inspect({ botToken: undefined, appToken: undefined }))).toEqual([]);
 });
 
-test('an open connection proves the app token', async () => {
+test('an open connection verifies the app token', async () => {
   const found = await inspect({ appToken: 'xapp-revoked', connectionCount: () => 2 });
   expect(found).toContainEqual(
     expect.objectContaining({
@@ -103,7 +103,7 @@ test('signed HTTP needs no app token', async () => {
   expect(problemsIn(await inspect({ mode: 'http', appToken: undefined }))).toEqual([]);
 });
 
-test('unknown people and people who are not served are reported', async () => {
+test('unknown users and users without access are reported', async () => {
   const named = [people.admin, people.deactivated, people.guest, 'U0000000001', people.otherBot];
   const found = await inspect({ people: new Map(named.map((id) => [id, 'grants[0]'])) });
   expect(problemsIn(found)).toEqual([

@@ -69,7 +69,7 @@ describe('the edit queue', () => {
     }
   });
 
-  test('drops edits that are no longer wanted, and rejects a final state that is not', async () => {
+  test('drops cancelled edits, and rejects a cancelled final state', async () => {
     let down = true;
     const { queue, clock, sent } = start(async () => {
       if (down) throw new SlackError('unanswered', 'no_answer');
@@ -175,7 +175,7 @@ describe('the edit queue', () => {
     expect(sent.map(({ title }) => title)).toEqual(['1', '3']);
   });
 
-  test('waits as long as a 429 says, and goes slower afterwards', async () => {
+  test('waits for the delay in a 429 response, and slows down afterwards', async () => {
     let limited = 3;
     const { queue, clock, sent } = start(async () => {
       if (limited <= 0) return;

@@ -8,7 +8,7 @@ import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } 
 
 afterEach(closeAll);
 
-/** The first events of a busy machine take a while. */
+/** The first events are slow on a busy machine. */
 const patience = 15_000;
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -22,7 +22,7 @@ function secondsAgo(seconds: number): string {
 }
 
 describe('a mention', () => {
-  test('runs a command, and its card is in the thread of who asked', async () => {
+  test('runs a command, and replies in the requester’s thread', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dispatcher.onRun = async ({ replyTo, signal }) => {
       const shown = await bot.surface.show(
@@ -45,7 +45,7 @@ describe('a mention', () => {
     ]);
   });
 
-  test('is answered to the person alone, in the thread only if it is one', async () => {
+  test('gets a private reply, which is threaded only if the mention was', async () => {
     const { slack } = await startBot();
     const first = await slack.say({ ...robin, text: '@chatelaine Secret list' });
     await slack.until(
@@ -67,7 +67,7 @@ describe('a mention', () => {
     expect(slack.conversation(ada.user, ada.channel).filter(({ fromApp }) => fromApp)).toEqual([]);
   });
 
-  test('of what somebody only talks about runs nothing', async () => {
+  test('runs nothing if it only talks about a command', async () => {
     const { slack, dispatcher } = await startBot();
     await slack.say({ ...robin, text: 'Never say @chatelaine secret rotate media/jellyfin' });
     await slack.until(
@@ -79,7 +79,7 @@ describe('a mention', () => {
     expect(dispatcher.requests).toEqual([]);
   });
 
-  test('that is edited runs nothing again, and neither does what a bot says', async () => {
+  test('runs nothing if it is edited or comes from a bot', async () => {
     const { slack, dispatcher } = await startBot();
     const event = {
       type: 'app_mention',
@@ -98,7 +98,7 @@ describe('a mention', () => {
 });
 
 describe('a direct message', () => {
-  test('takes a command without its slash, and is answered there', async () => {
+  test('runs a command without its slash, and gets the reply there', async () => {
     const { slack, dispatcher } = await startBot();
     const channel = directOf(slack, robin.user);
     await slack.say({ user: robin.user, channel, text: 'list media' });
@@ -107,7 +107,7 @@ describe('a direct message', () => {
     expect(dispatcher.requests[0]?.replyTo).toEqual({ surface: 'slack', user: robin.user });
   });
 
-  test('that lacks something is answered with a button that opens the form', async () => {
+  test('gets a button that opens the form if an argument is missing', async () => {
     const { slack } = await startBot();
     const channel = directOf(slack, robin.user);
     await slack.say({ user: robin.user, channel, text: 'secret rotate' });
@@ -121,7 +121,7 @@ describe('a direct message', () => {
     expect(form.definition.title?.text).toBe('/secret rotate');
   });
 
-  test('with an unseal share in it is refused, wherever the share is', async () => {
+  test('is refused if it contains an unseal key anywhere', async () => {
     const { slack, dispatcher } = await startBot();
     const channel = directOf(slack, robin.user);
     const share = 'k3J9vQ2mZx8RtY1pLw7NcB4sHd6FgA0uEi5OoTqXyKzM';
@@ -135,14 +135,14 @@ describe('a direct message', () => {
     expect(dispatcher.readings).toEqual([]);
   });
 
-  test('runs also if it can’t be acknowledged', async () => {
+  test('runs even if it can’t be acknowledged', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dropSocketsOnceKept({ slack, bot, dispatcher });
     void slack.say({ user: robin.user, channel: directOf(slack, robin.user), text: 'secret list' });
     await expect.poll(() => dispatcher.requests.length).toBe(1);
   });
 
-  test('is not acknowledged before it is kept, and runs once in two replicas', async () => {
+  test('is acknowledged only after it is saved, and runs once across two pods', async () => {
     const { slack, bot, dispatcher } = await startBot();
     const kept = Promise.withResolvers<void>();
     const { receive } = dispatcher;
@@ -246,7 +246,7 @@ describe('a shortcut', () => {
 });
 
 describe('the Home tab', () => {
-  test('shows a person their own page, and its buttons open forms', async () => {
+  test('shows users their own page, with buttons that open forms', async () => {
     const { slack, dispatcher } = await startBot();
     dispatcher.onHome = ({ name }) => [
       {
@@ -271,7 +271,7 @@ describe('the Home tab', () => {
     expect(JSON.stringify(answer.definition.blocks)).toContain('ran {}');
   });
 
-  test('tells guests that they are not served', async () => {
+  test('tells guests that they don’t have access', async () => {
     const { slack } = await startBot();
     slack.openHome(people.guest);
     const page = await slack.until(() => slack.home(people.guest), 'the page', patience);
@@ -280,7 +280,7 @@ describe('the Home tab', () => {
     );
   });
 
-  test('is brought up to date by any replica, and sent only if it has changed', async () => {
+  test('is updated by any pod, and published only if it has changed', async () => {
     const { slack, dispatcher } = await startBot();
     slack.openHome(robin.user);
     await slack.until(() => slack.home(robin.user), 'the page', patience);
@@ -309,7 +309,7 @@ describe('the Home tab', () => {
   });
 });
 
-test('other messages of a channel are none of the bot’s business', async () => {
+test('ignores other messages in a channel', async () => {
   const { slack, dispatcher } = await startBot();
   await slack.say({ user: robin.user, channel: channels.platform, text: 'secret list' });
   const delivered = await slack.event({ type: 'message', channel_type: 'channel', text: 'secret list' });

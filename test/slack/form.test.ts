@@ -71,7 +71,7 @@ describe('a form', () => {
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual([]);
   });
 
-  test('offers the properties of the chosen secret, and forgets those of another', async () => {
+  test('offers the keys of the selected secret, and drops those of the previous one', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     const before = slack.modal(robin.user);
@@ -95,7 +95,7 @@ describe('a form', () => {
     expect(dispatcher.requests[0]?.rawArgs).toEqual({ target: 'media/radarr', properties: ['token'] });
   });
 
-  test('shows errors at their fields, and stays open', async () => {
+  test('shows errors next to their fields, and stays open', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
     dispatcher.parseFields = (command, rawArgs) => ({
       kind: 'ask',
@@ -152,7 +152,7 @@ describe('a form', () => {
     expect(dispatcher.requests[1]?.rawArgs).toEqual({ target: 'home/homarr', reason: 'a leak' });
   });
 
-  test('is closed before its command changes anything, and can be opened as it was after a late refusal', async () => {
+  test('closes before its command changes anything, and can be reopened with its input after a late refusal', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
     const late = Promise.withResolvers<typeof refused>();
     dispatcher.onRun = async ({ beforeStart }) => {
@@ -176,7 +176,7 @@ describe('a form', () => {
     expect(second?.rawArgs).toEqual(first?.rawArgs);
   });
 
-  test('closes in time for Slack, however long its command plans', async () => {
+  test('closes within Slack’s deadline, however long planning takes', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate', await startBot({ clock: hastyClock(10) }));
     dispatcher.onRun = () => new Promise(() => undefined);
     const sent = await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
@@ -195,7 +195,7 @@ describe('a form', () => {
     expect(dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret rotate', 'secret list']);
   });
 
-  test('that can’t be kept in time says so in its place, and never runs', async () => {
+  test('shows an error and never runs if it can’t be saved in time', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate', await startBot({ clock: hastyClock(10) }));
     const { receive } = dispatcher;
     const kept = Promise.withResolvers<void>();
@@ -212,7 +212,7 @@ describe('a form', () => {
     await expect.poll(() => dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret list']);
   });
 
-  test('becomes a card with the correct command if it can’t be opened in time', async () => {
+  test('falls back to a message with the correct command if it can’t be opened in time', async () => {
     const { slack, dispatcher } = await startBot();
     slack.faults.failing['views.open'] = 'expired_trigger_id';
     await slack.say({ ...robin, text: '/secret rotate' });
@@ -265,7 +265,7 @@ describe('a form', () => {
   test.each([
     ['before it begins', true],
     ['with its refusal', false],
-  ])('that can’t be acknowledged %s is answered by a message', async (_, begins) => {
+  ])('is answered with a message if it can’t be acknowledged %s', async (_, begins) => {
     const { slack, bot, dispatcher } = await openForm('/secret rotate');
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     dispatcher.onRun = async ({ beforeStart }) => {
@@ -283,7 +283,7 @@ describe('a form', () => {
     const clock: Clock = {
       now: () => Date.now() + later,
       monotonic: () => performance.now() + later,
-      // Only what waits for Slack then: all else keeps its time, also on a busy machine.
+      // Speed up only the wait for Slack. Everything else keeps its timeout, even on a busy machine.
       sleep: (milliseconds, signal) => systemClock.sleep(held ? milliseconds / 10 : milliseconds, signal),
     };
     const gate = async (moment: string, { url }: { readonly url: string }): Promise<void> => {
@@ -306,7 +306,7 @@ describe('buildForm', () => {
   const form = (rawArgs: RawArguments, problems: Readonly<Record<string, string>> = {}) =>
     buildForm({ command: rotate, rawArgs, why: 'Choose: Secret.', problems, channel: channels.platform });
 
-  test('golden', async () => {
+  test('matches the golden file', async () => {
     const view = form(
       { target: 'jellyfin', length: 20, restart: true },
       { target: 'is ambiguous: media/jellyfin, home/jellyfin' },
@@ -340,7 +340,7 @@ describe('buildForm', () => {
   });
 });
 
-test('any state of a form is read as values that its fields allow', () => {
+test('reads any form state as values that its fields allow', () => {
   const element = fc.dictionary(
     fc.constantFrom('value', 'selected_option', 'selected_options', 'x'),
     fc.jsonValue(),

@@ -118,7 +118,7 @@ test('a response URL that isn’t Slack’s is not used, and the person is answe
   expect(asked.every((url) => url.startsWith(slack.url))).toBe(true);
 });
 
-test('of a library’s error only the code is kept', () => {
+test('only the code of a library error is kept', () => {
   const body = '<html>xoxb-canary</html>';
   const errors = [
     { code: 'slack_webapi_platform_error', data: { error: body } },
@@ -141,7 +141,7 @@ test('of a library’s error only the code is kept', () => {
   for (const error of errors) expect(everything(toSlackError(error))).not.toContain('canary');
 });
 
-test('only the fixed words of Bolt’s messages are logged', () => {
+test('only the static text of Bolt’s messages is logged', () => {
   const lines: LogLine[] = [];
   const logger = createBoltLogger(recordLog(lines));
   logger.debug('payload: {"text":"canary"}');

@@ -12,7 +12,7 @@ const member = {
   is_ultra_restricted: false,
 };
 
-test('somebody who is deactivated is refused within seconds, and whom Slack knew is served while it is down', async () => {
+test('refuses a deactivated user within seconds, and serves known users while Slack is down', async () => {
   const clock = manualClock();
   let answer: () => object = () => ({ user: member });
   const members = createMemberCheck({

@@ -32,7 +32,7 @@ test('a post that is aborted before its turn is never sent', async () => {
   expect(JSON.stringify(sent)).not.toContain('too late');
 });
 
-test('an answer for one person waits until Slack is back', async () => {
+test('a private reply waits until Slack is back', async () => {
   const clock = manualClock();
   const shown: unknown[] = [];
   let isAway = true;
@@ -53,7 +53,7 @@ test('an answer for one person waits until Slack is back', async () => {
   expect(shown).toEqual(['chat.postEphemeral 🔄 Rotating api-key in media/jellyfin']);
 });
 
-test('a loud reply is shown in the channel, too', async () => {
+test('a broadcast reply is also shown in the channel', async () => {
   const sent: Record<string, unknown>[] = [];
   const poster = createPoster((_method, args) => {
     sent.push(args);

@@ -92,7 +92,7 @@ describe('renderCard', () => {
     );
   });
 
-  test('shows the command and the people of an error’s advice', () => {
+  test('shows the command and the mentions in an error’s advice', () => {
     const error = new ChatelaineError({
       code: 'manifest-exists',
       doing: 'planning',

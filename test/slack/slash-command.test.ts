@@ -12,7 +12,7 @@ import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } 
 afterEach(closeAll);
 
 describe('a slash command', () => {
-  test('is acknowledged before any work, and answered to the person alone', async () => {
+  test('is acknowledged before any work, and answered privately', async () => {
     const { slack, dispatcher } = await startBot();
     let finish = (): void => undefined;
     dispatcher.onRun = async () => {
@@ -38,10 +38,10 @@ describe('a slash command', () => {
     expect(dispatcher.requests[0]?.deliveryId).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  test('is not held up by the work of those that came with it', async () => {
+  test('is not delayed by other commands that arrived with it', async () => {
     const { slack, dispatcher } = await startBot();
     const ask = () => slack.say({ ...robin, text: '/secret list' });
-    // Fills the cache of members.
+    // Fills the member cache.
     await ask();
     await expect.poll(() => dispatcher.requests.length).toBe(1);
     let acknowledged = 0;
@@ -55,7 +55,7 @@ describe('a slash command', () => {
     expect(acknowledgedAtRun[30]).toBe(40);
   });
 
-  test('in a channel without the bot is told there, once, where the card is', async () => {
+  test('gets one pointer to its message in a channel without the bot', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dispatcher.onRun = async ({ replyTo, signal }) => {
       const call = { signal, requestId: 'r' };
@@ -74,7 +74,7 @@ describe('a slash command', () => {
     expect(visibleMessages(slack, robin.user, elsewhere.channel)).toEqual([]);
   });
 
-  test.each(['same', 'other'] as const)('delivered twice (%s connection) runs once', async (how) => {
+  test.each(['same', 'other'] as const)('runs once if it is delivered twice (%s connection)', async (how) => {
     const { slack, dispatcher } = await startBot();
     slack.faults.duplicate = how;
     await slack.say({ ...robin, text: '/secret list' });
@@ -85,7 +85,7 @@ describe('a slash command', () => {
     expect(dispatcher.requests[0]?.deliveryId).not.toBe(dispatcher.requests[1]?.deliveryId);
   });
 
-  test('is the same delivery for another replica', async () => {
+  test('has the same delivery ID in another pod', async () => {
     const first = await startBot();
     first.slack.faults.duplicate = 'other';
     const other = connectSlack({
@@ -113,7 +113,7 @@ describe('a slash command', () => {
     }
   });
 
-  test('that can’t be kept in time is refused in the answer to Slack, and never runs', async () => {
+  test('is refused in the acknowledgement and never runs if it can’t be saved in time', async () => {
     const { slack, dispatcher } = await startBot({ clock: hastyClock(10) });
     const { receive } = dispatcher;
     const kept = Promise.withResolvers<void>();
@@ -133,8 +133,8 @@ describe('a slash command', () => {
     expect(dispatcher.requests.map(({ rawArgs }) => rawArgs)).toEqual([{ namespace: 'again' }]);
   });
 
-  // Another replica may acknowledge a copy of it, and then Slack says nothing.
-  test('that is kept and can’t be acknowledged never runs, and the person is told', async () => {
+  // Another pod may acknowledge a copy, in which case Slack shows no error.
+  test('never runs if it is saved but can’t be acknowledged, and the user is told', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dropSocketsOnceKept({ slack, bot, dispatcher });
     void slack.say({ ...robin, text: '/secret rotate media/jellyfin' });
@@ -142,7 +142,7 @@ describe('a slash command', () => {
     expect(dispatcher.requests).toEqual([]);
   });
 
-  test('that comes twice is acknowledged when the first one is', async () => {
+  test('is acknowledged together with the first copy if it arrives twice', async () => {
     const { slack, dispatcher } = await startBot();
     const { receive } = dispatcher;
     const kept = Promise.withResolvers<void>();
@@ -157,14 +157,14 @@ describe('a slash command', () => {
     });
     await expect.poll(() => dispatcher.readings.length).toBe(1);
     slack.faults.duplicate = false;
-    // The copy was there before this one.
+    // The duplicate arrived before this command.
     expect((await slack.say({ ...ada, text: '/secret frobnicate' })).kind).toBe('acknowledged');
     expect(isAcknowledged).toBe(false);
     kept.resolve();
     expect((await said).kind).toBe('acknowledged');
   });
 
-  test('is understood as phones type it', async () => {
+  test('is parsed despite changes by a phone keyboard', async () => {
     const { slack, dispatcher } = await startBot();
     await slack.say({
       ...robin,
@@ -179,7 +179,7 @@ describe('a slash command', () => {
     });
   });
 
-  test('with an unclosed quote is refused, with the correct form', async () => {
+  test('is refused with the correct usage if it has an unclosed quote', async () => {
     const { slack, dispatcher } = await startBot();
     await slack.say({ ...robin, text: '/secret rotate a --reason "because' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the refusal');
@@ -189,7 +189,7 @@ describe('a slash command', () => {
     expect(dispatcher.readings).toEqual([]);
   });
 
-  test('is answered in channels without the bot, and its card goes to the person if the bot can’t post', async () => {
+  test('is answered in channels without the bot, by direct message if the bot can’t post', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dispatcher.onRun = async ({ replyTo: place, signal }) => {
       await bot.surface.show(place, { state: 'working', title: 'Rotating' }, { signal, requestId: 'r' });
@@ -205,7 +205,7 @@ describe('a slash command', () => {
   });
 });
 
-describe('the person who asks', () => {
+describe('the requester', () => {
   test.each([
     ['a guest', people.guest],
     ['a deactivated person', people.deactivated],
@@ -223,7 +223,7 @@ describe('the person who asks', () => {
     expect(visibleMessages(slack, ada.user, channels.platform)).toEqual([]);
   });
 
-  test('is not refused by one replica if another one has the request', async () => {
+  test('is not refused by one pod if another pod has the request', async () => {
     const { slack, dispatcher, logged } = await startBot();
     dispatcher.refuse = async () => false;
     slack.faults.failing['users.info'] = 'internal_error';
@@ -235,7 +235,7 @@ describe('the person who asks', () => {
     expect(visibleMessages(slack, robin.user, robin.channel)[0]).toContain('again');
   });
 
-  test('is refused until Slack says who it is, and then cached for a while', async () => {
+  test('is refused until Slack identifies the user, and is then cached', async () => {
     const { slack, dispatcher } = await startBot();
     slack.faults.failing['users.info'] = 'internal_error';
     await slack.say({ ...robin, text: '/secret list' });
@@ -265,7 +265,7 @@ describe('a button', () => {
     expect(dispatcher.readings[0]?.words).toEqual(['secret', 'sync', 'media/jellyfin', '--no-restart']);
   });
 
-  test('runs its command with the rights of whoever presses it', async () => {
+  test('runs its command with the permissions of the user who clicks it', async () => {
     const { slack, bot, dispatcher } = await startBot();
     const place = { surface: 'slack', channel: channels.platform, user: robin.user };
     const card = {
@@ -304,7 +304,7 @@ describe('a button', () => {
   });
 });
 
-test('that Slack has given up on, and that another replica has taken over, is answered by that one alone', async () => {
+test('is answered only by the pod that took it over after Slack timed out', async () => {
   const lost = new ChatelaineError({
     code: 'lease-lost',
     doing: 'holding op-1',

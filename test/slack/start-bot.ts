@@ -41,7 +41,7 @@ export function recordLog(lines: LogLine[]): Log {
   return { trace: at('trace'), debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
-/** The Slack adapter with a stand-in, not started yet. */
+/** The Slack adapter with a mock server, not started yet. */
 export async function prepareBot(
   options: Partial<SlackOptions> = {},
   standIn: StandInOptions = {},
@@ -97,7 +97,7 @@ export async function startHttpBot(
   return { ...bot, port, requestUrl };
 }
 
-/** The connection of a request is gone by the time it is to be acknowledged. */
+/** Drops a request's connection before it can be acknowledged. */
 export function dropSocketsOnceKept({
   slack,
   bot,

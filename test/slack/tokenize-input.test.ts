@@ -40,7 +40,7 @@ describe('splitWords', () => {
     expect(words(text)).toEqual(expected);
   });
 
-  test('refuses an unclosed quote, and shows the correct form', () => {
+  test('refuses an unclosed quote, and shows the correct usage', () => {
     const split = splitWords('rotate a --reason "because');
     expect(split).toMatchObject({
       refusal: { code: 'bad-argument', wrong: 'the opening quote (") has no closing quote' },

@@ -89,7 +89,7 @@ describe('exit codes', () => {
     expect((await run(house, 'secret rotate media/jellyfin')).code).toBe(exitCodes.failed);
   });
 
-  test('the terminal has the rights that grants give it', async () => {
+  test('the terminal has only the permissions from its grants', async () => {
     const house = openHouse();
     await run(house, 'secret rotate media/jellyfin');
     expect(house.log.filter(({ actor }) => actor === 'terminal').length).toBeGreaterThan(0);
@@ -128,7 +128,7 @@ describe('the output', () => {
     );
   });
 
-  test('prints a client’s error in its own words', async () => {
+  test('prints a client’s own error message', async () => {
     const house = openHouse();
     house.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
     expect((await run(house, 'secret rotate media/jellyfin')).text).toContain(
@@ -171,7 +171,7 @@ describe('without a configuration', () => {
     },
   );
 
-  test('no arguments start the bot', () => {
+  test('starts the bot if there are no arguments', () => {
     expect(answerWithoutConfiguration(commands, [])).toBeUndefined();
   });
 });

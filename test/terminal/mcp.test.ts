@@ -35,7 +35,7 @@ const ToolResult = z.object({
 });
 
 interface Client {
-  /** As it goes over the wire. */
+  /** The message as it is sent over the wire. */
   write(text: string | Buffer): void;
   /** Resolves with the next message that the server writes. */
   next(): Promise<Said>;
@@ -91,7 +91,7 @@ function houseWithAgent(): House {
 }
 
 describe('a tool', () => {
-  test('is there for each command, and takes what people type', async () => {
+  test('exists for each command, and takes the same arguments', async () => {
     const { result } = await connect(openHouse()).ask('tools/list');
     const tools = z
       .array(z.object({ name: z.string(), inputSchema: z.looseObject({}), annotations: z.looseObject({}) }))
@@ -122,7 +122,7 @@ describe('a tool', () => {
     expect(house.messages[0]?.at(-1)?.askedBy).toMatchObject({ id: 'agent', surface: 'terminal' });
   });
 
-  test('does nothing with an argument that it doesn’t know', async () => {
+  test('does nothing if it gets an unknown argument', async () => {
     const house = houseWithAgent();
     const answer = await connect(house).call('secret_rotate', { target: 'home/paperless', property: 'x' });
     expect(answer.isError).toBe(true);
@@ -130,7 +130,7 @@ describe('a tool', () => {
     expect(house.messages).toEqual([]);
   });
 
-  test('needs a grant that names agents: one for the terminal, or for everybody, is none', async () => {
+  test('requires a grant for agents, not one for the terminal or for everyone', async () => {
     const house = openHouse({
       grants: [grant(8, 'terminal', permissionNames, ['*']), grant(9, '*', permissionNames, ['*'])],
     });
@@ -140,7 +140,7 @@ describe('a tool', () => {
   });
 });
 
-describe('what takes a person', () => {
+describe('an action that needs a person', () => {
   test.each<[string, object, string]>([
     ['secret_set', { target: 'media/sonarr', properties: ['token'] }, '/secret set media/sonarr token'],
     ['vault_confirm', { item: 'age-key', note: 'seen it' }, '/vault confirm age-key --note "seen it"'],
@@ -159,7 +159,7 @@ describe('what takes a person', () => {
       { target: 'media/x', properties: ['a'], category: 'bootstrap', kind: 'typed' },
       '/secret new media/x a --category bootstrap --kind typed',
     ],
-  ])('%s %j is left to one, without a link', async (name, args, typed) => {
+  ])('%s %j is left to a person, without a link', async (name, args, typed) => {
     const house = houseWithAgent();
     const { isError, content } = await connect(house).call(name, args);
     expect(isError).toBe(true);
@@ -169,7 +169,7 @@ describe('what takes a person', () => {
   });
 });
 
-test('no answer holds a value, whatever is asked', async () => {
+test('no response to any request contains a value', async () => {
   const client = connect(houseWithAgent());
   const answers: string[] = [];
   for (const command of commands) {
@@ -206,7 +206,7 @@ describe('the protocol', () => {
       request('tools/call', { name: 'secret_list', arguments: { namespace: {} } }),
       -32_602,
     ],
-  ])('refuses %s, and answers what comes next', async (_what, line, code) => {
+  ])('refuses %s, and still answers the next request', async (_what, line, code) => {
     const client = connect(openHouse());
     client.write(line);
     expect((await client.next()).error?.code).toBe(code);
@@ -218,20 +218,17 @@ describe('the protocol', () => {
     ['2024-11-05', '2024-11-05'],
     ['2025-03-26', '2025-11-25'],
     ['1999-01-01', '2025-11-25'],
-  ])(
-    'shakes hands with a client of %s by %s, and then takes requests without a version',
-    async (asked, by) => {
-      const client = connect(openHouse());
-      const { result } = await client.ask('initialize', {
-        protocolVersion: asked,
-        _meta: undefined,
-      });
-      expect(result).toMatchObject({ protocolVersion: by, serverInfo: { name: 'chatelaine' } });
-      expect((await client.ask('ping', { _meta: undefined })).error).toBeUndefined();
-    },
-  );
+  ])('initialises a client of %s with %s, and then accepts requests without a version', async (asked, by) => {
+    const client = connect(openHouse());
+    const { result } = await client.ask('initialize', {
+      protocolVersion: asked,
+      _meta: undefined,
+    });
+    expect(result).toMatchObject({ protocolVersion: by, serverInfo: { name: 'chatelaine' } });
+    expect((await client.ask('ping', { _meta: undefined })).error).toBeUndefined();
+  });
 
-  test('takes lines in any pieces', async () => {
+  test('accepts lines that are split into arbitrary chunks', async () => {
     const client = connect(openHouse());
     const bytes = Buffer.from(request('ping', { text: 'schlüssel 鍵' }, 'ä') + request('ping', {}, 'b'));
     for (const byte of bytes) client.write(Buffer.from([byte]));
@@ -240,8 +237,8 @@ describe('the protocol', () => {
   });
 });
 
-describe('a call that takes long', () => {
-  /** Runs until it is cancelled, or for good. */
+describe('a long-running call', () => {
+  /** Runs until it is cancelled, or forever. */
   function stuck(run: (request: DispatchRequest) => void): Pick<House, 'dispatcher'> {
     const dispatcher: Dispatcher = {
       ...houseWithAgent().dispatcher,
@@ -274,7 +271,7 @@ describe('a call that takes long', () => {
     });
   });
 
-  test('is answered with how far it came, before the client gives up', async () => {
+  test('returns its progress before the client times out', async () => {
     let surface: OperationSurface | undefined;
     const isShown = Promise.withResolvers<void>();
     const clock: Clock = { ...systemClock, sleep: () => isShown.promise };
@@ -292,7 +289,7 @@ describe('a call that takes long', () => {
   });
 });
 
-test('a tool returns the result object, with long lists cut', async () => {
+test('a tool returns the result object, with long lists truncated', async () => {
   const house = openHouse({ grants: [grant(3, 'agent', ['read'], ['*'])] });
   for (let index = 0; index < 301; index += 1)
     house.cluster.add(externalSecret(`many/app-${index}`, ['many/app']));

@@ -62,7 +62,7 @@ describe('a card in a terminal', () => {
     ),
   );
 
-  test('text from others can’t move the cursor, change colours, add lines or reverse the direction of reading', () => {
+  test('untrusted text can’t move the cursor, change colours, add lines or reverse the text direction', () => {
     const card: fc.Arbitrary<Card> = fc.record({
       state: fc.constantFrom('working', 'success', 'warning', 'failure', 'info'),
       title: hostile,

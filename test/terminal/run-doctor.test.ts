@@ -179,7 +179,7 @@ describe('chatelaine doctor', () => {
 });
 
 describe('/vault doctor', () => {
-  test('reports the same in Slack, to those who may see it', async () => {
+  test('reports the same findings in Slack to users with permission', async () => {
     const bot = await startBotWorld();
     removeFailing(bot);
     try {

@@ -17,7 +17,7 @@ function surfaceThat(redraws: boolean, width = 80) {
 }
 
 describe('an operation’s card in a terminal', () => {
-  test('is redrawn in place if the terminal can', async () => {
+  test('is redrawn in place if the terminal supports it', async () => {
     const { surface, written } = surfaceThat(true);
     const shown = await surface.show({}, working, call);
     await surface.update(shown, working, { final: false }, call);
@@ -33,7 +33,7 @@ describe('an operation’s card in a terminal', () => {
     expect(written[1]).toBe('\u001b[6A\u001b[J');
   });
 
-  test('otherwise is printed as its title first, and once as a whole at the end', async () => {
+  test('is otherwise printed as a title first, and in full at the end', async () => {
     const { surface, written } = surfaceThat(false);
     const shown = await surface.show({}, working, call);
     await surface.update(shown, working, { final: false }, call);
@@ -41,7 +41,7 @@ describe('an operation’s card in a terminal', () => {
     expect(written).toEqual(['● Rotating\n', '✓ Live\n  all seen\n']);
   });
 
-  test('is printed as a whole if the operation ended before', async () => {
+  test('is printed in full if the operation has already ended', async () => {
     const { surface, written } = surfaceThat(false);
     await surface.show({}, done, call);
     expect(written).toEqual(['✓ Live\n  all seen\n']);

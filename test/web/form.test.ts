@@ -42,7 +42,7 @@ test('a single line stays exactly as entered', async () => {
   );
 });
 
-test('no body, however broken, makes it throw or is quoted', async () => {
+test('a malformed body never throws and is never quoted', async () => {
   const start = '--x\r\ncontent-disposition: form-data; name="end-0"\r\n\r\nt\r\n--x';
   const piece = fc.oneof(
     fc.constantFrom(

@@ -27,7 +27,7 @@ describe('health', () => {
     expect(await get('/healthz')).toEqual({ status: 200, text: 'ok\n' });
   });
 
-  test('is alive but not ready otherwise, and does not say why: strangers may ask', async () => {
+  test('is otherwise alive but not ready, and hides the reason from unauthenticated callers', async () => {
     const get = await serve(false);
     expect(await get('/readyz')).toEqual({ status: 503, text: 'not ready\n' });
     expect((await get('/healthz')).status).toBe(200);
@@ -38,7 +38,7 @@ describe('health', () => {
     expect(await get(path)).toEqual({ status: 404, text: 'not found\n' });
   });
 
-  test('reports a port that is taken as config-invalid', async () => {
+  test('reports a port in use as config-invalid', async () => {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(0, resolve));
     const { port } = taken.address() as { readonly port: number };
@@ -49,7 +49,7 @@ describe('health', () => {
 });
 
 describe('metrics', () => {
-  test('are served at one path, and a fault while they are read is no end of the process', async () => {
+  test('are served at one path, and a collection error doesn’t crash the process', async () => {
     const port = await freePort();
     const answers = [async () => 'up 1\n', () => Promise.reject(new Error('planted'))];
     const server = await serveMetrics(port, () => answers.shift()?.() ?? Promise.resolve(''));

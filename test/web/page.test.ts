@@ -98,7 +98,7 @@ function opened(index = 0): Record<string, string> {
 }
 
 describe('opening the page', () => {
-  test('shows what will be written, escaped and with its code, and doesn’t use the link up', async () => {
+  test('shows what will be written, escaped and with its code, without consuming the link', async () => {
     const { url, check } = await store.ask(asked, call);
     const path = url.slice(publicUrl.length);
     for (let times = 0; times < 3; times += 1) {
@@ -149,7 +149,7 @@ describe('opening the page', () => {
     expect(JSON.stringify([...leases.stored.values()])).not.toContain(path.split('/').at(-1));
   });
 
-  test('turns away too many wrong links, but never a valid one', async () => {
+  test('rate-limits invalid links, but never a valid one', async () => {
     const path = await link();
     await fetch(at(path));
     const wrong = await Promise.all(
@@ -177,7 +177,7 @@ describe('submitting the form', () => {
     expect(entered).toHaveLength(1);
   });
 
-  test('accepts only one of many simultaneous submissions to several replicas', async () => {
+  test('accepts only one of many simultaneous submissions to several pods', async () => {
     const other = await servePage({
       port: 0,
       publicUrl,
@@ -199,7 +199,7 @@ describe('submitting the form', () => {
     await other.close();
   });
 
-  test('says that another version made the link, and leaves it open', async () => {
+  test('says that another version created the link, and keeps it valid', async () => {
     const { url } = await store.ask({ ...asked, kind: 'newer' }, call);
     const path = url.slice(publicUrl.length);
     const response = await send(path, both);
@@ -250,7 +250,7 @@ describe('submitting the form', () => {
       { 'line-0': `AGE-SECRET-KEY-1${'Q'.repeat(58)}`, 'line-1': canary },
       'age private key',
     ],
-  ])('refuses %s with a reason, and doesn’t use the link up', async (_, fields, words) => {
+  ])('refuses %s with a reason, without consuming the link', async (_, fields, words) => {
     const path = await link();
     const response = await send(path, fields);
     const text = await response.text();
@@ -319,7 +319,7 @@ describe('submitting the form', () => {
     expect((await fetch(at(path))).status).toBe(200);
   });
 
-  test('reads no byte of a form without a link', async () => {
+  test('doesn’t read the body without a valid link', async () => {
     const status = await new Promise<number | undefined>((resolve) => {
       const request = httpRequest(at(`/value/${randomBytes(32).toString('base64url')}`), {
         method: 'POST',
@@ -327,13 +327,13 @@ describe('submitting the form', () => {
       });
       request.on('response', (response) => resolve(response.statusCode));
       request.on('error', () => undefined);
-      // Nothing more comes: an answer that waited for the body would never be given.
+      // Send nothing more, so that a server that waits for the body would never respond.
       request.write('--x');
     });
     expect([404, 429]).toContain(status);
   });
 
-  test('waits for no more than a few forms of one link, and serves other links meanwhile', async () => {
+  test('limits pending submissions per link, and serves other links meanwhile', async () => {
     const path = await link();
     const headers = { 'content-type': 'multipart/form-data; boundary=x', 'content-length': 1_000 };
     const stalled = Array.from({ length: 5 }, () => httpRequest(at(path), { method: 'POST', headers }));
@@ -348,7 +348,7 @@ describe('submitting the form', () => {
     for (const request of stalled) request.destroy();
   });
 
-  test('refuses a form with more parts than the page has, and leaves the link open', async () => {
+  test('refuses a form with more parts than the page has, and keeps the link valid', async () => {
     const path = await link();
     const data = form(both);
     for (let part = 0; part < 5_000; part += 1) data.append('x', '');

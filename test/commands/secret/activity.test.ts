@@ -10,7 +10,7 @@ import { recordsIn } from '../../support/records.ts';
 
 const withoutTimes = (text: string): string => text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME');
 
-test('secret activity says who did what, newest first, and only what they may see', async () => {
+test('secret activity lists the visible changes and their authors, newest first', async () => {
   const house = openHouse();
   await house.ask('secret rotate media/jellyfin', mediaPerson);
   house.vault.overwrite('home/sonarr', { token: 'by hand' });
@@ -29,7 +29,7 @@ test('secret activity says who did what, newest first, and only what they may se
   );
 });
 
-test('lists database password and certificate rotations, for those who may see them', async () => {
+test('lists database password and certificate rotations for users with access', async () => {
   const house = openHouse();
   const staticRoles = [{ mount: 'database', name: 'linkding' }] as never;
   house.cluster.add(externalSecret('home/linkding', [], { staticRoles }));
@@ -53,7 +53,7 @@ test('lists database password and certificate rotations, for those who may see t
   expect((await house.ask('secret activity')).state).toBe('warning');
 });
 
-test('lists removed secrets, for those who may see them', async () => {
+test('lists removed secrets for users with access', async () => {
   const house = openProposingHouse();
   const at = new Date().toISOString();
   const removal = {

@@ -56,7 +56,7 @@ describe('the status of a certificate', () => {
     expect((await ask('secret status media/jellyfin')).title).not.toContain('Certificate');
   });
 
-  test('is hidden from people without a right in its namespace', async () => {
+  test('is hidden from users without permission in its namespace', async () => {
     const { ask } = house();
     expect((await ask('secret status network/wildcard', mediaPerson)).title).not.toContain('Certificate');
     expect((await ask('secret status media/web', stranger)).state).toBe('failure');
@@ -64,7 +64,7 @@ describe('the status of a certificate', () => {
 });
 
 describe('rotating a certificate', () => {
-  test('renews it, and the next revision proves it', async () => {
+  test('renews it, and verifies the next revision', async () => {
     const opened = house();
     const card = await opened.ask('secret rotate media/web --reason planned');
     expect(card.state).toBe('success');
@@ -72,7 +72,7 @@ describe('rotating a certificate', () => {
     expect(opened.certificates.renewed).toEqual(['media/web']);
   });
 
-  test('reports what the issuer refused, and that the old one stays in use', async () => {
+  test('reports the issuer’s refusal, and that the old certificate stays in use', async () => {
     const { certificates, ask } = house();
     certificates.outcomes.set('media/web', { state: 'failed', reason: 'Failed', message: 'no order' });
     certificates.says = 'rate limited';
@@ -82,7 +82,7 @@ describe('rotating a certificate', () => {
     expect(wordsOf(card)).toContain('stays in use until it expires');
   });
 
-  test('is refused if the issuer is not ready, or it is being issued', async () => {
+  test('is refused if the issuer is not ready, or an issuance is in progress', async () => {
     const { certificates, ask } = openHouse();
     expect(wordsOf(await ask('secret rotate media/web'))).toContain('doesn’t exist');
     certificates.known.push({ ...issuer, ready: { status: 'False', reason: 'Down', message: '' } });
@@ -94,7 +94,7 @@ describe('rotating a certificate', () => {
     expect(certificates.renewed).toEqual([]);
   });
 
-  test('is refused shortly after it was issued, though Let’s Encrypt dates it an hour back', async () => {
+  test('is refused shortly after issuance, even though Let’s Encrypt backdates by an hour', async () => {
     const opened = openHouse({ settings: { pauseSeconds: 600 } });
     opened.certificates.known.push(issuer);
     const notBefore = new Date(Date.now() - 3_600_000).toISOString();
@@ -103,18 +103,18 @@ describe('rotating a certificate', () => {
     expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain(
       'the minimum interval between renewals is 10 min',
     );
-    // By a clock that is ahead of ours.
+    // The issuer's clock is ahead of the bot's.
     opened.certificates.requestedAt = new Date(Date.now() + 3_600_000).toISOString();
     expect((await opened.ask('secret rotate media/web')).state).toBe('success');
   });
 
-  test('accepts no recipe', async () => {
+  test('rejects options for generating a value', async () => {
     expect(wordsOf(await house().ask('secret rotate media/web --length 20'))).toContain(
       'Certificates are issued by cert-manager, so you can’t specify length',
     );
   });
 
-  test('needs the right to rotate', async () => {
+  test('requires the rotate permission', async () => {
     const { ask, certificates } = house();
     expect((await ask('secret rotate media/web', syncPerson)).state).toBe('failure');
     expect(certificates.renewed).toEqual([]);
@@ -122,7 +122,7 @@ describe('rotating a certificate', () => {
   });
 });
 
-test('a freeze stops the renewal of a certificate in it, and no other', async () => {
+test('a freeze blocks the renewal of only the certificates in its scope', async () => {
   const { ask } = house();
   await ask('secret freeze home --reason moving');
   expect((await ask('secret rotate media/web')).state).toBe('success');

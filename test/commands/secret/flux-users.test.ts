@@ -3,7 +3,7 @@ import { VaultPath } from '../../../src/core/names.ts';
 import { fluxUser } from '../../support/fake-cluster.ts';
 import { type House, openHouse, shownText } from '../../support/house.ts';
 
-/** What Flux fills the value of media/sonarr into; no pod uses its Secret. */
+/** The object into which Flux substitutes the value of media/sonarr. No pod uses its Secret. */
 function withFlux(...users: readonly ReturnType<typeof fluxUser>[]): House {
   const house = openHouse();
   for (const each of users) house.cluster.run(each, 'sonarr');
@@ -19,7 +19,7 @@ const untold = fluxUser('HelmRelease', 'media/sonarr', {
 
 const rotation = 'secret rotate media/sonarr token --location vault-only';
 
-test('uses lists what Flux fills the value into, and what it would do', async () => {
+test('uses lists the objects that Flux substitutes the value into, and the effect of a rotation', async () => {
   expect(shownText(await withFlux(apps, release).ask('secret uses media/sonarr'))).toMatchInlineSnapshot(`
     "· Kustomization media/apps and HelmRelease media/sonarr use media/sonarr
       A rotation wouldn’t restart any workloads.
@@ -35,7 +35,7 @@ test('uses lists what Flux fills the value into, and what it would do', async ()
   `);
 });
 
-test('a rotation has Flux apply it, and ends when Flux has', async () => {
+test('a rotation triggers a Flux reconciliation, and waits for it', async () => {
   const house = withFlux(apps, release);
   const card = await house.ask(rotation);
   expect(shownText(card)).toMatchInlineSnapshot(`
@@ -86,7 +86,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   expect(shownText(card)).toContain('Flux reconciled Kustomization media/apps.');
 });
 
-test('a HelmRelease that Flux upgrades in its own time keeps the card from saying that all is done', async () => {
+test('a rotation isn’t reported as done while a HelmRelease is waiting for its upgrade', async () => {
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
       v8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
@@ -103,7 +103,7 @@ test('a HelmRelease that Flux upgrades in its own time keeps the card from sayin
   `);
 });
 
-test('a HelmRelease that takes other keys of the Secret has nothing to do with it', async () => {
+test('a HelmRelease that reads other keys of the Secret is ignored', async () => {
   const other = withFlux({ ...untold, references: [{ use: 'valuesFrom', keys: ['password'] }] });
   const [sonarr] = other.cluster.readersOf(VaultPath.parse('media/sonarr'));
   other.cluster.add({ ...sonarr!, isPlain: true });
@@ -130,14 +130,14 @@ test.each(['', ' --restart'])('sync%s reports a HelmRelease whose version is unk
   expect(house.vault.secrets.get('media/sonarr')?.custom['chatelaine-proven']).toBeUndefined();
 });
 
-test('a sync has Flux reconcile where nobody knows which value is applied, and asks nobody', async () => {
+test('a sync reconciles without asking if the applied value is unknown', async () => {
   const house = withFlux(apps);
   const card = await house.ask('secret sync media/sonarr');
   expect(card.state).toBe('success');
   expect(house.cluster.restarted).toEqual(['media/apps']);
 });
 
-test('without restarts nothing is reconciled, either', async () => {
+test('disabling restarts also disables reconciliation', async () => {
   const house = withFlux(apps);
   const card = await house.ask(`${rotation} --no-restart`);
   expect(card.state).toBe('warning');

@@ -6,7 +6,7 @@ import { admin, mediaPerson, openHouse, syncPerson } from '../../support/house.t
 import { expectUntouched, wordsOf } from '../../support/read-card.ts';
 
 describe('secret freeze and thaw', () => {
-  test('stop writes, name who froze them, why and whom to ask, and allow them again', async () => {
+  test('block writes with the author, reason and contacts, then allow them again', async () => {
     const house = openHouse();
     const frozen = await house.ask('secret freeze --reason maintenance');
     expect(frozen).toMatchObject({
@@ -32,7 +32,7 @@ describe('secret freeze and thaw', () => {
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
   });
 
-  test('take every word of the reason, so that none becomes the scope', async () => {
+  test('use every word as the reason, so that none becomes the scope', async () => {
     const house = openHouse();
     const frozen = await house.ask('secret freeze --reason moving vault');
     expect(frozen.title).toBe('All secret changes are frozen');
@@ -40,7 +40,7 @@ describe('secret freeze and thaw', () => {
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('failure');
   });
 
-  test('say what is covered, and never that a scope without any secret is frozen', async () => {
+  test('report what is covered, and never report an empty scope as frozen', async () => {
     const house = openHouse();
     const refused = await house.ask('secret freeze vault --reason moving');
     expect(refused).toMatchObject({
@@ -63,13 +63,16 @@ describe('secret freeze and thaw', () => {
     expect(wordsOf(await house.ask('secret rotate media/jellyfin'))).toContain('have been frozen since');
   });
 
-  test.each(['staticRoles', 'dynamicRoles'])('cover what reads %s of the database engine', async (kind) => {
-    const house = openHouse();
-    house.cluster.add(externalSecret('home/blog', [], { [kind]: [{ mount: 'database', name: 'blog' }] }));
-    expect(wordsOf(await house.ask('secret freeze database/** --reason moving'))).toContain(
-      'The freeze covers 1 secret.',
-    );
-  });
+  test.each(['staticRoles', 'dynamicRoles'])(
+    'cover ExternalSecrets that read %s from the database engine',
+    async (kind) => {
+      const house = openHouse();
+      house.cluster.add(externalSecret('home/blog', [], { [kind]: [{ mount: 'database', name: 'blog' }] }));
+      expect(wordsOf(await house.ask('secret freeze database/** --reason moving'))).toContain(
+        'The freeze covers 1 secret.',
+      );
+    },
+  );
 
   test('work while Vault is down', async () => {
     const house = openHouse();
@@ -104,7 +107,7 @@ describe('secret freeze and thaw', () => {
     expect(wordsOf(await house.ask('vault status'))).toContain('Can’t check for freezes');
   });
 
-  test('without the API server nothing is written, and the card says why', async () => {
+  test('write nothing without the API server, and explain why', async () => {
     const house = openHouse();
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
     const card = await house.ask('secret policy media/sonarr token --location external');
@@ -116,7 +119,7 @@ describe('secret freeze and thaw', () => {
   test.each<[string, Actor, string]>([
     ['secret freeze --reason x', mediaPerson, 'You don’t have permission to freeze'],
     ['secret thaw', syncPerson, 'You don’t have permission to thaw'],
-  ])('%s needs its own right', async (line, actor, title) => {
+  ])('%s requires its own permission', async (line, actor, title) => {
     const house = openHouse();
     expect((await house.ask(line, actor)).title).toBe(title);
     expect(house.leases.stored.size).toBe(0);
@@ -134,7 +137,7 @@ describe('secret freeze and thaw', () => {
     expect(card.state).toBe(other === 'home' ? 'success' : 'warning');
   });
 
-  test('a thaw that is sent again to another replica ends no later freeze', async () => {
+  test('a thaw that is redelivered to another pod doesn’t end a later freeze', async () => {
     const house = openHouse();
     await house.ask('secret freeze --reason first');
     const thaw = house.read('secret thaw');

@@ -122,7 +122,7 @@ describe('secret leaked', () => {
     expect(names.filter((name) => !shown.includes(`password in ${name}:`))).toEqual([]);
   });
 
-  test('keeps an old value that something still needs', async () => {
+  test('keeps an old value that is still needed', async () => {
     const house = openHouse();
     house.cluster.syncs.set('home/homarr', {
       state: 'failed',
@@ -295,7 +295,7 @@ describe('secret leaked', () => {
     expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
   });
 
-  test('skips a path that is refused only when its turn comes', async () => {
+  test('skips a path that is only refused once the batch reaches it', async () => {
     const house = openHouse();
     for (const path of ['apps/a', 'apps/b', 'apps/c']) {
       house.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 1);
@@ -441,7 +441,7 @@ describe('a bot pod that dies during secret leaked', async () => {
       expect(versions).toHaveLength(length + 1);
       const isDoubtful = versions.at(-2) === 'live';
       expect(versions.at(-1)).toBe('live');
-      // Only a write whose answer nobody had leaves a doubt, and then nothing is deleted.
+      // Only a write whose response was lost is uncertain, and then nothing is deleted.
       if (isDoubtful) expect(at.name).toMatch(/^vault patch$/);
       expect(
         house.vault.store.entry(path)?.versions.get(versions.length)?.data?.[name as PropertyName],

@@ -47,7 +47,7 @@ const stable = (card: Card): string =>
     .replace(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z| UTC)?/g, 'TIME');
 
 describe('secret lease', () => {
-  test('somebody else approves it, the person logs in, Vault ends it, and the channel sees all of it', async () => {
+  test('reports the approval, the login and the revocation in the channel', async () => {
     const house = openLeasing();
     const { access } = house.vault;
     const ended = house.ask(asks, mediaPerson);
@@ -103,7 +103,7 @@ describe('secret lease', () => {
     );
   });
 
-  test('an approval that nobody uses ends, and can be asked for again', async () => {
+  test('expires an unused approval, and allows a new request', async () => {
     const house = openLeasing();
     const ended = house.ask(asks, mediaPerson);
     const one = await asked(house);
@@ -116,7 +116,7 @@ describe('secret lease', () => {
     ]);
   });
 
-  test('who can’t log in by it fetches nothing with their own login instead', async () => {
+  test('doesn’t fall back to the user’s own login if the approved login fails', async () => {
     const house = openLeasing();
     void house.ask(asks, mediaPerson);
     house.vault.access.approve(await asked(house));
@@ -129,7 +129,7 @@ describe('secret lease', () => {
     expect(stdout).not.toContain('database/creds');
   });
 
-  test('can be asked for once until it begins, and again then', async () => {
+  test('allows one pending request, and another once access has started', async () => {
     const house = openLeasing();
     void house.ask(asks, mediaPerson);
     const first = await asked(house);
@@ -144,7 +144,7 @@ describe('secret lease', () => {
     await until('it is asked for again', () => house.vault.access.all().length === 2);
   });
 
-  /** Goes on with what another replica has left. */
+  /** Resumes the work that another pod left. */
   function resumeWith(house: House, state: object): Promise<Card | undefined> {
     const left = {
       role: { mount: 'database', name: 'readonly' },
@@ -160,7 +160,7 @@ describe('secret lease', () => {
     return house.operations.start({ ...request, id: 'r', kind: 'access', state: { ...left, ...state } });
   }
 
-  test('what is not seen to be approved within an hour ends, and says no more than that', async () => {
+  test('expires a request if no approval is seen within an hour, and claims nothing more', async () => {
     const house = openLeasing();
     const card = await resumeWith(house, {});
     expect(card?.title).toEqual([{ person: mediaPerson }, '’s request for database/readonly has expired']);
@@ -238,7 +238,7 @@ describe('secret lease', () => {
     expect(shownText(await ended)).toContain('· @kim may have used database/readonly');
   });
 
-  test('goes on once a sealed Vault is open again, and while everything is frozen', async () => {
+  test('continues after Vault is unsealed, and during a global freeze', async () => {
     const house = openLeasing();
     await house.ask('secret freeze --reason trouble');
     const ended = house.ask(asks, mediaPerson);
@@ -253,7 +253,7 @@ describe('secret lease', () => {
     expect((await ended).state).toBe('success');
   });
 
-  test('says so if its time is over and Vault doesn’t say that it has ended', async () => {
+  test('reports expired access that Vault hasn’t confirmed as revoked', async () => {
     const house = openLeasing();
     house.vault.fails.set('accessEnd', fault('vault-sealed'));
     const endsAt = new Date(Date.now() - 60_000).toISOString();
@@ -273,7 +273,7 @@ describe('secret lease', () => {
     expect((await ended)?.state).toBe('success');
   });
 
-  test('says that Vault ends it all the same if the bot may not look any more', async () => {
+  test('says that Vault still revokes access if the bot loses permission to check', async () => {
     const house = openLeasing();
     const ended = house.ask(asks, mediaPerson);
     const one = await asked(house);
@@ -317,14 +317,14 @@ describe('secret lease', () => {
     ['somebody unknown to Vault', asks, syncPerson, 'Vault username is not in the configuration'],
     ['a terminal', asks, shell, 'can’t verify your identity'],
     ['nobody with the right', asks, stranger, 'You don’t have permission to request temporary access'],
-  ])('asks nobody for %s', async (_what, line, who, words) => {
+  ])('requests no approval for %s', async (_what, line, who, words) => {
     const house = openLeasing();
     const card = await house.ask(line, who);
     expect(shownText(card)).toContain(words);
     expect(house.vault.access.all()).toEqual([]);
   });
 
-  test('asks nobody if there is nobody else', async () => {
+  test('requests no approval if there is no other approver', async () => {
     const house = openLeasing({ peopleInVault: { [mediaPerson.id]: RoleName.parse('kim') } });
     expect(shownText(await house.ask(asks, mediaPerson))).toContain(
       'There is no one to approve your request',

@@ -4,7 +4,7 @@ import { mediaPerson, openHouse, stranger } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 describe('secret list', () => {
-  test('lists what the person may see, failing secrets first', async () => {
+  test('lists the secrets that the user can see, failing ones first', async () => {
     const card = await openHouse().ask('secret list');
     expect(card.title).toBe('1 of 8 secrets isn’t syncing');
     expect(card.state).toBe('info');
@@ -41,7 +41,7 @@ describe('secret list', () => {
     );
   });
 
-  test('says so if the cache is not filled yet', async () => {
+  test('reports that the cache hasn’t loaded yet', async () => {
     const house = openHouse();
     house.cluster.fails.set(
       'externalSecrets',

@@ -21,7 +21,7 @@ test.each([
   [['database/static-creds/*'], false],
   [['home/**', 'database/static-creds/wallabag-b'], false],
   [['home/**', 'database/static-creds/*'], true],
-])('needs a grant that names both users and the path that says who is next: %j', async (paths, isAllowed) => {
+])('requires a grant for both users and the path that selects the login: %j', async (paths, isAllowed) => {
   for (const verb of ['rotate', 'undo']) {
     const house = openHouseWith(paths);
     const card = await house.ask(`secret ${verb} home/wallabag`, mediaPerson);
@@ -77,7 +77,7 @@ test.each<readonly [string, string, (house: House) => void]>([
     'An app may still be logging in with wallabag-a',
     ({ vault }) => vault.put(path, {}, { ...provenFirst, active: 'b' }),
   ],
-])('is refused where %s, whichever way it is asked for', async (_case, why, change) => {
+])('is refused in every form if %s', async (_case, why, change) => {
   for (const line of ['home/wallabag', 'home/wallabag --overlap']) {
     const house = openHouseWith();
     change(house);
@@ -87,7 +87,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   }
 });
 
-test('a role of the two is never rotated while apps have it, through whichever secret', async () => {
+test('never rotates the role that apps are using, through any secret', async () => {
   const house = openHouseWith();
   house.cluster.add(externalSecret('home/reports', [], { staticRoles: [first.role] }));
   const card = await house.ask('secret rotate home/reports');
@@ -95,7 +95,7 @@ test('a role of the two is never rotated while apps have it, through whichever s
   expect(house.vault.rotations.size).toBe(0);
 });
 
-test('is asked for by name where the secret has values, too', async () => {
+test('must be requested by name if the secret also has values', async () => {
   const house = openHouseWith();
   const dualLogin = { path, logins };
   house.cluster.add(externalSecret(path, ['media/sonarr#token'], { staticRoles, dualLogin }));
@@ -109,7 +109,7 @@ test('is asked for by name where the secret has values, too', async () => {
   expect((await house.ask('secret undo home/wallabag --overlap')).state).toBe('success');
 });
 
-test('nobody goes back to a user whose password Vault may have forgotten', async () => {
+test('never switches back to a user whose password Vault may have lost', async () => {
   const house = openHouseWith();
   const { vault } = house;
   await house.ask('secret rotate home/wallabag');
@@ -127,7 +127,7 @@ test('nobody goes back to a user whose password Vault may have forgotten', async
     'warning',
     'The old database password for home/wallabag may still work',
   ]);
-  // Without the name, apps would go over to that user.
+  // Without the name, apps would switch to that user.
   expect(unsure.actions?.map(({ command }) => command)).toEqual(['secret rotate home/wallabag wallabag-a']);
   vault.fails.clear();
   vault.rotateRole = rotate;
@@ -149,7 +149,7 @@ test('undo is refused if the metadata names an unknown user as being changed', a
   );
 });
 
-test('after a switch that stopped, a sync restarts what may have read the last login from a file', async () => {
+test('after an interrupted switch, a sync restarts apps that may have read the previous login from a file', async () => {
   const house = openHouseWith();
   const { cluster, vault } = house;
   cluster.run(workload('home/reader', { uses: ['volume'] }), 'wallabag');
@@ -166,7 +166,7 @@ test('after a switch that stopped, a sync restarts what may have read the last l
   expect((await house.ask('secret rotate home/wallabag wallabag-a')).state).toBe('success');
 });
 
-test('says who still has the last login where nothing is restarted, though its file changes', async () => {
+test('names the workloads that keep the previous login without a restart, even though their file changes', async () => {
   const house = openHouseWith();
   house.cluster.workloads.length = 0;
   house.cluster.run(workload('home/reader', { uses: ['volume'] }), 'wallabag');
@@ -180,7 +180,7 @@ test('says who still has the last login where nothing is restarted, though its f
   ]);
 });
 
-test('a password is not ended that apps got back while the replica that should end it was gone', async () => {
+test('doesn’t revoke a password that apps switched back to while the revoking pod was down', async () => {
   const house = openHouseWith();
   const planned = {
     target: path,
@@ -202,7 +202,7 @@ test('a password is not ended that apps got back while the replica that should e
   expect(house.vault.rotations.size).toBe(0);
 });
 
-test('after a leak, a password that Vault has changed by itself counts only once apps have it', async () => {
+test('after a leak, counts a password that Vault rotated automatically only once apps have it', async () => {
   const house = openHouseWith();
   house.vault.rotations.set('wallabag-a', '2026-06-01T00:00:00Z');
   const before = '--before 2026-05-01T00:00:00Z';
@@ -210,7 +210,7 @@ test('after a leak, a password that Vault has changed by itself counts only once
   expect([...house.vault.rotations.keys()].toSorted()).toEqual(['wallabag-a', 'wallabag-b']);
 });
 
-test('a login has no versions to go back to', async () => {
+test('a login has no versions to restore', async () => {
   const house = openHouseWith();
   await house.ask('secret rotate home/wallabag');
   const before = house.vault.writes.length;
@@ -219,14 +219,14 @@ test('a login has no versions to go back to', async () => {
   expect(house.vault.writes).toHaveLength(before);
 });
 
-test('without a second user it is refused, with the way there', async () => {
+test('is refused without a second user, and explains how to add one', async () => {
   const house = openHouse();
   const card = await house.ask('secret rotate media/jellyfin --overlap');
   expect(wordsOf(card)).toContain('docs/databases.md');
   expectUntouched(house);
 });
 
-test('a freeze in the middle leaves apps as they are, and it can be asked for again after the thaw', async () => {
+test('a freeze during a switch leaves apps unchanged, and the switch can be repeated after the thaw', async () => {
   const house = openHouseWith();
   const { vault } = house;
   const rotate = vault.rotateRole.bind(vault);

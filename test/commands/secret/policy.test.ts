@@ -16,13 +16,13 @@ describe('secret policy', () => {
     );
   });
 
-  test('says so if the property does not exist', async () => {
+  test('reports a key that doesn’t exist', async () => {
     const card = await openHouse().ask('secret policy media/sonarr tokne --location external');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('The current version doesn’t contain tokne. Its keys are: token.');
   });
 
-  test('rotates nothing by itself that a database would not take, wherever it is said to be', async () => {
+  test('never schedules a password that the database wouldn’t pick up, whatever its location', async () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
@@ -31,14 +31,14 @@ describe('secret policy', () => {
     );
   });
 
-  test('needs its own right', async () => {
+  test('requires its own permission', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/jellyfin api-key --location external', mediaPerson);
     expect(card.title).toBe('You don’t have permission to change policies');
     expectUntouched(house);
   });
 
-  describe('of a password that Vault itself sets in a database', () => {
+  describe('for a database password that Vault manages', () => {
     const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
     function withRole(): House {
       const house = openHouse();
@@ -47,7 +47,7 @@ describe('secret policy', () => {
       return house;
     }
 
-    test('is remembered, shown, and ended', async () => {
+    test('is stored, shown and removed', async () => {
       const house = withRole();
       const overdue = async (): Promise<string> => wordsOf(await house.ask('secret list --overdue'));
       await house.ask('secret policy media/linkding every 12w');
@@ -63,7 +63,7 @@ describe('secret policy', () => {
       expect(await overdue()).toContain('No rotations are overdue');
     });
 
-    test('needs the right to it, and to rotate it where that happens by itself', async () => {
+    test('requires permission for the role, and the rotate permission for automatic rotation', async () => {
       const house = withRole();
       const refused = await house.ask('secret policy media/linkding every 30d --auto', mediaPerson);
       expect(refused.title).toBe('You don’t have permission to change policies');

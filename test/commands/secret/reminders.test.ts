@@ -5,7 +5,7 @@ import { expectUntouched, wordsOf } from '../../support/read-card.ts';
 
 describe('rotation policies', () => {
   test.each(['every 90d', '--every 90d', '--every=90d'])(
-    'are remembered as /secret policy NAME %s',
+    'are stored by /secret policy NAME %s',
     async (how) => {
       const house = openHouse();
       const card = await house.ask(`secret policy media/jellyfin ${how}`);
@@ -21,7 +21,7 @@ describe('rotation policies', () => {
     },
   );
 
-  test('of a property, beside its location', async () => {
+  test('are stored for a key, next to its location', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token every 4w --location external');
     expect(card.title).toBe('token in media/sonarr should now be rotated every 28 days');
@@ -36,13 +36,13 @@ describe('rotation policies', () => {
     ['secret policy media/jellyfin --location external', 'Keys must be specified'],
     ['secret policy media/jellyfin every soon', '--every is not a valid duration'],
     ['secret policy media/jellyfin every', '--location must be specified'],
-  ])('/%s is asked for or refused', async (line, why) => {
+  ])('/%s prompts for more input or is refused', async (line, why) => {
     const house = openHouse();
     expect((await house.ask(line)).title).toContain(why);
     expectUntouched(house);
   });
 
-  test('that are overdue are listed to those who may see the secret, until it is rotated', async () => {
+  test('are listed as overdue for users with access, until the secret is rotated', async () => {
     const house = openHouse();
     const old = {
       'chatelaine-every': '*=1d,api-key=1d',
@@ -72,7 +72,7 @@ describe('rotation policies', () => {
 });
 
 describe('secret history', () => {
-  test("shows Vault's versions, who requested them, and which was last proven", async () => {
+  test('shows Vault’s versions, who requested them, and which was last verified', async () => {
     const house = openHouse();
     await house.ask('secret rotate media/jellyfin');
     const card = await house.ask('secret history media/jellyfin');

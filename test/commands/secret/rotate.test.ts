@@ -7,7 +7,7 @@ import { admin, mediaPerson, openHouse, shownText, stranger } from '../../suppor
 import { expectUntouched, wordsOf } from '../../support/read-card.ts';
 
 describe('secret rotate', () => {
-  test('writes, syncs every reader, restarts workloads that need it, and reports the proof', async () => {
+  test('writes, syncs every ExternalSecret, restarts workloads that need it, and reports the verification', async () => {
     const house = openHouse();
     const card = await house.ask('secret rotate media/jellyfin api-key --reason because');
     expect(shownText(card)).toMatchInlineSnapshot(`
@@ -48,7 +48,7 @@ describe('secret rotate', () => {
     expect(house.vault.writes).toEqual([]);
   });
 
-  test('first shows what will be touched', async () => {
+  test('shows the plan first', async () => {
     const house = openHouse();
     await house.ask('secret rotate media/jellyfin');
     const first = house.messages[0]?.[0];
@@ -112,7 +112,7 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
-  test('asks once where else a property lives, and stores the answer', async () => {
+  test('asks once where else a key is stored, and saves the answer', async () => {
     const house = openHouse();
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
@@ -133,7 +133,7 @@ describe('secret rotate', () => {
     expect((await house.ask('secret rotate media/sonarr')).state).toBe('success');
   });
 
-  test('a rotation that fails has changed nothing, not even what it was told of a property', async () => {
+  test('changes nothing if it fails, not even the key’s location', async () => {
     const house = openHouse();
     house.vault.fails.set('patch', fault('vault-sealed'));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
@@ -150,7 +150,7 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
-  test('uses the recipe that the value was last generated with', async () => {
+  test('uses the format that the value was last generated with', async () => {
     const house = openHouse();
     const value = (): string =>
       house.vault.secrets.get('media/jellyfin')?.versions.at(-1)?.get('api-key') ?? '';
@@ -182,7 +182,7 @@ describe('secret rotate', () => {
     expect(house.vault.secrets.get('media/plex')?.versions.at(-1)?.get('claim')).toMatch(/^\w{32}$/);
   });
 
-  test('generates what a server takes only when it is new, but no other one later', async () => {
+  test('generates a password that a server reads only at creation, but doesn’t replace it later', async () => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/plex', ['media/plex#claim']));
     house.cluster.takenOnce.push('claim' as PropertyName);
@@ -192,7 +192,7 @@ describe('secret rotate', () => {
     expect(wordsOf(again)).toContain('Change it in the database first');
   });
 
-  test('refuses what one server takes only when it is new, also where an operator sets it for another user', async () => {
+  test('refuses a password that a server reads only at creation, even if an operator sets it for another user', async () => {
     const house = openHouse();
     const names = { namespace: 'media' as Namespace, name: 'sonarr' as ResourceName };
     // With root's old password in MariaDB and the new one in its Secret, mariadb-operator itself can't log in any more.
@@ -223,7 +223,7 @@ describe('secret rotate', () => {
       { reads: [{ ...reads('media/sonarr#token'), version: '3' }] },
       'remove remoteRef.version in media/sonarr',
     ],
-  ])('writes nothing that nobody would take: %o', async (more, fix) => {
+  ])('writes no value that nothing would sync: %o', async (more, fix) => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/sonarr', ['media/sonarr#token'], more));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
@@ -244,7 +244,7 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
-  test('asks Vault for no new database user that nobody would take', async () => {
+  test('creates no database user that nothing would sync', async () => {
     const house = openHouse();
     const dynamicRoles = [{ mount: VaultMount.parse('database'), name: RoleName.parse('reports') }];
     const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
@@ -255,7 +255,7 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
-  test('restarts nothing for a reader that keeps its value while others take the new one', async () => {
+  test('restarts nothing for an ExternalSecret that keeps its value while others sync the new one', async () => {
     const house = openHouse();
     const pinned = [{ ...reads('media/jellyfin#api-key'), version: '3' }];
     house.cluster.add(externalSecret('media/jellyfin', [], { reads: pinned }));
@@ -266,7 +266,7 @@ describe('secret rotate', () => {
     expect(house.cluster.restarted).toEqual([]);
   });
 
-  test('refuses a value that a PushSecret would take back', async () => {
+  test('refuses a value that a PushSecret would overwrite', async () => {
     const house = openHouse();
     house.vault.put('media/sonarr', { token: 'x' }, { 'managed-by': 'external-secrets' });
     for (const command of ['rotate', 'set']) {
@@ -307,7 +307,7 @@ describe('secret rotate', () => {
     expect(house.vault.writes.filter((write) => write.startsWith('patch'))).toHaveLength(1);
   });
 
-  test('is not refused for a rotation that a clock ahead of ours dated, which still counts', async () => {
+  test('isn’t blocked by a rotation with a future timestamp, but still counts it', async () => {
     const house = openHouse({ settings: { pauseSeconds: 600, rotationsPerDay: 2 } });
     const at = new Date(Date.now() + 3_600_000).toISOString().replace(/\.\d+/, '');
     house.vault.store.annotate('media/jellyfin', 'setup', false, (entry) => {
@@ -317,7 +317,7 @@ describe('secret rotate', () => {
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('failure');
   });
 
-  test('without the right nothing is read or changed', async () => {
+  test('reads and changes nothing without permission', async () => {
     const house = openHouse();
     expect((await house.ask('secret rotate media/jellyfin', stranger)).title).toBe(
       'You don’t have permission to rotate secrets',
@@ -328,7 +328,7 @@ describe('secret rotate', () => {
     expectUntouched(house);
   });
 
-  test('a right in one namespace restarts no workload in another', async () => {
+  test('restarts no workload outside the permitted namespace', async () => {
     const house = openHouse();
     house.cluster.run(workload('home/homarr'), 'homarr');
     const card = await house.ask('secret rotate media/jellyfin', mediaPerson);
@@ -347,7 +347,7 @@ describe('secret rotate', () => {
     expect(house.cluster.restarted.toSorted()).toEqual(restarted);
   });
 
-  test('restarts the last workload, too, after as many hang as are restarted at once', async () => {
+  test('restarts the last workload even if hanging rollouts fill the concurrency limit', async () => {
     const house = openHouse({ settings: { rolloutSeconds: 0.1 } });
     for (let number = 1; number <= 8; number += 1) {
       house.cluster.run(workload(`media/stuck-${number}`), 'sonarr');
@@ -359,7 +359,7 @@ describe('secret rotate', () => {
     expect(shownText(card)).toContain('Deployment media/last restarted and ready');
   });
 
-  test('says how a secret without properties gets its first one', async () => {
+  test('explains how to add the first key to an empty secret', async () => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/empty', ['media/empty']));
     const card = await house.ask('secret rotate media/empty');
@@ -367,7 +367,7 @@ describe('secret rotate', () => {
     expect(wordsOf(card)).toContain('/secret new media/empty NAME');
   });
 
-  test('does not restart beside Reloader if its rollout can’t be watched', async () => {
+  test('leaves the restart to Reloader even if its rollout can’t be watched', async () => {
     const house = openHouse();
     house.cluster.run(workload('media/sonarr', { restartedBy: { who: 'reloader' } }));
     house.cluster.fails.set(
@@ -380,7 +380,7 @@ describe('secret rotate', () => {
     expect(card.state).toBe('warning');
   });
 
-  test('without the admission policy it writes, and says why nothing was synced or restarted', async () => {
+  test('writes without the admission policy, and explains why nothing was synced or restarted', async () => {
     const house = openHouse();
     house.cluster.guarded = { state: 'not-enforced', why: 'the admission policy is not in force' };
     const card = await house.ask('secret rotate media/jellyfin');
@@ -390,7 +390,7 @@ describe('secret rotate', () => {
     expect(house.cluster.restarted).toEqual([]);
   });
 
-  test('that can’t test the admission policy for a moment syncs and restarts all the same', async () => {
+  test('still syncs and restarts if the admission policy check fails briefly', async () => {
     const house = openHouse();
     house.cluster.guarded = { state: 'unknown', why: 'the API server had a fault', isTransient: true };
     const card = await house.ask('secret rotate media/jellyfin');
@@ -398,7 +398,7 @@ describe('secret rotate', () => {
     expect(house.cluster.restarted).not.toEqual([]);
   });
 
-  test('quotes External Secrets for a reader that fails, and restarts nothing for it', async () => {
+  test('quotes the error of a failing ExternalSecret, and restarts nothing for it', async () => {
     const house = openHouse();
     house.cluster.syncs.set('media/jellyfin', {
       state: 'failed',
@@ -427,7 +427,7 @@ describe('secret rotate', () => {
     );
   });
 
-  test("is no success if it can't be proven", async () => {
+  test('doesn’t report success if it can’t be verified', async () => {
     const house = openHouse();
     house.cluster.syncs.set('home/homarr', { state: 'unprovable', why: 'its target is immutable' });
     const card = await house.ask('secret rotate media/jellyfin');
@@ -436,7 +436,7 @@ describe('secret rotate', () => {
   });
 
   test.each(['vault-sealed', 'vault-unreachable', 'vault-denied'] as const)(
-    '%s: nothing changed, and says so',
+    '%s: reports that nothing changed',
     async (code) => {
       const house = openHouse();
       house.vault.fails.set('patch', fault(code, 'Vault refused'));

@@ -21,7 +21,7 @@ async function linkFor(house: House, line: string): Promise<string> {
   return url;
 }
 
-/** Submits the form of the page. */
+/** Submits the page's form. */
 async function bring(house: House, url: string): Promise<ValueOutcome> {
   const found = await house.store.find(tokenIn(url), call);
   if (found === undefined || !(await house.store.spend(tokenIn(url), call)))
@@ -31,7 +31,7 @@ async function bring(house: House, url: string): Promise<ValueOutcome> {
 }
 
 describe('secret set with the one-time page', () => {
-  test('sends a link to the person alone, and changes nothing yet', async () => {
+  test('sends a private link, and changes nothing yet', async () => {
     const house = openHouse({ page: true });
     const card = await house.ask('secret set home/paperless smtp-password --reason moved');
     const text = shownText(card)
@@ -58,7 +58,7 @@ describe('secret set with the one-time page', () => {
     ).not.toContain(tokenIn(card.links?.[0]?.url ?? ''));
   });
 
-  test('writes the entered value, leaves siblings alone, and delivers it', async () => {
+  test('writes and delivers the entered value, and leaves other keys unchanged', async () => {
     const house = openHouse({ page: true });
     const outcome = await bring(house, await linkFor(house, 'secret set media/jellyfin api-key'));
     expect(outcome).toMatchObject({ state: 'written', title: 'api-key in media/jellyfin was written as v8' });
@@ -71,7 +71,7 @@ describe('secret set with the one-time page', () => {
     );
   });
 
-  test('says what to change first on the other side of a shared property', async () => {
+  test('says what to change first in the other system for a shared key', async () => {
     const house = openHouse({ page: true });
     const text = shownText(await house.ask('secret set home/paperless db-password'));
     expect(text).toContain('db-password is also stored in a database or an API.');
@@ -96,7 +96,7 @@ describe('secret set with the one-time page', () => {
     expect(await house.dispatcher.linkState('../other', call)).toBe('expired');
   });
 
-  test('writes to no other path than the page said', async () => {
+  test('writes only to the path that the page showed', async () => {
     const house = openHouse({ page: true });
     const url = await linkFor(house, 'secret set media/sonarr token');
     house.cluster.add(externalSecret('media/sonarr', ['security/dex#token']));
@@ -117,7 +117,7 @@ describe('secret set with the one-time page', () => {
     expect(shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' })).toContain('was not set');
   });
 
-  test('needs its own right', async () => {
+  test('requires its own permission', async () => {
     const house = openHouse({ page: true });
     expect((await house.ask('secret set media/jellyfin api-key', mediaPerson)).title).toBe(
       'You don’t have permission to enter values',
@@ -125,7 +125,7 @@ describe('secret set with the one-time page', () => {
     expectUntouched(house);
   });
 
-  test('accepts only existing properties', async () => {
+  test('accepts only existing keys', async () => {
     const house = openHouse({ page: true });
     const card = await house.ask('secret set media/jellyfin other');
     expect(card.state).toBe('failure');
@@ -134,7 +134,7 @@ describe('secret set with the one-time page', () => {
 });
 
 describe('secret set without a page', () => {
-  test('shows the command, waits for the version without a lock, and proves it', async () => {
+  test('shows the command, waits for the version without a lock, and verifies it', async () => {
     const house = openHouse();
     const asked = house.ask('secret set media/jellyfin api-key');
     await expect.poll(() => house.messages[0]?.at(-1)?.state).toBe('working');
@@ -154,7 +154,7 @@ describe('secret set without a page', () => {
     expect(custom['chatelaine-versions']).toMatch(/^v8=\?\|/);
   }, 20_000);
 
-  test('writes several by one command, and continues with its one version', async () => {
+  test('writes several keys with one command, and continues with the resulting version', async () => {
     const house = openHouse();
     const asked = house.ask('secret set home/paperless smtp-password secret-key');
     await expect.poll(() => house.messages[0]?.at(-1)?.state).toBe('working');
@@ -168,17 +168,17 @@ describe('secret set without a page', () => {
     expect(shownText(await asked)).toContain(`someone wrote v${currentVersion + 1}, replacing`);
   }, 20_000);
 
-  test('counts what Reloader restarted before the version was seen', async () => {
+  test('counts restarts by Reloader from before the version was detected', async () => {
     const house = openHouse({ settings: { rolloutSeconds: 0.1 } });
     const sonarr = workload('media/sonarr', { restartedBy: { who: 'reloader' } });
     house.cluster.run(sonarr);
     const asked = house.ask('secret set media/sonarr token');
     await expect.poll(() => house.messages[0]?.at(-1)?.state).toBe('working');
-    // A rollout of somebody else proves nothing.
+    // Someone else's rollout doesn't count as verification.
     house.cluster.rollOut(sonarr);
     const looks = vi.spyOn(house.vault, 'metadata');
     await expect.poll(() => looks.mock.calls.length).toBeGreaterThan(1);
-    // External Secrets took the value by itself: Reloader has nothing more to do when the bot asks for it.
+    // External Secrets has already synced the value, so the bot's sync triggers no restart by Reloader.
     house.cluster.isReloaderAway = true;
     const values = new Map([['token' as PropertyName, new SecretValue(brought)]]);
     const written = house.vault.patch('media/sonarr' as never, values, 7);
@@ -189,7 +189,7 @@ describe('secret set without a page', () => {
     expect(house.cluster.restarted).toEqual([]);
   }, 20_000);
 
-  test('is not answered by the bot’s own rotation of a sibling', async () => {
+  test('doesn’t mistake the bot’s rotation of another key for the user’s write', async () => {
     const house = openHouse();
     house.vault.put(
       'media/jellyfin',

@@ -5,7 +5,7 @@ import { openHouse, shownText } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 describe('secret status', () => {
-  test('shows both sides: versions in Vault, and each reader', async () => {
+  test('shows the Vault versions and each ExternalSecret', async () => {
     const house = openHouse();
     await house.ask('secret rotate jellyfin');
     const card = await house.ask('secret status jellyfin');
@@ -40,7 +40,7 @@ describe('secret status', () => {
     expect(wordsOf(card)).not.toContain('is deleted');
   });
 
-  test('is no success while the cluster can’t be watched', async () => {
+  test('doesn’t report success while the cluster can’t be watched', async () => {
     const house = openHouse();
     house.cluster.problems = ['externalsecrets: the watch was interrupted'];
     const card = await house.ask('secret status media/jellyfin');
@@ -48,7 +48,7 @@ describe('secret status', () => {
     expect(wordsOf(card)).toContain('this information may be out of date');
   });
 
-  test("shows the cluster’s side if Vault can't be reached", async () => {
+  test('shows the cluster’s state if Vault is unreachable', async () => {
     const house = openHouse();
     house.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
     const card = await house.ask('secret status media/jellyfin');
@@ -57,7 +57,7 @@ describe('secret status', () => {
     expect(wordsOf(card)).toContain('Can’t read kv/media/jellyfin: Vault is sealed.');
   });
 
-  test('names properties that Vault does not have, and how to set them', async () => {
+  test('names keys that are missing from Vault, and how to set them', async () => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key', 'media/jellyfin#smtp']));
     const card = await house.ask('secret status media/jellyfin');
@@ -74,7 +74,7 @@ describe('secret status', () => {
     expect(card.fields).toContainEqual({ label: 'Written by', value: 'a PushSecret' });
   });
 
-  test('quotes External Secrets for a reader that fails', async () => {
+  test('quotes the error of a failing ExternalSecret', async () => {
     const card = await openHouse().ask('secret status security/dex');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('security/dex: “permission denied” (SecretSyncedError)');

@@ -6,7 +6,7 @@ import { mediaPerson, openHouse, shownText, syncPerson } from '../../support/hou
 import { expectUntouched, wordsOf } from '../../support/read-card.ts';
 
 describe('secret sync', () => {
-  test('finishes what a rotation left: restarts what has the old value, and proves it', async () => {
+  test('finishes an incomplete rotation by restarting and verifying outdated workloads', async () => {
     const house = openHouse();
     const refused = { state: 'failed', reason: 'SecretSyncedError', message: 'permission denied' } as const;
     house.cluster.syncs.set('media/jellyfin', refused);
@@ -35,7 +35,7 @@ describe('secret sync', () => {
     expect(house.cluster.restarted).toHaveLength(1);
   });
 
-  test('restarts nothing again that the rotation had restarted', async () => {
+  test('doesn’t restart workloads that the rotation already restarted', async () => {
     const house = openHouse();
     const refused = { state: 'failed', reason: 'SecretSyncedError', message: 'permission denied' } as const;
     house.cluster.syncs.set('home/homarr', refused);
@@ -45,9 +45,9 @@ describe('secret sync', () => {
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
   });
 
-  test('restarts an app once more when asked, and knows afterwards that it has the newest value', async () => {
+  test('restarts an app again on request, and then knows that it has the latest value', async () => {
     const house = openHouse();
-    // So that it is never proven, which would say the same.
+    // Keep it unverified, because a verified version would give the same result.
     house.cluster.syncs.set('home/homarr', { state: 'unprovable', why: 'any reason' });
     await house.ask('secret rotate media/jellyfin');
     for (const times of [1, 2]) {
@@ -57,7 +57,7 @@ describe('secret sync', () => {
     }
   });
 
-  test('restarts what somebody asks for, although an operator can’t set the password that they entered', async () => {
+  test('restarts on request, even if an operator can’t set the entered password', async () => {
     const house = openHouse();
     const names = { namespace: 'media' as Namespace, name: 'jellyfin' as ResourceName };
     const problem = 'the mariadb-operator User jellyfin isn’t Ready';
@@ -102,7 +102,7 @@ describe('secret sync', () => {
     expect(house.cluster.restarted).toEqual(isReloaderAway ? ['media/sonarr'] : []);
   });
 
-  describe('of a version that somebody else wrote', () => {
+  describe('of a version that someone else wrote', () => {
     const hour = 3_600_000;
     const since = (milliseconds: number): string => new Date(Date.now() + milliseconds).toISOString();
     test.each([
@@ -177,7 +177,7 @@ describe('secret sync', () => {
     expect((await house.ask('secret sync media/plex')).state).toBe('info');
   });
 
-  test("says why a reader can't be synced", async () => {
+  test('explains why an ExternalSecret can’t be synced', async () => {
     const house = openHouse();
     house.cluster.add(
       externalSecret('media/once', ['media/sonarr#token'], {
@@ -190,7 +190,7 @@ describe('secret sync', () => {
     expect(house.cluster.marks).toEqual(['media/sonarr']);
   });
 
-  test('is not a success if it may not sync another namespace', async () => {
+  test('doesn’t report success without permission to sync another namespace', async () => {
     const house = openHouse();
     const card = await house.ask('secret sync media/jellyfin', syncPerson);
     expect(card.state).toBe('warning');
@@ -200,7 +200,7 @@ describe('secret sync', () => {
     expect(card.actions).toEqual([]);
   });
 
-  test('needs its own right', async () => {
+  test('requires its own permission', async () => {
     const house = openHouse();
     expect((await house.ask('secret sync media/jellyfin', mediaPerson)).title).toBe(
       'You don’t have permission to sync secrets',

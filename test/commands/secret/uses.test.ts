@@ -5,7 +5,7 @@ import { openHouse, shownText } from '../../support/house.ts';
 import { expectUntouched } from '../../support/read-card.ts';
 
 describe('secret uses', () => {
-  test('shows readers, workloads, and what a rotation would restart; changes nothing', async () => {
+  test('shows ExternalSecrets, workloads and planned restarts without changing anything', async () => {
     const house = openHouse();
     house.cluster.run(workload('media/sidecar', { restartedBy: { who: 'reloader' } }), 'jellyfin');
     house.cluster.run(workload('media/report', { kind: 'CronJob' }), 'jellyfin');
@@ -27,7 +27,7 @@ describe('secret uses', () => {
     expectUntouched(house);
   });
 
-  test('says where a rotation is refused, since the database takes no new password', async () => {
+  test('warns that a rotation would be refused if the database wouldn’t get the new password', async () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     expect(shownText(await house.ask('secret uses media/sonarr'))).toContain(
@@ -35,7 +35,7 @@ describe('secret uses', () => {
     );
   });
 
-  test('says so if nobody reads a property', async () => {
+  test('reports a key that nothing reads', async () => {
     expect(shownText(await openHouse().ask('secret uses media/jellyfin api-kye'))).toMatchInlineSnapshot(`
       "· No ExternalSecret reads api-kye in media/jellyfin
         Check the key name. To list the keys, run /secret status media/jellyfin

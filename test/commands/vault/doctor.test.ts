@@ -52,19 +52,19 @@ describe('vault doctor', () => {
       'success',
       'No problems found in this installation',
     ],
-  ])('with %s the title says so, too', async (_what, found, state, title) => {
+  ])('reflects %s in the title', async (_what, found, state, title) => {
     const card = await openHouse({ inspectors: [finding(...found)] }).ask('vault doctor');
     expect(card).toMatchObject({ state, title });
   });
 
-  test('lists what is ok on request', async () => {
+  test('lists the passed checks on request', async () => {
     const house = openHouse({ inspectors: [finding(...good)] });
     const text = shownText(await house.ask('vault doctor --all'));
     expect(text).toContain('✓ Vault: the bot can log in (role chatelaine)');
     expect(text).not.toContain('To list every check');
   });
 
-  test('needs its own right, because its report is a map of the defences', async () => {
+  test('requires its own permission, because the report reveals the security setup', async () => {
     const house = openHouse({ inspectors: [finding(bad)] });
     for (const person of [mediaPerson, stranger]) {
       const card = await house.ask('vault doctor', person);
@@ -82,7 +82,7 @@ describe('inspecting', () => {
     inspect: () => Promise.reject(error),
   });
 
-  test('continues with the others if one fails, and reveals nothing of its error', async () => {
+  test('continues with the other inspectors if one fails, and hides its error', async () => {
     const found = await runChecks(
       [
         broken('Slack', new Error('xoxb-secret')),
@@ -118,13 +118,13 @@ describe('inspecting', () => {
     expect(ended).toBe(true);
   });
 
-  test('ends with its call', async () => {
+  test('stops when its call is aborted', async () => {
     const signal = AbortSignal.abort(fault('stopping'));
     await expect(runChecks([finding(bad)], { ...call, signal })).rejects.toThrow('stopping');
   });
 });
 
-test('long evidence is cut', () => {
+test('truncates long evidence', () => {
   expect(listSome(['a', 'b'])).toBe('a, b');
   expect(listSome(['a', 'b', 'c', 'd', 'e'])).toBe('a, b, c and 2 more');
 });

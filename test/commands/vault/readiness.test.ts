@@ -8,7 +8,7 @@ import { signed } from '../../support/records.ts';
 const ago = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
 const cronJob = { schedule: '17 */6 * * *', suspended: false, createdAt: '2026-01-01T00:00:00Z' };
 
-/** Besides the administrator a share holder and somebody without a share may confirm, too. */
+/** Besides the admin, an unseal key holder and a user without a key can also confirm. */
 const grants = [mediaPerson, stranger].map(({ id }, index) => grant(8 + index, id, ['read', 'confirm'], []));
 
 function openWith(sight: FakeSnapshots['sight']) {
@@ -26,7 +26,7 @@ const plain = (text: string): string =>
   text.replace(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:\d\d| UTC)?/g, 'TIME');
 
 describe('vault readiness', () => {
-  test('lists what recovery needs, with the evidence there is', async () => {
+  test('lists the recovery requirements with the available evidence', async () => {
     const house = openWith({ cronJob, lastGood: ago(2), runs: [] });
     await house.ask('vault confirm age-key --note in the safe');
     await house.ask('vault confirm shares');
@@ -48,7 +48,7 @@ describe('vault readiness', () => {
     `);
   });
 
-  test('names the key that a restore needs where one unseals Vault', async () => {
+  test('names the key that a restore needs if Vault uses auto-unseal', async () => {
     const house = openWith({ cronJob, lastGood: ago(2), runs: [] });
     house.vault.seen = house.vault.seen.map((each) => ({ ...each, unsealKey: 'transit key' }));
     const words = shownText(await house.ask('vault readiness'));
@@ -119,7 +119,7 @@ describe('vault confirm', () => {
     expect((await house.ask('secret policy media/jellyfin --every 90d')).state).toBe('failure');
   });
 
-  test('accepts no confirmation of what the bot can check', async () => {
+  test('refuses to confirm an item that the bot can check itself', async () => {
     expect(shownText(await openHouse().ask('vault confirm snapshot'))).toContain(
       'must be one of restore-drill, shares,',
     );
@@ -133,7 +133,7 @@ describe('vault confirm', () => {
     expect(JSON.stringify(house.log)).not.toContain('8fK2mQ9xL4pT7vB1');
   });
 
-  test('needs its own right, and only holders can confirm shares', async () => {
+  test('requires its own permission, and only key holders can confirm unseal keys', async () => {
     expect((await openHouse().ask('vault confirm age-key', mediaPerson)).title).toBe(
       'You don’t have permission to confirm recovery checks',
     );

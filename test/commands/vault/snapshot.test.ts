@@ -34,7 +34,7 @@ describe('vault snapshot', () => {
     ['failed', { state: 'failed', why: 'BackoffLimitExceeded' } as const, 'failure'],
     ['is late', { state: 'late' } as const, 'warning'],
     ['was removed', { state: 'gone' } as const, 'warning'],
-  ])('says so if the Job %s', async (_what, outcome, state) => {
+  ])('reports if the Job %s', async (_what, outcome, state) => {
     const { house } = openWith((snapshots) => {
       snapshots.outcome = outcome;
     });
@@ -46,7 +46,7 @@ describe('vault snapshot', () => {
     ]);
   });
 
-  test('waits for longer than the Job may run', async () => {
+  test('waits longer than the Job’s deadline', async () => {
     const { house } = openWith((snapshots) => {
       snapshots.outcome = { state: 'late' };
     });
@@ -91,7 +91,7 @@ describe('vault snapshot', () => {
     expect(shownText(card)).toContain('No snapshot CronJob is configured');
   });
 
-  test('needs its own right', async () => {
+  test('requires its own permission', async () => {
     const { house, snapshots } = openWith();
     expect((await house.ask('vault snapshot', mediaPerson)).title).toBe(
       'You don’t have permission to take snapshots',

@@ -4,7 +4,7 @@ import { openHouse, shownText } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 describe('vault status', () => {
-  test('shows each replica, the login and the stores', async () => {
+  test('shows each node, the login and the stores', async () => {
     const house = openHouse();
     house.cluster.pointing = [
       {
@@ -41,7 +41,7 @@ describe('vault status', () => {
     `);
   });
 
-  test('succeeds if all replicas are healthy, and fails if none is active', async () => {
+  test('succeeds if all nodes are healthy, and fails if none is active', async () => {
     const house = openHouse();
     expect((await house.ask('vault status')).state).toBe('success');
     house.vault.seen = house.vault.seen.map((each) => ({ ...each, state: 'unreachable', why: 'refused' }));
@@ -94,7 +94,7 @@ describe('vault status', () => {
     expect(shownText(card)).toContain(words);
   });
 
-  test('unknown peers are mentioned, but are no warning', async () => {
+  test('mentions unknown peers without a warning', async () => {
     const house = openHouse();
     house.vault.raftView = { state: 'unknown', why: 'Vault’s storage is not Raft' };
     const card = await house.ask('vault status');
@@ -102,7 +102,7 @@ describe('vault status', () => {
     expect(shownText(card)).toContain('unknown: Vault’s storage is not Raft');
   });
 
-  test('node ids that differ from the replicas’ names are ignored', async () => {
+  test('ignores Raft IDs that differ from the node names', async () => {
     const house = openHouse();
     house.vault.raftView = {
       state: 'known',

@@ -23,7 +23,7 @@ function houseWithSealed() {
 }
 
 describe('vault unseal', () => {
-  test('shows which replica, the exact command, and the shares given so far', async () => {
+  test('shows the node, the exact command, and the number of keys submitted so far', async () => {
     expect(shownText(await houseWithSealed().ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-2 and vault-3 need to be unsealed
         Ask the key holders to run the following commands and enter their unseal key at the prompt:
@@ -38,13 +38,13 @@ describe('vault unseal', () => {
     `);
   });
 
-  test('can show one replica', async () => {
+  test('can show a single node', async () => {
     const words = wordsOf(await houseWithSealed().ask('vault unseal vault-3'));
     expect(words).toContain('bao operator unseal -address=http://vault-3:8200');
     expect(words).not.toContain('vault-2');
   });
 
-  test('for a healthy replica says so, and which others are sealed', async () => {
+  test('reports that a node is healthy, and which others are sealed', async () => {
     expect(shownText(await houseWithSealed().ask('vault unseal vault-0'))).toMatchInlineSnapshot(`
       "▲ vault-0 is unsealed
         vault-0 is active.
@@ -55,7 +55,7 @@ describe('vault unseal', () => {
     `);
   });
 
-  test('does not count an unreachable replica as unsealed', async () => {
+  test('does not count an unreachable node as unsealed', async () => {
     const house = openHouse();
     house.vault.seen = house.vault.seen.map((each) =>
       each.name === 'vault-1' ? { ...each, state: 'unreachable', why: 'it refused the connection' } : each,
@@ -72,7 +72,7 @@ describe('vault unseal', () => {
     expect((await house.ask('vault unseal vault-1')).state).toBe('warning');
   });
 
-  test('says if there is nothing to unseal, or no such replica', async () => {
+  test('reports that there is nothing to unseal, or that the node doesn’t exist', async () => {
     const house = openHouse();
     expect((await house.ask('vault unseal')).state).toBe('success');
     expect(wordsOf(await house.ask('vault unseal vault-9'))).toContain(
@@ -80,7 +80,7 @@ describe('vault unseal', () => {
     );
   });
 
-  test('asks for no share where a key unseals Vault', async () => {
+  test('asks for no unseal key if Vault uses auto-unseal', async () => {
     const house = openHouse();
     house.vault.seen = [
       { name: 'vault-0', address: 'http://vault-0:8200', state: 'active', unsealKey: 'transit key' },
@@ -98,11 +98,11 @@ describe('vault unseal', () => {
     expect(status).not.toContain('operator unseal');
   });
 
-  test('needs the right to read', async () => {
+  test('requires the read permission', async () => {
     expect((await houseWithSealed().ask('vault unseal', stranger)).state).toBe('failure');
   });
 
-  test('accepts no share', async () => {
+  test('rejects an unseal key as an argument', async () => {
     const house = houseWithSealed();
     const card = await house.ask(`vault unseal vault-2 ${Buffer.alloc(33, 'aZ3/x').toString('hex')}0f1e2d`);
     expect(wordsOf(card)).toContain('Treat the key as exposed');

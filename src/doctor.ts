@@ -10,6 +10,7 @@ import type { StartOptions } from './connect.ts';
 import { openGit, openKubernetes, openVault } from './connect.ts';
 import { connectFleet } from './connect-fleet.ts';
 import { isKnownError } from './core/errors.ts';
+import type { ClusterName } from './core/names.ts';
 import type { KnownProduct } from './core/vault-cli.ts';
 import { cardFor } from './core/vault-cli.ts';
 import { checkArguments } from './dispatcher/check-arguments.ts';
@@ -60,7 +61,7 @@ export async function runDoctor(
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
-    const answer = doctorAnswer(found, rawArgs['all'] === true);
+    const answer = doctorAnswer(found, rawArgs['all'] === true, homeCluster(loaded));
     const { product = () => undefined } = examination;
     const card = reportAnswer(doctor, { ...answer, card: answer.card && cardFor(product, answer.card) });
     print(context, card);
@@ -82,6 +83,10 @@ function readConfiguration(config: string): {
     if (!isKnownError(error)) throw error;
     return { loaded: undefined, fileFindings: [findingsFor('Configuration').fromError('error', error)] };
   }
+}
+
+function homeCluster(loaded: LoadedConfiguration | undefined): ClusterName | undefined {
+  return loaded && layoutOf(loaded.configuration)?.home;
 }
 
 export interface DoctorSession {

@@ -2,6 +2,8 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/card.ts';
+import { cardWithContext } from '../../src/core/kube-context.ts';
+import type { ClusterName } from '../../src/core/names.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { Finding } from '../../src/ports/doctor.ts';
 import { runChecks } from '../../src/ports/run-checks.ts';
@@ -27,14 +29,15 @@ export const doctor = defineCommand({
       .meta({ title: 'Show passed checks', description: 'Also list the checks that passed' }),
   }),
   positional: [],
-  async handler({ inspectors, call }, { all = false }) {
-    return doctorAnswer(await runChecks(inspectors, call), all);
+  async handler({ inspectors, fleet, call }, { all = false }) {
+    return doctorAnswer(await runChecks(inspectors, call), all, fleet?.home);
   },
 });
 
-export function doctorAnswer(found: readonly Finding[], all: boolean): Answer {
+/** `home` is the bot's own cluster, if there are several. Commands that select no other cluster are meant for it. */
+export function doctorAnswer(found: readonly Finding[], all: boolean, home?: ClusterName): Answer {
   return {
-    card: doctorCard(found, all),
+    card: cardWithContext(home, doctorCard(found, all)),
     facts: () => ({
       findings: found.map(({ area, cluster, vault, state, what }) => ({
         area,

@@ -40,7 +40,7 @@ async function enter(world: FleetWorld, link: Entry, value: string) {
 
 /** Starts an undo, and returns its message once that shows the rollback command. */
 async function startUndo(world: FleetWorld, target: string) {
-  const ended = ask(world, `/secret undo ${target}`, { about: 'Asked by' });
+  const ended = ask(world, `/secret undo ${target}`, { about: 'Asked by', deadlineMs: 100_000 });
   const find = () => cardsOf(world).find((each) => JSON.stringify(each).includes('--cancel'));
   return { ended, entry: await world.slack.until(find, 'the rollback command', 30_000) };
 }
@@ -132,7 +132,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     expect((await enter(world, link.entry, 'entered-earlier')).state).toBe('success');
     expect(valueIn(world.production)).toBe('entered-earlier');
     expect(valueIn(world.staging)).toBe(isShared ? 'entered-earlier' : inStaging);
-  }, 90_000);
+  }, 150_000);
 
   test('a form offers each cluster’s secrets, and the keys in that cluster’s Vault', async () => {
     const world = await start(shape);

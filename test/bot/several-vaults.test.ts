@@ -76,6 +76,9 @@ test('a suggested kubectl command selects its cluster', async () => {
   const world = await start();
   world.production.kubernetes.faults.jobsFail = true;
   expect((await ask(world, '/vault snapshot')).text).toContain('kubectl --context production logs');
+  const { text } = await ask(world, '/vault doctor --all');
+  expect(text).toContain('kubectl --context');
+  expect(text).not.toMatch(/kubectl (?!--context)/);
 });
 
 test('snapshots, readiness and lease say that they cover only the main Vault', async () => {

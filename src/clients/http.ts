@@ -138,9 +138,15 @@ export async function withTimeout<T>(
     () => timeout.abort(finishedReason),
     () => undefined,
   );
+  // `AbortSignal.any` would be shorter, but its weak references keep every request in memory until the next full
+  // garbage collection.
+  const forward = (): void => timeout.abort(signal.reason);
+  if (signal.aborted) forward();
+  signal.addEventListener('abort', forward);
   try {
-    return await work(AbortSignal.any([signal, timeout.signal]));
+    return await work(timeout.signal);
   } finally {
+    signal.removeEventListener('abort', forward);
     // This stops the timer. It also ends parallel requests if one of them has failed, which frees their connections.
     timeout.abort(finishedReason);
   }

@@ -13,6 +13,9 @@ export type Acknowledgement =
   | { readonly response_action: 'errors'; readonly errors: Record<string, string> }
   | { readonly response_action: 'update'; readonly view: ModalView };
 
+/** How a request was acknowledged. Undefined if it was refused, or if Slack couldn't be reached. */
+export type AcknowledgementOutcome = Promise<{ readonly body: Acknowledgement | undefined } | undefined>;
+
 /**
  * Sends the acknowledgement that Slack expects within three seconds. It is sent after the request is stored, so that
  * another bot pod can answer if this one dies. If storing takes too long, the request is refused and never runs,
@@ -24,8 +27,7 @@ export class Acknowledger {
   #acknowledged: Promise<boolean> | undefined;
   #answer: Card | undefined;
   #isRefused = false;
-  #body: Acknowledgement | undefined;
-  readonly #outcome = Promise.withResolvers<boolean>();
+  readonly #outcome = Promise.withResolvers<Awaited<AcknowledgementOutcome>>();
 
   /**
    * `render` turns a card into the acknowledgement's body. It is omitted for button presses, because Slack doesn't
@@ -42,20 +44,24 @@ export class Acknowledger {
    */
   acknowledge(body?: Acknowledgement): Promise<boolean> {
     if (this.#acknowledged === undefined) {
-      this.#body = body;
       this.#acknowledged = this.#send(body).then(
         () => true,
         () => false,
       );
+      this.#outcome.resolve(this.#acknowledged.then((isSent) => (isSent ? { body } : undefined)));
     }
-    this.#outcome.resolve(this.#acknowledged);
     return this.#acknowledged;
   }
 
+  /** Resolves once the request is acknowledged or refused. */
+  get outcome(): AcknowledgementOutcome {
+    return this.#outcome.promise;
+  }
+
   /** Acknowledges a duplicate delivery in the same way as the first delivery, once that has been decided. */
-  async follow(first: Acknowledger | undefined): Promise<void> {
-    if (first === undefined) await this.acknowledge();
-    else if (await first.#outcome.promise) await this.acknowledge(first.#body);
+  async follow(first: AcknowledgementOutcome | undefined): Promise<void> {
+    const sent = first === undefined ? { body: undefined } : await first;
+    if (sent !== undefined) await this.acknowledge(sent.body);
     else this.#acknowledged ??= Promise.resolve(false);
   }
 
@@ -83,7 +89,7 @@ export class Acknowledger {
     // respond.
     if (this.#render !== undefined)
       await this.#send(this.#render(this.#answer ?? tooSlow)).catch(() => undefined);
-    this.#outcome.resolve(false);
+    this.#outcome.resolve(undefined);
   }
 }
 

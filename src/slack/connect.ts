@@ -154,7 +154,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       signal: shutdown.signal,
       responseUrls,
       waitForTurn: createTurnQueue(),
-      acknowledgers: new LRUCache({ max: 1_000, ttl: 60_000 }),
+      acknowledgements: new LRUCache({ max: 1_000, ttl: 60_000 }),
       botUserId: () => identity.botUserId(),
       shownHomes: new LRUCache({ max: 100 }),
     };

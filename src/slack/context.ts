@@ -5,7 +5,7 @@ import type { Clock } from '../core/clock.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import type { Log } from '../core/log.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
-import { Acknowledger } from './acknowledge.ts';
+import type { AcknowledgementOutcome, Acknowledger } from './acknowledge.ts';
 import type { SlackCall } from './api-client.ts';
 import type { Deliveries } from './deduplicate.ts';
 import type { ClaimedUser, MemberCheck } from './membership-check.ts';
@@ -44,8 +44,11 @@ export interface SlackContext {
   readonly responseUrls: LRUCache<string, string>;
   /** The last published content of each user's Home tab, by user ID. */
   readonly shownHomes: LRUCache<string, string>;
-  /** The acknowledgers of recent requests by delivery ID, for as long as Slack may redeliver them. */
-  readonly acknowledgers: LRUCache<string, Acknowledger>;
+  /**
+   * How recent requests were acknowledged, by delivery ID, for as long as Slack may redeliver them. Keeping the
+   * `Acknowledger` itself would also keep the answer in memory, which can be a list of all secrets.
+   */
+  readonly acknowledgements: LRUCache<string, AcknowledgementOutcome>;
 }
 
 /**
@@ -54,13 +57,13 @@ export interface SlackContext {
  * before storing or refusing the first delivery, the request would be lost without any error.
  */
 export async function isFirstDelivery(
-  { deliveries, acknowledgers }: SlackContext,
+  { deliveries, acknowledgements }: SlackContext,
   deliveryId: string,
   acknowledger: Acknowledger,
 ): Promise<boolean> {
   const isFirst = deliveries.markSeen(deliveryId);
-  if (isFirst) acknowledgers.set(deliveryId, acknowledger);
-  else await acknowledger.follow(acknowledgers.get(deliveryId));
+  if (isFirst) acknowledgements.set(deliveryId, acknowledger.outcome);
+  else await acknowledger.follow(acknowledgements.get(deliveryId));
   return isFirst;
 }
 

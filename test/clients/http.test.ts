@@ -1,9 +1,10 @@
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
 import { request } from 'undici';
 import { expect, onTestFinished, test } from 'vitest';
+import { withTimeout } from '../../src/clients/http.ts';
 import { openConnection } from '../../src/clients/kubernetes/connection.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { makeCertificate } from './vault/make-certificate.ts';
@@ -26,3 +27,17 @@ test('uses HTTP/1.1 for the API server, even if it offers HTTP/2', async () => {
   const { dispatcher } = await connection.authorise();
   expect(await (await request(url, { dispatcher })).body.text()).toBe('1.1');
 });
+
+test.each(['before', 'during'])(
+  'a caller that aborts %s a request aborts it with its reason',
+  async (moment) => {
+    const caller = new AbortController();
+    if (moment === 'before') caller.abort('stopping');
+    const reason = await withTimeout(systemClock, caller.signal, 60_000, async (signal) => {
+      caller.abort('stopping');
+      return signal.reason;
+    });
+    expect(reason).toBe('stopping');
+    expect(getEventListeners(caller.signal, 'abort')).toEqual([]);
+  },
+);

@@ -189,7 +189,7 @@ describe('Kubernetes', () => {
       '/secret status home/mealie',
       'warning',
       'External Secrets can’t sync home/mealie',
-      'home/mealie reads secret-key, which kv/home/mealie doesn’t have.',
+      'home/mealie needs secret-key, which is missing from kv/home/mealie.',
     );
     await expectCard(
       world,

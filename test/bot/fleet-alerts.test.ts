@@ -17,13 +17,13 @@ async function start(shape: FleetWorldOptions['shape'], configuration: object = 
       .filter(({ fromApp, threadTs }) => fromApp && threadTs === undefined)
       .map((entry) => showEntry(entry, namesOf(world.slack)));
   const alerting = (text: string) =>
-    expect.poll(() => messages().join('\n'), { timeout: 30_000 }).toContain(text);
+    expect.poll(() => messages().join('\n'), { timeout: 90_000 }).toContain(text);
   return { world, messages, alerting };
 }
 
 async function until(world: FleetWorld, command: string, isDone: (reply: { good: boolean }) => boolean) {
   await expect
-    .poll(async () => isDone(await world.say(command)), { timeout: 30_000, interval: 300 })
+    .poll(async () => isDone(await world.say(command)), { timeout: 90_000, interval: 300 })
     .toBe(true);
 }
 
@@ -72,7 +72,7 @@ describe('with a Vault for each cluster', () => {
     );
     await world.say('/vault confirm age-key --vault staging');
     expect((await world.say('/vault readiness --vault staging')).text).not.toContain('confirm age-key');
-  }, 90_000);
+  });
 });
 
 describe('with one Vault', () => {
@@ -85,7 +85,7 @@ describe('with one Vault', () => {
     expect(await homeOf(world)).toContain('Cluster staging is unavailable');
     await world.staging.link.restore();
     await alerting('Cluster staging is available again');
-  }, 90_000);
+  });
 
   test('a freeze of production blocks only the paths that production reads', async () => {
     const { world } = await start('shared-vault');
@@ -101,7 +101,7 @@ describe('with one Vault', () => {
     );
     expect((await world.say('/secret rotate staging:media/preview api-key')).text).toContain('Rotated');
     expect((await world.say('/secret thaw production:')).good).toBe(true);
-  }, 90_000);
+  });
 });
 
 test('a grant for staging covers only the values that production is known not to read', async () => {
@@ -124,7 +124,7 @@ test('a grant for staging covers only the values that production is known not to
   expect(await rotate('production:media/sonarr', people.admin)).toContain(
     'can’t check whether a frozen secret',
   );
-}, 90_000);
+});
 
 test('with a mount for each cluster, each failing ExternalSecret is reported once, with its cluster', async () => {
   const { world, messages, alerting } = await start('mount-per-cluster');

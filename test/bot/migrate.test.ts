@@ -77,7 +77,7 @@ test('the doctor shows the old records as unverified, and points to the command'
 test('the command refuses to run without a terminal, or with only the terminal key', async () => {
   await expect(migrate({ isTTY: false })).rejects.toThrow('standard input is not a terminal');
   const signing = { terminalKeys: { env: 'SIGNING_KEYS' } };
-  await expect(migrate({ configuration: { signing } })).rejects.toThrow('only the bot’s own key');
+  await expect(migrate({ configuration: { signing } })).rejects.toThrow('the bot’s own key is required');
 });
 
 test('after the migration, only the old scope is frozen and the old confirmation counts', async () => {

@@ -20,7 +20,7 @@ function textOf({ lines = [] }: Card): string {
 describe('mentions', () => {
   test.each(['USERNAME', 'WORKER0001'])('the key %s is not a person', async (key) => {
     const card = await openHouse().ask(`secret rotate media/jellyfin ${key}`);
-    expect(textOf(card)).toContain(`has no ${key}.`);
+    expect(textOf(card)).toContain(`has no key named ${key}.`);
     expect(markupIn(card.lines).filter((part) => typeof part === 'object' && 'person' in part)).toEqual([]);
   });
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { fault, phaseOf, Replica, startRotation, until, World } from './world.ts';
+import { fault, phaseOf, Replica, replicaTime, startRotation, until, World } from './world.ts';
 
 const replicas: Replica[] = [];
 function replica(...args: ConstructorParameters<typeof Replica>): Replica {
@@ -66,8 +66,8 @@ describe('an operation has one message, even if its pod', () => {
     const hooks = sleeper((call) => call === 'show');
     const work = startRotation(replica(world, 'a', { hooks }));
     await until('it sleeps', hooks.sleeps);
-    const slept = performance.now();
-    await until('the lease has ended', () => performance.now() - slept > 400);
+    const slept = replicaTime();
+    await until('the lease has ended', () => replicaTime() - slept > 400);
     hooks.wake();
     expect(await work).toBeUndefined();
     await closed(world);

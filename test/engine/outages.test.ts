@@ -5,7 +5,17 @@ import { Journal } from '../../src/engine/journal.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';
 import { recordsIn } from '../support/records.ts';
 import type { Hooks } from './world.ts';
-import { fault, leaveJournal, phaseOf, Replica, rotateState, startRotation, until, World } from './world.ts';
+import {
+  fault,
+  leaveJournal,
+  phaseOf,
+  Replica,
+  replicaTime,
+  rotateState,
+  startRotation,
+  until,
+  World,
+} from './world.ts';
 
 const replicas: Replica[] = [];
 function replica(...args: ConstructorParameters<typeof Replica>): Replica {
@@ -29,8 +39,8 @@ function awayAfter(
   let since: number | undefined;
   return {
     at(moment, name) {
-      if (moment === 'after' && name === call) since ??= performance.now();
-      const away = since !== undefined && performance.now() - since < milliseconds;
+      if (moment === 'after' && name === call) since ??= replicaTime();
+      const away = since !== undefined && replicaTime() - since < milliseconds;
       if (moment === 'before' && away && toKubernetes.test(name)) throw fault(code);
     },
   };

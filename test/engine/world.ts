@@ -316,6 +316,14 @@ export function rotateState(): KvRotationState {
 }
 
 /** Starts that rotation on a replica. */
+/**
+ * Returns a time in milliseconds that advances in step with the replicas' clock. Use it to time an outage, because on a
+ * busy machine that clock falls behind real time.
+ */
+export function replicaTime(): number {
+  return hastyClock(1).monotonic();
+}
+
 export function startRotation(
   replica: Replica,
   id = 'request1',

@@ -213,7 +213,7 @@ describe('a user-supplied value for a new secret', () => {
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token'], { ready }));
     const status = shownText(await house.ask('secret status media/jellyseerr'));
     expect(status).toContain('media/jellyseerr is waiting for its first value');
-    expect(status).toContain('enter it: /secret set');
+    expect(status).toContain('To enter it yourself, run /secret set');
     expect(shownText(await house.ask('secret list media'))).toContain('is waiting for a value');
     appliedNew(house);
     expect((await giveByPage(house, bringNew)).state).toBe('written');

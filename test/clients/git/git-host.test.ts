@@ -90,7 +90,7 @@ test.each(['main', 'somebody/theirs', 'chatelaine'])('the branch %s is never cha
   const branch = BranchName.parse(name);
   const parent = (await gitHost.head(base, call)) ?? expect.fail('no base');
   const files = [{ path: RepoPath.parse('apps/theirs.yaml'), text: 'x: 1\n' }];
-  const refusal = { code: 'forge-conflict', wrong: expect.stringContaining('chatelaine/') };
+  const refusal = { code: 'forge-conflict', next: expect.stringContaining('chatelaine/') };
   await expect(gitHost.commit({ branch, parent, message: 'x\n', files }, call)).rejects.toMatchObject(
     refusal,
   );

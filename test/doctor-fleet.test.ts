@@ -82,7 +82,7 @@ test('finds a second entry for one Vault, and a store of a Vault that its cluste
     expect.stringContaining('Vault production, which isn’t configured for this cluster'),
   ]);
   expect(findings.filter(({ vault }) => vault === 'again').map(({ what }) => what)).toEqual([
-    'the entries again and staging point to the same Vault, so the bot ignores again',
+    'the entries again and staging point to the same Vault, so the bot ignores the again entry',
   ]);
   expect(findings).toContainEqual(expect.objectContaining({ vault: 'staging', state: 'ok' }));
 });

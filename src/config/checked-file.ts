@@ -43,7 +43,9 @@ export function checkFile<Value>(text: string, schema: z.ZodType<Value>): Checke
     const place = locate(document?.tree, key);
     const line = place === undefined ? '' : `line ${lineAt(place.start)}: `;
     const why =
-      place !== undefined && isFollowedByComment(text, place.end) ? ', because # starts a comment' : '';
+      place !== undefined && isFollowedByComment(text, place.end)
+        ? ', because YAML treats # as the start of a comment'
+        : '';
     return `${line}${formatKey(key)} ${isEmpty ? `is empty${why}. It ` : ''}${wrong}`;
   };
   const result = validate(schema, document?.value ?? {});

@@ -254,9 +254,9 @@ function checkCoverage(
     return [
       findings.warning(
         `${key} doesn’t list any paths, so some secrets in its namespaces can’t be changed with this grant`,
-        `affects ${listSome(foreign, 5)}, because ${whyNotCovered(deployer)}`,
+        listSome(foreign, 5),
         [
-          'Changing one of these secrets affects every app that reads it. To allow such changes anyway, add this to the grant: ',
+          `${whyNotCovered(deployer)} If the people in this grant should be able to change these secrets anyway, add `,
           { code: pathsToPaste([...own, ...foreign]) },
         ],
       ),
@@ -388,6 +388,6 @@ export function configurationErrorFindings(faults: readonly string[]): readonly 
 
 function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
   return cannotVerifyReview === true
-    ? 'the bot can’t verify that the ExternalSecrets in this cluster match Git'
-    : 'each is read by an ExternalSecret that is in another namespace or that Flux doesn’t deploy from Git';
+    ? 'The bot can’t verify that the ExternalSecrets in this cluster match Git, so these secrets may belong to another team.'
+    : 'These secrets may belong to another team, because they are read from another namespace, or by an ExternalSecret that Flux doesn’t deploy from Git.';
 }

@@ -184,6 +184,6 @@ function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError
     doing: 'looking for a place for the bot in this repository',
     wrong: reasons || 'every directory that Flux applies belongs to another app',
     state: 'Nothing was written.',
-    next: 'Add a Flux Kustomization named apps that applies a new directory and doesn’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
+    next: 'Create a new directory, and add a Flux Kustomization named apps that points to it. Don’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
   });
 }

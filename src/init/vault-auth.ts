@@ -96,7 +96,7 @@ function pathTakenError(login: string, type: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `checking the auth method at ${login}/`,
-    wrong: `its type is ${quote(type)}, but the bot requires Kubernetes auth`,
+    wrong: `the auth method at ${login}/ has type ${quote(type)}, but the bot requires Kubernetes auth`,
     state: 'Nothing was changed in Vault.',
     next: 'Set vault.auth.kubernetes.mount in the bot’s configuration to an unused path, then run init vault again.',
   });

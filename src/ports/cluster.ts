@@ -85,7 +85,7 @@ export function resumeCommand(
 
 /** A warning to show with answers that come from a cache that is stale or can't be filled. Empty if all is well. */
 export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly string[] {
-  const { problems, unsupported, unseen = [] } = cluster.health();
+  const { problems, outage, unsupported, unseen = [] } = cluster.health();
   if (unsupported !== undefined)
     return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
   const [first, ...more] = problems;
@@ -97,9 +97,10 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
     return [
       `Chatelaine has no current data from cluster ${unseen.join(' or ')}, so this information may be incomplete or out of date (${reason}).`,
     ];
-  const others = more.length === 0 ? '' : `, and ${count(more.length, 'more problem')}`;
+  const others = more.length === 0 ? '' : `; ${count(more.length, 'other resource type')} also affected`;
+  const details = outage ?? `${first}${others}`;
   return [
-    `Chatelaine can’t reach the cluster right now, so this information may be out of date (${first}${others}).`,
+    `Chatelaine can’t reach the cluster right now, so this information may be out of date (${details}).`,
   ];
 }
 

@@ -100,7 +100,7 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
   if (skipped === undefined) return;
   throw dualLoginError(target, {
     wrong: `${formatObjectName(skipped)} would keep using ${oldUser}. ${capitalise(skipped.why ?? 'it can’t be synced')}`,
-    next: 'Fix that first, then try again.',
+    next: `Try again once ${formatObjectName(skipped)} can be synced.`,
   });
 }
 

@@ -66,7 +66,10 @@ test.each([
 test.each([
   ['alert: C012', 'file.yaml: line 1: alert is not a known key. Did you mean alerts?'],
   ['githubToken: { env: A }', 'githubToken is not a known key'],
-  ['chart: a\nalerts: #alerts', 'line 2: alerts is empty, because # starts a comment. It must be a Slack'],
+  [
+    'chart: a\nalerts: #alerts',
+    'line 2: alerts is empty, because YAML treats # as the start of a comment. It must be a Slack',
+  ],
 ])('the answers %j are refused', (text, error) => {
   expect(() => readAnswers(save(text))).toThrow(error);
 });

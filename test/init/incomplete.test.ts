@@ -103,7 +103,7 @@ describe('without SOPS', () => {
         return 'yes';
       },
     });
-    expect(text).toContain('someone else created it in the meantime, so init didn’t overwrite it');
+    expect(text).toContain('someone else created the Secret in the meantime, so init didn’t overwrite it');
     expect([code, storedTokens()]).toEqual([1, { own: 'kept' }]);
   });
 

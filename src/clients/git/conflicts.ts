@@ -80,6 +80,6 @@ export function assertOwnBranch(host: HostClient, branch: BranchName, base: Bran
     host,
     `changing the branch ${branch}`,
     `the bot isn’t allowed to change the branch ${branch}`,
-    `No action is needed. The bot only changes branches that start with ${ownBranchPrefix}, and never the base branch.`,
+    `Make the change yourself if you still need it. The bot only changes branches that start with ${ownBranchPrefix}, and never changes the base branch.`,
   );
 }

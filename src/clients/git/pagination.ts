@@ -43,7 +43,7 @@ export async function listPages<Shape extends z.ZodType>(
   if (!mustBeComplete) return all;
   throw gitHostError(request, {
     code: 'forge-unexpected',
-    wrong: `the list has ${all.length} or more entries, which is too many to read completely`,
+    wrong: `the Git host returned at least ${all.length} results, which is too many for the bot to check`,
     next: 'Close the pull request and request the change again. If it is already merged, ask an admin to review it.',
   });
 }

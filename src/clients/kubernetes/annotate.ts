@@ -99,9 +99,9 @@ function annotatedByOtherError({ doing }: Pick<Annotation, 'doing'>): Chatelaine
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing,
-    wrong: 'someone else changed it at the same time',
+    wrong: 'someone else changed the object at the same time',
     state: 'Nothing was changed.',
-    next: say`Run ${suggest('/secret status')} to see who is working on it.`,
+    next: say`Run ${suggest('/secret status')} to check for another operation in progress.`,
   });
 }
 

@@ -79,7 +79,7 @@ function creation(isDryRun: true | undefined) {
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  'kubernetes-conflict': 'someone else created it in the meantime, so init didn’t overwrite it',
+  'kubernetes-conflict': 'someone else created the Secret in the meantime, so init didn’t overwrite it',
   'kubernetes-denied': 'this kubeconfig doesn’t have permission',
 };
 

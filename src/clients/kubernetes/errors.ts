@@ -104,7 +104,7 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
   if (status === 409) {
     return {
       code: 'kubernetes-conflict',
-      wrong: 'someone else changed it at the same time',
+      wrong: 'someone else changed the object at the same time',
       next: 'Try again.',
     };
   }

@@ -263,7 +263,9 @@ function ageRecipients(group: KeyGroup): readonly string[] {
 function assertRecipient(recipient: string, refuse: Refuse): void {
   const shown = recipient.slice(0, 12).replace(/[^\w-]/g, '?');
   if (recipient.startsWith('ssh-'))
-    refuse(`the recipient ${shown}… is an SSH key, but Chatelaine supports only age1… recipients`);
+    refuse(
+      `the recipient ${shown}… is an SSH key, but Chatelaine supports only native age recipients, which start with age1`,
+    );
   try {
     new Encrypter().addRecipient(recipient);
   } catch {

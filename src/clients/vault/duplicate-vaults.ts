@@ -73,7 +73,7 @@ export class DuplicateVaults {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `connecting to Vault ${name}`,
-      wrong: `the entries ${name} and ${same.name} point to the same Vault, so the bot ignores ${name}`,
+      wrong: `the entries ${name} and ${same.name} point to the same Vault, so the bot ignores the ${name} entry`,
       state: 'Nothing was changed.',
       next: `Remove ${name} from \`vaults\`, and add its URL to the \`knownAs\` list of ${same.name}. In \`clusters\`, replace ${name} with ${same.name}.`,
     });

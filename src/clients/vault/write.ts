@@ -166,7 +166,8 @@ function invalidMetadataError({ doing }: RequestInfo): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-unexpected',
     doing,
-    wrong: 'the custom metadata exceeds Vault’s limits (64 keys, 512 bytes of printable text each)',
+    wrong:
+      'the custom metadata exceeds Vault’s limits (at most 64 keys, with up to 512 bytes of printable text per value)',
     state: 'The metadata was not changed.',
     next: 'Change fewer keys at once, or split the secret into several paths.',
     status: 400,

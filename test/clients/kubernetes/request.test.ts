@@ -76,7 +76,7 @@ describe('an unsuccessful response', () => {
       'the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine',
     ],
     [404, 'kubernetes-missing', 'the cluster doesn’t have the resource type leases'],
-    [409, 'kubernetes-conflict', 'someone else changed it at the same time'],
+    [409, 'kubernetes-conflict', 'someone else changed the object at the same time'],
     [422, 'kubernetes-unexpected', 'the API server returned an unexpected status (HTTP 422)'],
     [429, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 429)'],
     [500, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 500)'],

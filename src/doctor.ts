@@ -50,7 +50,7 @@ export async function runDoctor(
           : {
               ...helpFor(doctor),
               state: 'failure',
-              title: `Couldn’t run the doctor: ${errors.join('; ')}`,
+              title: `Couldn’t check the installation: ${errors.join('; ')}`,
             },
       ),
     );

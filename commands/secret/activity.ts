@@ -24,7 +24,7 @@ import {
 import { listSources } from './list-sources.ts';
 
 const notListed =
-  'syncs, restarts, temporary credentials, database user rollbacks, pull requests that are no longer open, or secrets that were removed more than `git.graceDays` days ago';
+  'syncs, restarts, temporary credentials, database user rollbacks, pull requests that are no longer open, or older secret removals (by default, those from more than 30 days ago)';
 
 const coverageNote = `This list doesn’t include ${notListed}. For database passwords and certificates, it includes only the latest rotation.`;
 

@@ -34,7 +34,7 @@ export const leaked = defineCommand({
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
       description:
-        'By default, Chatelaine skips a key if it doesn’t know whether another system also stores the value. Use this flag to rotate those keys too, but only if apps get the values from Vault alone',
+        'Confirm that the values are stored only in Vault. Without this flag, Chatelaine skips keys whose values might also be stored in another system',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({

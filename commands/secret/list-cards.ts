@@ -17,7 +17,7 @@ export function withOutage(card: Card, outage: string, summary: string): Card {
     state: 'warning',
     title: outage,
     lines: [
-      `Running apps keep their current secrets. The list shows the result of the last sync. ${summary}.`,
+      `Running apps keep their current secrets. The statuses shown here are from the last sync. ${summary}.`,
       ...(card.lines ?? []),
     ],
     actions: [{ label: 'Vault status', command: 'vault status' }],

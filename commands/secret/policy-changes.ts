@@ -148,7 +148,7 @@ function notAutomaticError(
           next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
-          wrong: `the key ${kept} can’t be rotated automatically, because a database would keep the old value`,
+          wrong: `the key ${kept} can’t be rotated automatically, because the password would change in Vault but not in the database`,
           next: say`For instructions, run ${suggest(`/secret rotate ${target} ${kept}`)}.`,
         };
   return new ChatelaineError({

@@ -34,6 +34,15 @@ function withJsonLabel(field: Field): Field {
   return field.label === 'Keys' ? { ...field, label: 'Properties' } : field;
 }
 
+/** Returns the fields of all paths. If there are several paths, each key list is labelled with its path. */
+function shownFields(paths: readonly PathStatus[]): readonly Field[] {
+  return paths.flatMap(({ where, fields }) =>
+    fields.map((field) =>
+      field.label === 'Keys' && paths.length > 1 ? { ...field, label: `Keys in ${where}` } : field,
+    ),
+  );
+}
+
 export function jsonPartsOf(
   { target, readers }: Secret,
   paths: readonly PathStatus[],
@@ -67,7 +76,7 @@ export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]
     state: 'waiting',
     title: `${name} is waiting for its first value`,
     lines: paths.flatMap((each) => missingLines(name, each)),
-    fields: paths.flatMap(({ fields }) => fields),
+    fields: shownFields(paths),
     // Put "Enter a value" before "Generate a value". If the value were meant to be generated, the bot would have
     // written it already.
     actions: missingActions(name, paths).toReversed(),
@@ -100,7 +109,7 @@ function missingActions(name: string, paths: readonly PathStatus[]): readonly Ac
 function failureLine(reader: SyncedSecret): string {
   const { message, reason } = reader.ready;
   if (message === '' && reason === '')
-    return `${formatObjectName(reader)} is not Ready, and reports no reason.`;
+    return `${formatObjectName(reader)} is not Ready, and its status doesn’t say why.`;
   return `${formatObjectName(reader)}: “${message}” (${reason})`;
 }
 
@@ -190,7 +199,7 @@ export function statusCard(
           ]),
       ...paths.flatMap(({ line, expiry }) => [line, ...(expiry?.lines ?? [])]),
     ],
-    fields: paths.flatMap(({ fields }) => fields),
+    fields: shownFields(paths),
     details: [
       ...readers.map((each) => readerLine(each, context.clock.now())),
       ...(target.store.name === '' ? [] : [`Store: ${target.store.kind} ${target.store.name}`]),

@@ -136,7 +136,8 @@ function workloadState(
 const restartedInSameSecond =
   'it restarted in the same second that the value was written, so it may have the old or the new value';
 
-const notSeenRestarting = 'Chatelaine hasn’t detected a restart since the value was written';
+const notSeenRestarting =
+  'it may still use the old value, because Chatelaine hasn’t detected a restart since the value was written';
 
 /**
  * Lists the database users as unverifiable, unless this version is recorded as verified or is the path's only one. A

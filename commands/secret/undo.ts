@@ -44,7 +44,7 @@ export const undo = defineCommand({
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
       description:
-        'Version to restore. By default, Chatelaine chooses the last version before the current one that was successfully deployed to all workloads',
+        'Version to restore (default: the most recent earlier version that was successfully deployed to all workloads)',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
@@ -238,7 +238,7 @@ function findVersion(
   const next = say`Specify the version to restore with ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
   throw undoError(
     target,
-    'Chatelaine hasn’t verified any earlier version, so it can’t choose one for you',
+    'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
     next,
   );
 }

@@ -60,9 +60,7 @@ export function usesCard(
         : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
       ...databaseUsers.map(databaseLine),
       ...startupNotes,
-      ...secret.dynamicRoles.map(
-        (role) => `Vault creates a dedicated user for this secret at ${newUserPath(role)}.`,
-      ),
+      ...secret.dynamicRoles.map((role) => `This secret uses dynamic credentials from ${newUserPath(role)}.`),
       ...consumers.map(consumerLine),
       ...others.map(otherLine),
       ...staleCacheNotes,
@@ -85,7 +83,7 @@ function titleOf(
     return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
   return readers.length === 0
     ? `No ExternalSecret reads ${subject}`
-    : `No workloads were found that use ${subject}`;
+    : `Found no workloads that use ${subject}`;
 }
 
 function isPlanned(reader: SyncedSecret, planned: readonly ReaderProgress[]): boolean {
@@ -113,7 +111,7 @@ function otherLine({ kind, namespace, name, why }: OtherHolder): string {
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
-  return `The ${server} user ${user} logs in with this secret${why === undefined ? `, and ${operator} would set the new password.` : `: ${why}`}`;
+  return `The ${server} user ${user} logs in with this secret${why === undefined ? `. During a rotation, ${operator} would update the password in the database.` : `: ${why}`}`;
 }
 
 export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
@@ -121,13 +119,19 @@ export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
   const say = (names: readonly PropertyName[], sentence: (name: string) => string): readonly string[] =>
     [...new Set(names)].map(sentence);
   return [
-    ...say(ofApps, (key) => `The app’s init container would set the new value of ${key} in PostgreSQL.`),
-    ...say(ofServers, (key) => `The database would load the new value of ${key} when it restarts.`),
-    ...say(byHand, (key) => `You would need to restart the database to load the new value of ${key}.`),
+    ...say(
+      ofApps,
+      (key) => `The app’s init container would update PostgreSQL with the new value of the key ${key}.`,
+    ),
+    ...say(ofServers, (key) => `The database would load the new value of the key ${key} when it restarts.`),
+    ...say(
+      byHand,
+      (key) => `You would need to restart the database to load the new value of the key ${key}.`,
+    ),
     ...say(
       ofSuperuser,
       (key) =>
-        `The key ${key} would not be rotated, because it is the PostgreSQL superuser password and wouldn’t be updated in the database.`,
+        `The key ${key} would not be rotated, because it is the PostgreSQL superuser password. Changing it in Vault wouldn’t change it in the database.`,
     ),
     ...say(
       takenOnce,

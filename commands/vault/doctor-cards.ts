@@ -35,7 +35,7 @@ function titleOf(errors: number, warnings: number): string {
  */
 function uncheckedLine(amount: number): readonly Text[] {
   if (amount === 0) return [];
-  const unseen = `You need to run ${count(amount, 'more check')} yourself, using your own access to the cluster or the Git host. For instructions, run `;
+  const unseen = `Chatelaine couldn’t run ${count(amount, 'check')}. For instructions on checking manually, run `;
   return [[unseen, { command: '/vault doctor --all' }]];
 }
 

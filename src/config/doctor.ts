@@ -382,7 +382,7 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
 
 /** Converts the errors of an invalid file to findings. Each error names its key. */
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
-  const fix = 'Fix this key. See docs/configuration.md for all keys.';
+  const fix = 'Correct the configuration file. See docs/configuration.md for the available settings.';
   return faults.map((fault) => findings.error(fault, 'the configuration file', fix));
 }
 

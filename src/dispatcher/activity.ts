@@ -4,7 +4,6 @@ import type { Text } from '../core/card.ts';
 import { mentionActor } from '../core/card.ts';
 import { withoutCluster } from '../core/cluster-names.ts';
 import { quoted } from '../core/message.ts';
-import { count } from '../core/text.ts';
 import type { FreezeStatus } from '../freeze/state.ts';
 import { recentThaws } from '../freeze/state.ts';
 import type { FreezeViewer } from '../freeze/visible-freezes.ts';
@@ -19,7 +18,7 @@ import { changeWords } from './home-tasks.ts';
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
 export function rejectedRecordsNote(amount: number): Text {
   return [
-    `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
+    `This list may be incomplete, because Chatelaine can’t read ${amount} of its records. For details, run `,
     { command: '/vault doctor' },
     '.',
   ];

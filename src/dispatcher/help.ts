@@ -32,7 +32,7 @@ export function helpFor(command: Command): Card {
 function describeBriefly(field: FormField, fields: readonly FormField[]): string {
   const text = summariseField(field, fields);
   return hasExplainedChoices(field)
-    ? `${text}. Values (explained under Details): ${field.choices.join(', ')}`
+    ? `${text}. Values: ${field.choices.join(', ')}. See Details for what each value means`
     : text;
 }
 

@@ -40,6 +40,6 @@ export const clusterKind = 'cluster';
  * value.
  */
 export function unseenCluster(name: ClusterName, problem: string): UnverifiableHolder {
-  const why = `Chatelaine has no current data from cluster ${name}, so it can’t tell what uses the value there (${problem}).`;
+  const why = `Chatelaine has no current data from cluster ${name} (${problem}), so it can’t tell which workloads there use the value.`;
   return { kind: clusterKind, name, why };
 }

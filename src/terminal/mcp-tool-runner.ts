@@ -155,7 +155,7 @@ function cancelled(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'running the command',
-    wrong: 'the agent cancelled the command',
+    wrong: 'the tool call was cancelled',
     state: 'If an operation had already started, it will continue.',
     next: 'Check the result with /secret status.',
   });

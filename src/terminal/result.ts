@@ -12,7 +12,7 @@ export interface Report extends Card {
 
 const takenOver: Card = {
   state: 'warning',
-  title: 'A bot pod has taken over this operation',
+  title: 'The Chatelaine bot in the cluster has taken over this operation',
   lines: ['It will continue in the background. Run /secret status to check its progress.'],
 };
 

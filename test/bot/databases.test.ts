@@ -265,7 +265,7 @@ test('is rotated with a hint on what to check if the operator reports no status'
   appWithPassword('photoprism', { metadata: { labels: { 'k8s.mariadb.com/watch': '' } } });
   putMariadbUser('photoprism', 'True');
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/photoprism')).text;
-  await vi.waitFor(async () => expect(await uses()).toContain('mariadb-operator would set'), 10_000);
+  await vi.waitFor(async () => expect(await uses()).toContain('mariadb-operator would update'), 10_000);
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
@@ -525,7 +525,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
     expect(uses.text).toContain('A rotation would restart Deployment home/reports.');
-    expect(uses.text).toContain('Vault creates a dedicated user for this secret at database/creds/reports.');
+    expect(uses.text).toContain('This secret uses dynamic credentials from database/creds/reports.');
   });
 
   test('changes on a rotation, and the old password stays valid during the restart', async () => {

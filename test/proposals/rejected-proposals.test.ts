@@ -79,7 +79,7 @@ test('a rejected proposal blocks a second one for its secret while its pull requ
 
 test('a rejected proposal is not silently ignored', async () => {
   const { house } = await proposed(unknownValue);
-  expect(shownText(await house.ask('secret activity'))).toContain('1 stored record can’t be read');
+  expect(shownText(await house.ask('secret activity'))).toContain('can’t read 1 of its records');
   expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('Saved the freeze');
 });
 

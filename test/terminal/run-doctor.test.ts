@@ -82,9 +82,7 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(
       await configured({ grants, groups: {}, alerts: undefined, recovery: {} }),
     );
-    expect(text).toMatch(
-      /^✓ No problems found in this installation\n {2}You need to run \d more checks yourself/,
-    );
+    expect(text).toMatch(/^✓ No problems found in this installation\n {2}Chatelaine couldn’t run \d checks/);
     expect(code).toBe(exitCodes.done);
   });
 

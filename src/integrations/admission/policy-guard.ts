@@ -96,7 +96,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     for (const { where, body } of probes) {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
-        const why = `the admission policy ${this.#options.policy} is not enforced for ${kind}: it allowed a dry run of a forbidden change`;
+        const why = `the admission policy ${this.#options.policy} is not enforced for ${kind} (in a dry run, it allowed a change that it should deny)`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;

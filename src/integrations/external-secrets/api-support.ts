@@ -28,7 +28,7 @@ export async function findUnsupportedSync(
   if (!versions.includes('v1')) {
     return {
       wrong: 'External Secrets is too old',
-      evidence: `it serves ${versions.join(', ') || 'no version'}, but the bot requires ${externalSecretsGroup}/v1`,
+      evidence: `the cluster serves ${versions.join(', ') || 'no version'}, but the bot requires ${externalSecretsGroup}/v1`,
       next: 'Upgrade External Secrets and its CRDs to 0.16 or later.',
     };
   }

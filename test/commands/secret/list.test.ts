@@ -37,7 +37,7 @@ describe('secret list', () => {
       title: 'Vault is sealed and can’t serve secrets',
     });
     expect(card.lines?.[0]).toBe(
-      'Running apps keep their current secrets. The list shows the result of the last sync. All 3 secrets in media are Ready.',
+      'Running apps keep their current secrets. The statuses shown here are from the last sync. All 3 secrets in media are Ready.',
     );
   });
 

@@ -27,7 +27,7 @@ describe('secret policy', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
     expect(wordsOf(await house.ask('secret policy media/sonarr every 30d --auto'))).toContain(
-      'The key token can’t be rotated automatically, because a database would keep the old value. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
+      'The key token can’t be rotated automatically, because the password would change in Vault but not in the database. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
     );
   });
 

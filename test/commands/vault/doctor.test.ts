@@ -34,7 +34,7 @@ describe('vault doctor', () => {
            → bao policy write chatelaine x.hcl
         ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
            → Fill it.
-        You need to run 1 more check yourself, using your own access to the cluster or the Git host. For instructions, run /vault doctor --all
+        Chatelaine couldn’t run 1 check. For instructions on checking manually, run /vault doctor --all
         ? Vault (not checked): whether the audit log records the requester (reading the audit settings requires sudo)
         ✓ Checks passed: Vault (1), Kubernetes (1). To list every check, run /vault doctor --all
         Request ID

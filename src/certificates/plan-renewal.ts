@@ -48,7 +48,7 @@ export async function planRenewal(
 function assertNotBeingIssued(certificate: Certificate): void {
   const { issuing } = certificate;
   if (!issuing.now) return;
-  const wrong = `the certificate is already being issued${issuing.message === '' ? '' : ` (${issuing.message})`}`;
+  const wrong = `the certificate is already being issued${issuing.message === '' ? '' : ` (cert-manager reports “${issuing.message}”)`}`;
   const next = `To check its progress, run ${commandExample(`/secret status ${formatObjectName(certificate)}`)}.`;
   throw refusal(certificate, 'already-at-work', wrong, next);
 }

@@ -205,7 +205,7 @@ function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly 
   const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
   return [
     ...(cause === undefined ? [] : [describeStep(cause)]),
-    'The change will take effect once whatever is blocking it is resolved.',
+    'The change is in Git, and will take effect once the cluster syncs it.',
   ];
 }
 

@@ -37,7 +37,7 @@ export function describeProposed(progress: ProposalProgress): string {
     case 'add':
       return `Add ${names} to ${target}`;
     case 'adopt':
-      return `Make the database read ${names} from ${target}`;
+      return `Use ${names} in ${target} as the database password`;
     case 'overlap':
       return `Switch ${target} to two alternating database users`;
     case 'remove':
@@ -77,7 +77,7 @@ export function describeUndone(progress: ProposalProgress): string {
 function publicKeyFields({ keys = [] }: ProposalProgress): readonly Field[] {
   return keys.map(({ name, text, usage }) => ({
     label: `Public key (${name})`,
-    value: [{ code: text }, ...(usage === undefined ? [] : [` ${usage}`])],
+    value: [{ code: text }, ...(usage === undefined ? [] : [` (this key ${usage})`])],
   }));
 }
 

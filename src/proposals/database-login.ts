@@ -136,7 +136,7 @@ function loginNotes(
   if (isDeclared) return [taken];
   const role = isInUse
     ? `The operator will then manage all attributes of ${user}. Declare any other privileges (such as createdb or inRoles) in the user’s role definition, or the operator will remove them.`
-    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, use the \`adopt\` command to keep the existing password.`;
+    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, use the \`secret adopt\` command to keep the existing password.`;
   return [taken, role];
 }
 

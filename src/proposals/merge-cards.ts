@@ -128,7 +128,7 @@ export function awaitingValuesCard(
           { command: setValuesCommand(progress, missing) },
           ' by ',
           { time: until },
-          '. Until then, apps keep their current values.',
+          '. Running apps aren’t affected in the meantime.',
         ],
       ],
       actions: [setValuesAction(progress, missing)],

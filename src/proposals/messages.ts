@@ -132,8 +132,8 @@ function earlierCardPending(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: 'posting the outcome of a pull request',
-    wrong: 'the previous message has not been posted yet',
-    state: 'The pull request is still being tracked.',
-    next: 'The outcome will be posted at the next check.',
+    wrong: 'an earlier message about this pull request has to be posted first',
+    state: 'The request is still being tracked.',
+    next: 'Chatelaine will post the outcome the next time it checks the pull request.',
   });
 }

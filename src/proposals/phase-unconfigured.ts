@@ -56,9 +56,9 @@ function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {
     state: 'warning',
     title: titleOf(record),
     lines: [
-      `Nothing was changed in Vault. To continue, restore ${describeView(record)} in the configuration.`,
+      `Nothing was changed in Vault. To continue, add ${describeView(record)} back to the configuration.`,
       [
-        `Restore the configuration, or ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
+        `Otherwise, ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
         { time: record.expiresAt },
         '.',
       ],
@@ -80,6 +80,6 @@ function titleOf({ progress, view }: ProposalRecord): string {
 }
 
 function describeView({ view }: ProposalRecord): string {
-  const mount = `the ${view?.mount} mount of the Vault server “${view?.vault}”`;
+  const mount = `mount ${view?.mount} (Vault server “${view?.vault}”)`;
   return view?.focus === undefined ? mount : `cluster ${view.focus} and ${mount}`;
 }

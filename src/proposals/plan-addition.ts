@@ -202,9 +202,13 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
 /** The error for a request that changes nothing in Git, which leaves nothing to approve. */
 function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
-    wrong:
-      `nothing would change in Git, so there would be no pull request to approve. ${notes.join(' ')}`.trim(),
-    next: `Someone with write access to the Vault path can add the key with the Vault CLI: ${command}`,
+    wrong: [
+      'adding a key requires an approved pull request, but there is nothing to change in Git.',
+      ...notes,
+    ]
+      .join(' ')
+      .replace(/\.$/, ''),
+    next: `Someone with write access to the Vault path can add the key directly: ${command}`,
   });
 }
 

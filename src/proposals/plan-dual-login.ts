@@ -72,17 +72,17 @@ async function findUsers(
   };
   const find = async (key: string): Promise<DualLoginUser> => {
     const name = RoleName.parse(`${role.name}-${key}`);
-    const found = await findOrNote(`the role ${name}`, vault.staticRole({ ...role, name }, call));
+    const found = await findOrNote(`role ${name}`, vault.staticRole({ ...role, name }, call));
     return { key, role: name, name: found?.user ?? '' };
   };
   const users = [await find('a'), await find('b')] as const;
-  const marker = `the \`${activeLogin}\` field in the metadata of ${vault.mount}/${path}`;
+  const marker = `the metadata field \`${activeLogin}\` on ${vault.mount}/${path}`;
   const metadata = await findOrNote(marker, vault.metadata(path, call));
   if (metadata !== undefined && !users.some(({ key }) => key === metadata.custom[activeLogin]))
     missing.push(marker);
   if (missing.length === 0) return users;
   throw loginRefused(target, {
-    wrong: `Vault is missing ${listInProse(missing)}`,
+    wrong: `the Vault setup is incomplete. Chatelaine couldn’t find ${listInProse(missing)}`,
     next: 'Ask a Vault admin to create both users and record which one is active, then try again. The commands are in docs/databases.md.',
   });
 }

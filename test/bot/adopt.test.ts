@@ -51,7 +51,7 @@ test('offers a button that adds the missing label when rotate refuses', async ()
   expect(refused.text).toContain('PostgreSQL would keep the old db-password');
   const proposed = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(proposed.text).toContain(
-    'Make the database read db-password from home/paperless: waiting for approval',
+    'Use db-password in home/paperless as the database password: waiting for approval',
   );
   await approveAndMerge(proposed.text);
   await until('✅ db-password in home/paperless is ready to rotate');

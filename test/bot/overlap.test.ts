@@ -184,7 +184,7 @@ test('adds a second user to a single-user app with a pull request', async () => 
   expect(refused.text).toContain('It has no second database user');
   const unready = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(unready.text).toContain(
-    'Vault is missing the role mealie-a, the role mealie-b and the active field in the metadata of kv/home/mealie',
+    'Chatelaine couldn’t find role mealie-a, role mealie-b and the metadata field active on kv/home/mealie',
   );
   for (const each of ['a', 'b']) database.create(`mealie-${each}`, `mealie_${each}`);
   await setActiveLogin(world, 'a', 'home/mealie');

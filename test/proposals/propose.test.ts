@@ -250,7 +250,7 @@ describe('a key pair', () => {
       await house.follow(() => lastOf(house).state === 'success');
       expect([...dataOf(house).keys()]).toEqual(names);
       const shown = (lastOf(house).fields ?? []).filter(({ label }) => label.startsWith('Public key'));
-      expect(shown.map(({ value }) => plainText(value).split(' must be added to ')[0])).toEqual(
+      expect(shown.map(({ value }) => plainText(value).split(' (this key must be added to ')[0])).toEqual(
         shows ? [dataOf(house).get('identity.pub')] : [],
       );
     },

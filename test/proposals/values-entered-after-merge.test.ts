@@ -141,7 +141,7 @@ describe('a user-supplied value for an existing secret', () => {
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(shownText(cardOf(house))).toContain(note);
-    expect(shownText(cardOf(house))).toContain('apps keep their current values');
+    expect(shownText(cardOf(house))).toContain('Running apps aren’t affected in the meantime');
   });
 
   test('can be combined with generated values', async () => {

@@ -125,7 +125,7 @@ describe.each([
     if (sharedBy === undefined) expect(proposed).not.toContain('also affects another cluster');
     else
       expect(proposed).toMatch(
-        new RegExp(`This change also affects another cluster, because .* is also deployed by ${sharedBy}`),
+        new RegExp(`This change also affects another cluster, because .* is deployed there via ${sharedBy}`),
       );
     await mergeProposal(homelab, proposed);
     expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr has been applied/);

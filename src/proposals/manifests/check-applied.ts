@@ -37,7 +37,7 @@ export async function checkApplied(
     code: 'manifest-refused',
     doing: `checking ${folder}`,
     wrong: `can’t add ${path}: ${wrong}`,
-    next: 'The directory is chosen from the secret’s name, so use a name that starts with the name of a deployed app. If the app is new, deploy it first. To choose the directory yourself, set gitops.paths in the configuration.',
+    next: 'Chatelaine picks the directory based on the secret’s name, so check that the name starts with the app’s name and that the app is already deployed. To use a different directory, set gitops.paths in the configuration.',
   });
 }
 

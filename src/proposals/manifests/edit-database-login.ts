@@ -81,7 +81,7 @@ function assertSameUser({ file }: ObjectInFile, username: unknown, user: string)
   throw planRefused({
     code: 'manifest-exists',
     doing: `changing ${file}`,
-    wrong: `the Secret is for the user ${textOf(username)}, not ${user}`,
+    wrong: `the username in the Secret is “${textOf(username)}”, not “${user}”`,
     next: 'Check which user the app logs in as, and specify that one.',
   });
 }

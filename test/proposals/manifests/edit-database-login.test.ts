@@ -152,7 +152,7 @@ test.each([
   [
     'its Secret is for another user',
     complete.replace('username: paperless', 'username: other'),
-    'for the user other, not paperless',
+    'the username in the Secret is “other”, not “paperless”',
   ],
   [
     'its Secret has another password',

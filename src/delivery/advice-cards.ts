@@ -31,7 +31,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
           [
             whenToSync(state, isFrozen),
             { command: `/secret sync ${withoutCluster(target)}` },
-            ' to finish the sync and any restarts.',
+            ' to finish the update.',
           ],
         ]
       : []),
@@ -43,9 +43,15 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...(isFrozen && state.readers.some(isUnfinished)
       ? ['A freeze doesn’t stop External Secrets, which will sync the new value at its next refresh.']
       : []),
-    ...(restarted.some(isLeftOutdated) ? ['Restart the workload to give it the new value.'] : []),
+    ...(restarted.some(isLeftOutdated) ? [restartAdvice(state)] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
+}
+
+function restartAdvice({ readers }: DeliveryState): string {
+  return readers.every(isUpToDate)
+    ? 'Restart the workload to give it the new value.'
+    : 'After the Secret has synced, restart the workload to give it the new value.';
 }
 
 function whenToSync(state: DeliveryState, isFrozen: boolean): string {

@@ -46,13 +46,14 @@ export function assertNoBlockedStage(
   const first = clusterOfReader(context, blocked);
   const later = clusterOfReader(context, waiting);
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: blocked.namespace });
-  const reason = isVisible ? `. ${formatObjectName(blocked)}: ${blocked.why}` : '';
+  const why = blocked.why?.replace(/^no sync was requested because /, '');
+  const reason = isVisible ? `. ExternalSecret ${formatObjectName(blocked)} is blocked: ${why}` : '';
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
     wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
     state: 'Nothing was changed.',
-    next: `Fix that, then try again. To skip ${first}, prefix the secret’s name with \`${later}:\`.`,
+    next: `Fix the problem, then try again. To skip ${first}, prefix the secret’s name with \`${later}:\`.`,
   });
 }
 

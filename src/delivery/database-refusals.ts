@@ -64,7 +64,7 @@ export function assertNotLockedOut(
   if (initialOnly !== undefined) {
     throw refuse(
       `the database server reads \`${initialOnly}\` from its Secret only when the database is first initialized`,
-      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. For a root password managed by mariadb-operator 26.6 or later, skip the first step, because the operator updates the database.`,
+      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. If it is a root password managed by mariadb-operator 26.6 or later, just enter the new value, and the operator will update the database.`,
     );
   }
 }
@@ -114,7 +114,7 @@ export function assertNothingFailing(
       doing: `rotating ${target}`,
       wrong: `${failingUser.server} would keep the old password because ${failingUser.problem}`,
       state: 'Nothing was changed.',
-      next: `Fix that first. For details, check the status of ${failingUser.kind} ${formatObjectName(failingUser)}.`,
+      next: `Check the status of ${failingUser.kind} ${formatObjectName(failingUser)} and fix the problem, then try again.`,
     });
   }
   const failing = readers.find(({ ready }) => ready.status === 'False');
@@ -170,9 +170,9 @@ function assertNoUnseenCluster(doing: string, others: DeliveryState['others'] = 
 }
 
 function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
-  if (kind === undefined) return 'Fix that first, then try again.';
+  if (kind === undefined) return 'Resolve this, then try again.';
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
     ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`
-    : say`Ask someone who can restart it to run this command. Alternatively, add \`--no-restart\` and restart it yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the other workloads.`;
+    : say`If you lack permission to restart the workload, ask someone who has it to run this command. Otherwise, add \`--no-restart\` and restart the workload yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the other workloads.`;
 }

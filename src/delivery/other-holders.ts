@@ -23,7 +23,7 @@ export async function findOtherHolders(
   // With a single cluster, a broken watch is reported here. With several (`unseen` is then defined),
   // `workloads.otherHolders` reports each cluster that the bot can't watch.
   if (problem !== undefined && unseen === undefined) {
-    const why = `Chatelaine can’t watch the cluster right now, so it may have missed something that uses this value (${problem}).`;
+    const why = `Chatelaine may have missed something that uses this value, because it can’t watch the cluster right now (${problem}).`;
     return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
   }
   const found = await workloads.otherHolders(locations, call);

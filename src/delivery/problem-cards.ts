@@ -136,7 +136,19 @@ function describeReasons<T extends { readonly why?: string | undefined }>(
         return `${names} ${plural(group.length, 'was', 'were')} ${why}.`;
       // If there is only one object, the title already names it.
       if (all.length === 1 && why.startsWith('its ')) return `${why.replace('its', `The ${noun}’s`)}.`;
-      return `${names}: ${why}.`;
+      return `${nameInReason(names, why)}.`;
     })
     .join(' ');
+}
+
+/** Puts the names inside the sentence if the reason is a common one, and otherwise in front of it as a label. */
+function nameInReason(names: string, why: string): string {
+  const openings = [
+    ['no sync was requested', `Chatelaine didn’t sync ${names}`],
+    ['External Secrets hasn’t synced it', `External Secrets hasn’t synced ${names}`],
+    ['External Secrets is still failing', `External Secrets still can’t sync ${names}`],
+    ['in cluster ', `The update of ${names} didn’t finish. In cluster `],
+  ] as const;
+  const found = openings.find(([opening]) => why.startsWith(opening));
+  return found === undefined ? `${names}: ${why}` : `${found[1]}${why.slice(found[0].length)}`;
 }

@@ -130,7 +130,7 @@ function overriddenHolder(
 ): OtherHolder {
   const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
   const source = isVisible ? `${vault.mount}/${path}` : 'another entry';
-  const why = `Its Secret won’t change, because the same key from ${source} takes precedence.`;
+  const why = `It also gets this key from ${source}, which takes precedence, so its Secret won’t change.`;
   return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', why };
 }
 

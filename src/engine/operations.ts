@@ -346,7 +346,7 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
     wrong,
     outcomeUnknown: isTransient(error),
     state: isTransient(error)
-      ? 'The request may have been saved anyway. If so, it will start automatically and post its progress.'
+      ? 'Your command may have been saved anyway. If so, it will run automatically and post its progress.'
       : 'Nothing was changed.',
     next: adviceOf(error),
   });
@@ -389,8 +389,8 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting the result',
-    wrong: 'the operation has ended, but Slack rejected the message with its result',
-    state: `The message’s title was “${textWithCommands(title)}”.`,
+    wrong: 'the operation has ended, but Slack refused to post the result',
+    state: `The result was “${textWithCommands(title)}”.`,
     next: say`Run ${suggest('/secret status')} to check the current state. For details, search the log for request ID ${requestId ?? ''}.`,
     outcomeUnknown: true,
   });
@@ -405,7 +405,7 @@ function stoppingError(isBotPod: boolean): ChatelaineError {
     state: 'The operation’s progress has been saved.',
     next: isBotPod
       ? 'The work will resume on another pod, or when this pod restarts.'
-      : 'A bot pod will resume the work.',
+      : 'A bot pod will resume the operation.',
     outcomeUnknown: true,
   });
 }

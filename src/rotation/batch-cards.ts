@@ -4,7 +4,7 @@ import type { Action, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
 import { quoteWord } from '../core/sanitize.ts';
-import { count, plural } from '../core/text.ts';
+import { count, listInProse, plural } from '../core/text.ts';
 import { textForVault } from '../core/vault-cli.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
@@ -58,7 +58,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
     state: 'info',
     title: `Rotate ${count(values, 'value')} in ${scope}?`,
     lines: [
-      `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', 'these secrets one at a time: ')}${listSome(names)}.`,
+      `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', 'these secrets, one at a time: ')}${listSome(names)}.`,
       isLeak
         ? 'The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.'
         : 'Workloads will be restarted if necessary.',
@@ -93,7 +93,7 @@ function countValues(rotations: readonly ItemRotation[]): number {
 
 export function describeItem(rotation: ItemRotation): string {
   const { target } = rotation;
-  return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} in ${target}`;
+  return isRoleItem(rotation) ? describePassword(target) : `${listInProse(rotation.properties)} in ${target}`;
 }
 
 export function leakCoverage({ spansClusters }: BatchState): string {
@@ -110,7 +110,7 @@ export function openGroups(
   const unfixable = others.map((each) => ({ what: otherHolder(each).name, next: each.why }));
   return [
     { heading: 'Needs manual action', items: manual },
-    { heading: 'Chatelaine can’t fix the following', items: unfixable },
+    { heading: 'Chatelaine can’t fix or verify the following', items: unfixable },
   ].filter(({ items }) => items.length > 0);
 }
 
@@ -137,7 +137,7 @@ export function formatBullet(what: string, text: string): string {
 }
 
 function leakTitle(scope: string, rotated: number, open: number): string {
-  if (rotated === 0) return `No leaked values in ${scope} have been fully replaced yet`;
+  if (rotated === 0) return `The leak in ${scope} is not resolved yet`;
   const replaced = `Replaced ${count(rotated, 'leaked value')} in ${scope}`;
   return open === 0
     ? replaced
@@ -201,7 +201,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
   return {
     state: cardStateOf(verdict, done.length === 0 ? 'failure' : 'warning'),
     title: isLeak
-      ? leakTitle(scope, countValues(done), verdict.open.length)
+      ? leakTitle(listInProse(scope.split(', ')), countValues(done), verdict.open.length)
       : rotationTitle(state, rotations),
     lines: [
       ...stopLines(state, fault),

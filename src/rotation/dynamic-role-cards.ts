@@ -20,8 +20,8 @@ import { DynamicRoleState } from './dynamic-role.ts';
  */
 export function describeExpiry(longestMs: number | undefined): string {
   const latest =
-    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after the user was created`;
-  return `will expire along with the Vault token that External Secrets used to request it${latest}`;
+    longestMs === undefined ? '' : `. The user’s maximum lifetime is ${describeDuration(longestMs)}`;
+  return `will expire when the Vault token that requested it expires${latest}`;
 }
 
 export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {

@@ -43,9 +43,9 @@ async function planDynamicRoleRotation(
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating the database user for ${name}`,
-      wrong: `External Secrets would never request a new user because ${target.updateBlocker.why}`,
+      wrong: `the ExternalSecret would never request a new user because ${target.updateBlocker.why}`,
       state: 'Nothing was changed.',
-      next: `Fix that in Git first: ${target.updateBlocker.fix}.`,
+      next: `In Git, ${target.updateBlocker.fix}. Then try again.`,
     });
   }
   const lifetimes = await Promise.all(dynamicRoles.map((role) => readMaxLifetimeMs(context, role)));

@@ -81,7 +81,7 @@ function notRotatable(
     doing: `rotating ${target}`,
     wrong: `\`${property}\` can’t be rotated automatically`,
     state: `${reason} Nothing was changed.`,
-    next: say`${next} If no database or API checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then rotate it again.`,
+    next: say`${next} If you are sure that no other system checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then try again.`,
   });
 }
 

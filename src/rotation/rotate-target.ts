@@ -199,9 +199,9 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     wrong:
       unusable.length === 0
         ? 'that is not a valid pattern or list of secrets'
-        : `a bulk rotation doesn’t accept ${unusable.join(', ')}`,
+        : `you can’t specify ${unusable.map((each) => `\`${each}\``).join(', ')} in a bulk rotation`,
     state: 'Nothing was changed.',
-    next: 'Specify just the secrets to rotate, such as `media/*` or `media/sonarr,media/radarr`. The new values will have the same format as the current ones.',
+    next: 'Specify only a pattern or a list of secrets, such as `media/*` or `media/sonarr,media/radarr`. A bulk rotation keeps the current format of each value.',
   });
 }
 

@@ -85,7 +85,7 @@ export function noWorkloadLines(inventory: Inventory): readonly string[] {
   if (!inventory.some(({ type }) => type === 'external-secret')) return [];
   return inventory.some(({ state }) => state === 'no-restart-needed')
     ? [
-        'No running workload was verified. Mounted files will update within a few minutes, and new pods will use the new value.',
+        'No running workload is confirmed to have the new value yet. Mounted files will update within a few minutes, and new pods will get the value when they start.',
       ]
     : ['Chatelaine found no running workload that uses this secret.'];
 }

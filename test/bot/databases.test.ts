@@ -297,7 +297,7 @@ test('is written only after someone agrees to restart a server that needs a manu
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
   );
   expect(refused.text).toContain(
-    'Alternatively, add --no-restart and restart it yourself. Then immediately run /secret sync home/immich --restart to restart the other workloads.',
+    'Otherwise, add --no-restart and restart the workload yourself. Then immediately run /secret sync home/immich --restart to restart the other workloads.',
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
@@ -381,7 +381,7 @@ describe('that Vault manages', () => {
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('warning');
     expect(card.text).toContain(
-      'After that, apps that log in as linkding_app will be locked out unless you rotate the password again. Check that the database is up, then run /secret rotate home/linkding',
+      'Once the password changes, apps that log in as linkding_app will be locked out until you rotate it again. Check that the database is up, then run /secret rotate home/linkding',
     );
     expect(linkdingLogsIn(old)).toBe(true);
     expect(world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.metadata.annotations).toEqual(
@@ -520,7 +520,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
   test('is listed with its workloads and what revokes it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created a user for this secret .* ago. It will expire along with the Vault token .*, at most 2 h 0 min/,
+      /Vault created a user for this secret .* ago. It will expire when the Vault token .* maximum lifetime is 2 h 0 min/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
@@ -532,7 +532,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire along with the Vault token',
+      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire when the Vault token',
     );
     expect(card.text).toContain(
       'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',

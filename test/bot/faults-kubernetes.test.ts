@@ -69,7 +69,7 @@ describe('Kubernetes', () => {
       world,
       'unread',
       'Can’t tell whether /secret rotate succeeded',
-      'The request may have been saved anyway',
+      'Your command may have been saved anyway',
       'Check that the API server is up',
     );
     await expectCard(
@@ -111,7 +111,7 @@ describe('Kubernetes', () => {
       'unread',
       'Can’t tell whether /secret rotate succeeded',
       '(HTTP 500)',
-      'The request may have been saved anyway',
+      'Your command may have been saved anyway',
     );
   });
 
@@ -136,7 +136,7 @@ describe('Kubernetes', () => {
       '/secret rotate media/frozen',
       'warning',
       'media/frozen still has the old api-key',
-      'v2 is in Vault. media/frozen: External Secrets hasn’t synced it yet.',
+      'v2 is in Vault. External Secrets hasn’t synced media/frozen yet.',
       '✗ media/frozen timed out: External Secrets hasn’t synced it yet',
       '– Deployment media/frozen not restarted because its Secret has not synced the new version',
       '/secret sync media/frozen',
@@ -231,7 +231,7 @@ test('reports that the cluster hasn’t loaded yet, and changes nothing', async 
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
       expect(card.text).toContain(`Can’t tell whether /secret ${command.split(' ')[0]} succeeded`);
-      expect(card.text).toContain('it will start automatically and post its progress');
+      expect(card.text).toContain('it will run automatically and post its progress');
       assertReadable(card);
     }
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {
@@ -295,8 +295,8 @@ describe('without the admission policy', () => {
       expect(card.state).toBe('warning');
       for (const words of [
         'home/loose and media/loose still have the old api-key',
-        'v2 is in Vault. home/loose and media/loose: no sync was requested',
-        'no sync was requested because the admission policy annotations-only is not enforced for ExternalSecret',
+        'v2 is in Vault. Chatelaine didn’t sync home/loose and media/loose',
+        'because the admission policy annotations-only is not enforced for ExternalSecret',
         'External Secrets will sync it within 1h.',
         'Deployment media/loose not restarted because the admission policy annotations-only is not enforced',
       ]) {

@@ -10,7 +10,7 @@ test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and rep
       interruptAt: '"step":"sync"',
     });
     expect(ran.code).toBe(1);
-    expect(ran.err).toContain('A bot pod will resume the work');
+    expect(ran.err).toContain('A bot pod will resume the operation');
     expect(ran.err).not.toContain('bot pod is shutting down');
     const journal = world.kubernetes
       .objects('Lease')

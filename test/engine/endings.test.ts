@@ -55,7 +55,7 @@ describe('the final message', () => {
     });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'slack-refused',
-      state: 'The message’s title was “Rotated api-key in media/jellyfin”.',
+      state: 'The result was “Rotated api-key in media/jellyfin”.',
     });
     expect(phaseOf(world)).toBe('closed');
   });

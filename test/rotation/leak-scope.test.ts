@@ -63,12 +63,12 @@ test.each([
   [
     'an ExternalSecret of another store',
     (house: House) => house.cluster.otherOwners.push(objectName('shop/stripe') as never),
-    'Chatelaine can’t fix the following:\n• ExternalSecret shop/stripe',
+    'Chatelaine can’t fix or verify the following:\n• ExternalSecret shop/stripe',
   ],
   [
     'a SOPS file',
     addSopsSecret,
-    'Chatelaine can’t fix the following:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
+    'Chatelaine can’t fix or verify the following:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
   ],
   [
     'certificates that can’t be listed',

@@ -64,7 +64,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
     "▲ Kustomization media/apps still has the old token   asked by @robin
       v8 is in Vault. Kustomization media/apps: Flux could not apply it: variable substitution failed.
-      After you fix the problem, run /secret sync media/sonarr to finish the sync and any restarts.
+      After you fix the problem, run /secret sync media/sonarr to finish the update.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       ✗ Kustomization media/apps: Flux could not apply it: variable substitution failed TOOK

@@ -102,7 +102,7 @@ describe('secret leaked', () => {
       • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
       • token in media/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help (see grants[0] in the configuration).
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
-      Chatelaine can’t fix the following:
+      Chatelaine can’t fix or verify the following:
       • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.
       Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads."
     `);
@@ -132,7 +132,7 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card).toMatchObject({
       state: 'failure',
-      title: 'No leaked values in media/jellyfin have been fully replaced yet',
+      title: 'The leak in media/jellyfin is not resolved yet',
     });
     expect(shownText(card)).toContain('home/homarr still has the old value');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
@@ -151,7 +151,7 @@ describe('secret leaked', () => {
     const ended = await house.ask(again?.command ?? '');
     expect(ended).toMatchObject({
       state: 'success',
-      title: 'Replaced 2 leaked values in media/jellyfin, media/sonarr',
+      title: 'Replaced 2 leaked values in media/jellyfin and media/sonarr',
     });
   });
 
@@ -318,7 +318,7 @@ describe('secret leaked', () => {
       const house = withRole();
       const card = await house.ask('secret leaked media/jellyfin media/linkding --confirm');
       expect(shownText(card)).toMatchInlineSnapshot(`
-        "✓ Replaced 2 leaked values in media/jellyfin, media/linkding   asked by @robin
+        "✓ Replaced 2 leaked values in media/jellyfin and media/linkding   asked by @robin
           Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
           Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
           ✓ api-key in media/jellyfin
@@ -348,7 +348,7 @@ describe('secret leaked', () => {
       const half = await house.ask('secret leaked media/linkding --confirm');
       expect(half).toMatchObject({
         state: 'failure',
-        title: 'No leaked values in media/linkding have been fully replaced yet',
+        title: 'The leak in media/linkding is not resolved yet',
       });
       house.cluster.syncs.clear();
       const again = `secret leaked media/linkding --before ${since} --confirm`;
@@ -395,7 +395,7 @@ test('secret rotate accepts patterns and lists', async () => {
   expect(shownText(card)).toContain('✓ api-key in media/jellyfin');
   expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   expect(wordsOf(await house.ask('secret rotate media/*,home/* api-key'))).toContain(
-    'A bulk rotation doesn’t accept api-key',
+    'You can’t specify api-key in a bulk rotation',
   );
 });
 

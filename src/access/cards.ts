@@ -166,8 +166,8 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
     case 'ended':
       return login === undefined
         ? {
-            title: ` may have used ${name}, but no session from this request is active`,
-            line: `The approval no longer exists in Vault, and Chatelaine didn’t detect a login. The approval may have expired or been withdrawn, or it may have been used for a session that has already ended. ${again}`,
+            title: ` has no active session for ${name} from this request`,
+            line: `The approval is no longer in Vault, and Chatelaine can’t tell whether it was used. It may have expired, been withdrawn, or been used for a session that has already ended. ${again}`,
           }
         : {
             title: ` no longer has access to ${name}`,

@@ -46,7 +46,7 @@ export function assertNotLockedOut(
     throw refuse(
       `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
       updateBlocker.isAdoptable
-        ? say`To open a pull request that would ${updateBlocker.fix}, run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. Then try the rotation again.`
+        ? say`To fix this, ${updateBlocker.fix}. Run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)} to open a pull request with that change, then try the rotation again after it is applied.`
         : `In Git, ${updateBlocker.fix}. Then try the rotation again.`,
     );
   }

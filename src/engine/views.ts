@@ -46,7 +46,7 @@ function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineEr
   if (clusters.length === 0) return error;
   const involved = `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}`;
   return amendError(error, {
-    wrong: `this operation involves ${involved}, but the configuration no longer has a list of clusters`,
+    wrong: `this operation involves ${involved}, but \`clusters\` has been removed from the configuration`,
   });
 }
 

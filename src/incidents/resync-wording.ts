@@ -14,16 +14,16 @@ export function stillFailingLines({ total, live, failed, stores }: Resync): read
   ];
 }
 
-/** Returns text like `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
+/** Returns text like `14 of 14 ExternalSecrets recovered (checked 38 s after the unseal)`. */
 export function describeResyncResult({ total, live, since, endedAt = since }: Resync): string {
   const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} after the unseal`;
   if (total === 0) return `No ExternalSecret failed during the outage (checked ${after})`;
-  return `${live} of ${count(total, 'ExternalSecret')} Ready, ${after}`;
+  return `${live} of ${count(total, 'ExternalSecret')} recovered (checked ${after})`;
 }
 
 export function describeResyncProgress({ total, live, stores }: Resync): string {
   if (stores !== undefined)
-    return `External Secrets hasn’t reconnected yet, which can take a few minutes: ${stores}. No action is needed.`;
+    return `External Secrets hasn’t reconnected yet. This can take a few minutes, and no action is needed. Waiting for ${stores}.`;
   if (total === 0)
     return 'Checking whether any ExternalSecrets failed during the outage and need to be resynced.';
   return `Resyncing ${count(total, 'ExternalSecret')} after the outage (${live} Ready so far).`;

@@ -241,7 +241,11 @@ function nextToFail(due: SecretsDue | undefined): readonly Inline[] {
   const [next] = due?.next ?? [];
   return next === undefined
     ? []
-    : [` The next sync that will fail is ${next.name}, due `, { time: next.at }, '.'];
+    : [
+        ` The next ExternalSecret to fail will be ${next.name}, which is due to refresh `,
+        { time: next.at },
+        '.',
+      ];
 }
 
 function dueLines(due: SecretsDue | undefined): readonly string[] {

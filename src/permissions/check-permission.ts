@@ -172,7 +172,9 @@ function whyNotCovered(
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
   if (rule.paths !== undefined)
-    return matchesGrantPaths(rule, scope) ? undefined : 'covers this namespace, but not this path';
+    return matchesGrantPaths(rule, scope)
+      ? undefined
+      : `covers this namespace, but not this ${role === undefined ? 'path' : 'role'}`;
   if (!writePermissions.has(permission)) return undefined;
   const reason = whyNotExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports);
   return reason && `doesn’t set \`paths\`, so it only covers ${reason}`;
@@ -211,14 +213,14 @@ function whyNotExclusive(
   ports: ReaderPorts,
 ): string | undefined {
   if (!readers.every(({ namespace }) => inNamespaces(namespaces, namespace)))
-    return 'paths that no other namespace reads';
+    return 'paths that aren’t shared with namespaces outside the grant';
   const isApproved = (reader: ObjectName): boolean =>
     ports.deployer
       .reviewedSources(ports.secretSync.definingObjects(reader))
       .some((source) => !inNamespaces(namespaces, source));
   if (readers.length > 0 && readers.every(isApproved)) return undefined;
   return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are known to match Git. Chatelaine can’t verify that in this cluster'
+    ? 'secrets that are deployed from Git. In this cluster, Chatelaine can’t verify how secrets are deployed'
     : 'secrets that Flux deploys from Git';
 }
 

@@ -97,7 +97,7 @@ export function explainClusters(
   const current = grant.clusters ?? (layout.home === undefined ? [] : [layout.home]);
   const named = needed.filter((each) => each !== '');
   const all = named.length === 0 ? ['*'] : [...new Set([...current, ...named])];
-  const shared = why === 'shared' ? `This value may also be read in ${named.join(', ')}. ` : '';
+  const shared = why === 'shared' ? `This value may also be used in ${named.join(', ')}. ` : '';
   return {
     reason: `${shared}Your grant (${grant.key}) ${describeCoverage(grant, layout)}. To extend it, an admin can set ${clustersSetting(all)}.`,
     remedy: 'No one else has this permission.',

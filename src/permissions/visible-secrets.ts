@@ -360,9 +360,9 @@ function choosePaths(
     throw new ChatelaineError({
       code: 'no-such-secret',
       doing: `looking for ${formatObjectName(secret)}`,
-      wrong: `its ExternalSecret doesn’t refer to any path in ${mount}`,
+      wrong: `the ExternalSecret doesn’t refer to any path in ${mount}`,
       state: 'Nothing was changed.',
-      next: 'The ExternalSecret either uses `find` or reads from another store. Choose a secret that reads a specific path.',
+      next: 'It either uses `find` or reads from another store. Choose a secret that reads a specific path.',
     });
   }
   if (properties.length === 0 || paths.length === 1) return paths;
@@ -440,7 +440,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `looking for ${secret.name}`,
-    wrong: `it reads ${secret.paths.length} paths: ${described.join('; ')}`,
+    wrong: `this secret reads from ${secret.paths.length} Vault paths: ${described.join(', ')}`,
     state: 'Nothing was changed.',
     next: 'Specify a key, so that Chatelaine can tell which path you mean.',
     candidates: [secret.name],

@@ -70,17 +70,17 @@ export async function requireActiveLogin(
   const { dualLogin } = target;
   if (dualLogin === undefined) {
     throw dualLoginError(name, {
-      wrong: 'it has no second database user for apps to switch to',
+      wrong: 'this secret has no second database user for apps to switch to',
       next:
         target.staticRoles?.length === 1
           ? say`To open a pull request that adds one, run ${suggest(`/secret adopt ${name} password --overlap`)}.`
-          : 'This requires two Vault static roles and an ExternalSecret that reads both. See docs/databases.md for an example.',
+          : 'To switch between users, you need two Vault static roles and an ExternalSecret that reads both. See docs/databases.md for an example.',
     });
   }
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw dualLoginError(name, {
-      wrong: `it reads two database passwords, but its template doesn’t use \`${activeLogin}\` alone to choose between them`,
+      wrong: `the ExternalSecret reads two database passwords, but its template doesn’t choose between them based only on the \`${activeLogin}\` setting`,
       next: 'Update the template to match the example in docs/databases.md.',
     });
   }
@@ -115,7 +115,7 @@ function assertAllReadersAgree(
     .find((each) => dualLoginSignature(each.dualLogin) !== dualLoginSignature(dualLogin));
   if (other === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(other)} shares these database users or the \`${activeLogin}\` setting, but is configured differently and could be locked out`,
+    wrong: `${formatObjectName(other)} uses the same database users or the same \`${activeLogin}\` setting as this secret. It is configured differently, so its app could be locked out`,
     next: `Configure it the same way as ${target}, or give it its own users and path.`,
   });
 }
@@ -138,7 +138,7 @@ export function assertIdle(target: string, login: ActiveLogin): void {
   if (isActiveLoginVerified(login)) return;
   const { active, idle } = login;
   throw dualLoginError(target, {
-    wrong: `an app may still be logging in with ${idle.role.name}, and continuing would change that user’s password`,
+    wrong: `this would change the password of ${idle.role.name}, but an app may still be logging in as that user`,
     next: say`First switch every app to ${active.role.name} with ${suggest(`/secret sync ${target} --restart`)}. Then try again.`,
   });
 }
@@ -157,8 +157,8 @@ export async function assertStillIdle(
   const record = readLoginRecord(custom);
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
   throw dualLoginError(target, {
-    wrong: `an app may have switched to ${user} since this was requested`,
-    next: say`Check which login the apps are using: ${suggest(`/secret status ${target}`)}.`,
+    wrong: `an app may have switched to ${user} since the command was run`,
+    next: say`To check which user the apps log in as, run ${suggest(`/secret status ${target}`)}.`,
   });
 }
 

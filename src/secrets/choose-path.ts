@@ -204,7 +204,7 @@ function noSuchKey(secret: Secret, names: readonly PropertyName[]): ChatelaineEr
   return new ChatelaineError({
     code: 'no-such-property',
     doing: `looking for ${secret.name}`,
-    wrong: `it doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
+    wrong: `this secret doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
     state: 'Nothing was changed.',
     next: say`To list its keys, run ${suggest(`/secret get ${secret.name}`)}`,
     argument: 'properties',

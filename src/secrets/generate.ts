@@ -154,7 +154,7 @@ export function recipeProblem(recipe: Recipe): string | undefined {
   if (recipe.kind === 'base64' && recipe.length % 4 !== 0)
     return 'for base64, the length must be a multiple of 4';
   if (recipe.kind === 'base64url' && recipe.length % 4 === 1)
-    return `a base64url value can’t be ${recipe.length} characters long. Add or remove one character`;
+    return `a base64url value can’t have a length of ${recipe.length}. Add or remove one character`;
   if (recipe.kind === 'hex' && recipe.length % 2 !== 0) return 'for hex, the length must be a multiple of 2';
   const bits = entropyBits(recipe);
   if (bits >= minBits) return undefined;

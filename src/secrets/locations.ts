@@ -32,7 +32,7 @@ export const locationWords: Readonly<Record<StoredLocation, string>> = {
   'vault-only': 'only in Vault and its Secrets',
   shared: 'also stored in another system',
   external: 'issued by a vendor',
-  'encryption-key': 'an app keeps it or encrypts stored data with it',
+  'encryption-key': 'used to encrypt data, or stored by the app',
   unreadable: 'the stored location is not recognised',
 };
 

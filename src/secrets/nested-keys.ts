@@ -163,7 +163,7 @@ function protectParts(
   if (reader === undefined) return undefined;
   return {
     code: 'not-rotatable',
-    wrong: `${formatObjectName(reader)} reads parts of \`${name}\`, and Chatelaine can’t change one part of a string or an array`,
+    wrong: `${formatObjectName(reader)} reads fields inside \`${name}\`, which is stored as a string or an array. Chatelaine can’t change those fields individually`,
     next: changeInVault(target),
   };
 }

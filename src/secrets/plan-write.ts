@@ -229,21 +229,21 @@ function assertSomeReaderUpdates(
   );
   const problems = visible.map(
     ({ reader, updateBlocker }) =>
-      `${formatObjectName(reader)} would not sync a new value, because ${updateBlocker?.why}`,
+      `ExternalSecret ${formatObjectName(reader)} would not sync a new value, because ${updateBlocker?.why}`,
   );
   const fixes = visible.map(
     ({ reader, updateBlocker }) => `${updateBlocker?.fix} in ${formatObjectName(reader)}`,
   );
   if (visible.length < reasons.length) {
     const hidden = `${count(reasons.length - visible.length, 'ExternalSecret')} that you don’t have access to`;
-    problems.push(`${hidden} would not sync a new value`);
-    fixes.push(`ask an admin to fix the ${hidden}`);
+    problems.push(`The new value would not be synced to ${hidden}`);
+    fixes.push('ask an admin to fix any ExternalSecrets that you can’t access');
   }
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
     wrong: problems.join('. '),
     state: 'Nothing was changed.',
-    next: `Fix that in Git first: ${fixes.join(', and ')}.`,
+    next: `To fix this, ${fixes.join(', and ')}. Make the change in Git, then try again.`,
   });
 }

@@ -48,7 +48,7 @@ export function assertWithinLimits(check: {
   if (last !== undefined && last.ageMs >= 0 && last.ageMs < settings.pauseSeconds * 1000) {
     throw limitError(
       check,
-      `it was ${check.words.done} ${describeDuration(last.ageMs)} ago (v${last.version})`,
+      `this secret was last ${check.words.done} ${describeDuration(last.ageMs)} ago (v${last.version})`,
       pauseRule(settings),
     );
   }
@@ -58,8 +58,8 @@ export function assertWithinLimits(check: {
   const good = proven === undefined ? '' : ` The last verified version is v${proven}.`;
   throw limitError(
     check,
-    `it was ${check.words.done} ${recent.length} times in 24 hours`,
-    `The daily limit is ${limit}. Vault keeps ${describeMaxVersions(metadata)}, so more changes could discard the last working version.${good} Find out why this secret is being ${check.words.done} so often.`,
+    `this secret was ${check.words.done} ${recent.length} times in the last 24 hours`,
+    `The daily limit is ${limit}, so that repeated changes don’t push the last working version out of Vault’s history. Vault keeps ${describeMaxVersions(metadata)}.${good} Find out why this secret is being ${check.words.done} so often.`,
   );
 }
 

@@ -125,12 +125,9 @@ function noneNamed(
     };
   }
   const commands = all.slice(0, 5).map((name) => suggest(`/secret ${words.verb} ${secret.name} ${name}`));
-  const missing =
-    expected.length === 0
-      ? ''
-      : ` Vault has no value for ${expected.join(', ')} yet. To write the first value, specify the key by name.`;
+  const missing = expected.length === 0 ? '' : ` Vault has no value for ${expected.join(', ')} yet.`;
   return {
-    wrong: `it has ${all.length} keys, and you didn’t specify one`,
+    wrong: `this secret has ${all.length} keys, and you didn’t specify one`,
     next: say`To choose a key, run ${joinMessages(commands, ' or ')}.${missing}`,
   };
 }

@@ -165,7 +165,7 @@ export function createCardSurface(options: {
         throw describeSlackFailure(
           toSlackError(error),
           'replying in a Slack thread',
-          'The parent message is unchanged.',
+          'The reply may not have been posted in the thread.',
         );
       });
     },
@@ -218,7 +218,7 @@ function notSlackTargetError(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting a message in Slack',
-    wrong: 'the request didn’t come from Slack',
+    wrong: 'there is no Slack conversation to post to',
     state: 'The operation continues without progress updates.',
     next: say`Run ${suggest('/secret status')} to check the current state.`,
   });

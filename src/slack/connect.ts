@@ -209,7 +209,7 @@ function stopping(): ChatelaineError {
     code: 'stopping',
     doing: 'working',
     wrong: 'this bot pod is shutting down',
-    state: 'Its progress has been saved.',
+    state: 'The operation’s progress has been saved.',
     next: 'Another pod will resume the work.',
     outcomeUnknown: true,
   });

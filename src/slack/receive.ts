@@ -183,7 +183,7 @@ function portError(port: number, why: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `listening for Slack on port ${port}`,
-    wrong: `port ${port} can’t be used (${why})`,
+    wrong: `port ${port} is not available (${why})`,
     state: 'The bot can’t receive Slack requests.',
     next: 'Free the port, or configure a different one.',
   });

@@ -79,7 +79,7 @@ describe('with Argo CD', () => {
 
   test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
     const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
-    expect(text).toContain('known to match Git. Chatelaine can’t verify that in this cluster');
+    expect(text).toContain('In this cluster, Chatelaine can’t verify how secrets are deployed');
     const doctor = await ask(world, '/vault doctor --all', { about: 'grants[1]' });
     expect(doctor.text).toMatch(/grants\[1\] doesn’t list any paths.*can’t verify that the ExternalSecrets/s);
     expect(doctor.text).toContain('Argo CD is deploying to this cluster');

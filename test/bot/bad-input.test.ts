@@ -226,10 +226,10 @@ describe('wrong arguments', () => {
     ],
     ['/secret rotate media/jellyfin --kind base64 --length 43', 'the length must be a multiple of 4'],
     ['/secret rotate media/jellyfin api_key', 'kv/media/jellyfin has no key named api_key'],
-    ['/secret rotate media/sonarr', 'It has 2 keys, and you didn’t specify one'],
+    ['/secret rotate media/sonarr', 'This secret has 2 keys, and you didn’t specify one'],
     [
       '/secret rotate home/homarr',
-      'home/homarr was not rotated\n  It reads 2 paths: kv/media/jellyfin (api-key); kv/home/homarr (secret-key)',
+      'home/homarr was not rotated\n  This secret reads from 2 Vault paths: kv/media/jellyfin (api-key), kv/home/homarr (secret-key)',
     ],
   ])('%s', async (line, why) => {
     const text = await refused(line);

@@ -201,7 +201,7 @@ describe('a cluster that is removed from the configuration during a rotation', (
     await restart(world, { clusters: world.clusterEntries.slice(1), vaults: [] });
     expectProblem(
       await result('the resumed rotation'),
-      /involves clusters? staging.*no longer has a list of clusters/,
+      /involves clusters? staging.*has been removed from the configuration/,
     );
     const locks = (): readonly string[] =>
       world.kubernetes

@@ -61,7 +61,7 @@ describe('with a Vault for each cluster', () => {
     await failSync(world.staging);
     unsealVault(world.staging.vault);
     await alerting('[staging] Vault has recovered');
-    await alerting('1 of 1 ExternalSecret Ready');
+    await alerting('1 of 1 ExternalSecret recovered');
     expect(messages().filter((each) => each.includes('Incident '))).toEqual([
       expect.stringContaining('[staging]'),
     ]);
@@ -115,7 +115,7 @@ test('a grant for staging covers only the values that production is known not to
   const { world, alerting } = await start('shared-vault', { grants });
   const rotate = async (target: string, user: string) =>
     (await world.say(`/secret rotate ${target} api-key`, user)).text;
-  expect(await rotate('staging:media/jellyfin', people.viewer)).toContain('may also be read in production');
+  expect(await rotate('staging:media/jellyfin', people.viewer)).toContain('may also be used in production');
   expect(await rotate('media/preview', people.viewer)).toContain('Rotated');
   world.staging.link.cut('refused');
   await alerting('Cluster staging is unavailable');

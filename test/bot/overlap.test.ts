@@ -125,7 +125,7 @@ test('doesn’t rotate while pods may still use the previous login, and finishes
 
   const again = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(again.text).toContain(
-    'An app may still be logging in with wallabag-b, and continuing would change that user’s password',
+    'This would change the password of wallabag-b, but an app may still be logging in as that user',
   );
   const synced = await withoutOutage(() => ask(world, '/secret sync home/wallabag'));
   expect(synced.text).toContain('✅ home/wallabag is up to date');
@@ -136,7 +136,7 @@ test('requires a restart first after a manual switch', async () => {
   const old = login();
   await setActiveLogin(world, old.username === 'wallabag_a' ? 'b' : 'a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'), old);
-  expect(card.text).toContain('An app may still be logging in with wallabag-');
+  expect(card.text).toContain('This would change the password of wallabag-');
   expect((await ask(world, '/secret sync home/wallabag')).text).toContain('may need a restart');
   await ask(world, '/secret sync home/wallabag --restart');
   expect((await withoutOutage(() => ask(world, '/secret rotate home/wallabag'))).state).toBe('success');
@@ -181,7 +181,7 @@ test('adds a second user to a single-user app with a pull request', async () => 
   await vi.waitFor(() => expect(mealie()).toBe('mealie'));
 
   const refused = await ask(world, '/secret rotate home/mealie --overlap');
-  expect(refused.text).toContain('It has no second database user');
+  expect(refused.text).toContain('This secret has no second database user');
   const unready = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(unready.text).toContain(
     'Chatelaine couldn’t find role mealie-a, role mealie-b and the metadata field active on kv/home/mealie',

@@ -228,7 +228,7 @@ describe('limits', () => {
     }
     const card = await ask(world, '/secret rotate often');
     expect(card.state).toBe('failure');
-    expect(card.text).toContain('It was rotated 5 times in 24 hours.');
+    expect(card.text).toContain('This secret was rotated 5 times in the last 24 hours.');
     expect(card.text).toContain('The daily limit is 5');
     expect(card.text).toContain('The last verified version is v6.');
     expect(world.vault.read('media/often')?.version).toBe(6);
@@ -241,7 +241,7 @@ describe('limits', () => {
       expect((await ask(slow, '/secret rotate paused')).state).toBe('success');
       const card = await ask(slow, '/secret rotate paused');
       expect(card.text).toMatch(
-        /media\/paused was not rotated[^]*It was rotated \d+(?:\.\d)? m?s ago \(v2\)\./,
+        /media\/paused was not rotated[^]*This secret was last rotated \d+(?:\.\d)? m?s ago \(v2\)\./,
       );
       expect(card.text).toContain('Wait at least 60 s between rotations');
       expect(slow.vault.read('media/paused')?.version).toBe(2);

@@ -178,7 +178,7 @@ describe('a namespace grant without paths', () => {
     const adviceAt = (path: string) =>
       refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).next;
     expect(adviceAt('security/dex')).toBe(
-      'Your grant (grants[0]) doesn’t set `paths`, so it only covers paths that no other namespace reads. Ask an admin to add security/dex to the grant’s `paths`.',
+      'Your grant (grants[0]) doesn’t set `paths`, so it only covers paths that aren’t shared with namespaces outside the grant. Ask an admin to add security/dex to the grant’s `paths`.',
     );
     expect(adviceAt('talos/root')).toContain('only covers secrets that Flux deploys from Git');
   });

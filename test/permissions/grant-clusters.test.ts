@@ -106,7 +106,7 @@ describe.each([{ path }, { role }])('a write to %j', (scope) => {
     const split = open([granted(['staging']), granted(['production'])], { readers });
     expect(split.refusal(scope)).toMatchObject({
       code: 'not-permitted',
-      next: expect.stringContaining('may also be read in production'),
+      next: expect.stringContaining('may also be used in production'),
     });
   });
 

@@ -66,7 +66,9 @@ describe('find', () => {
   test('a secret with two paths is ambiguous unless a key is given', () => {
     const fault = faultOf('media/gallery');
     expect(fault.code).toBe('ambiguous-secret');
-    expect(fault.wrong).toBe('it reads 2 paths: kv/media/gallery (user); kv/shared/smtp (password)');
+    expect(fault.wrong).toBe(
+      'this secret reads from 2 Vault paths: kv/media/gallery (user), kv/shared/smtp (password)',
+    );
     const decided = secretsOf(admin).find('media/gallery', 'rotate', [PropertyName.parse('password')]);
     expect(singlePath(decided, 'kv')).toBe('shared/smtp');
     expect(faultOf('media/gallery', admin, 'rotate', ['user', 'password']).code).toBe('ambiguous-secret');
@@ -76,7 +78,7 @@ describe('find', () => {
     expect(secretsOf(admin).find('home/paperless', 'read').readers.map(formatObjectName)).toContain(
       'home/search',
     );
-    expect(faultOf('home/search').wrong).toBe('its ExternalSecret doesn’t refer to any path in kv');
+    expect(faultOf('home/search').wrong).toBe('the ExternalSecret doesn’t refer to any path in kv');
   });
 
   test('without permission, the response is the same for existing and missing secrets', () => {

@@ -143,7 +143,7 @@ describe('nested keys on real servers', () => {
 
   it.each([
     ['smtp', 'is an object'],
-    ['json', 'reads parts of'],
+    ['json', 'reads fields inside'],
   ])('refuses to replace %s with a string', async (key, reason) => {
     const data = await inVault();
     expect(await say(`/secret rotate media/wiki ${key} --location vault-only`)).toContain(reason);

@@ -188,7 +188,8 @@ describe('all Vault nodes', () => {
     await Promise.all(vault.replicas.map((each) => vault.restart(each)));
     await expectSoon(3, done);
     // The upcoming deadlines are looked up after the alert is posted.
-    const consequences = 'Running apps keep their current secrets. The next sync that will fail is media/';
+    const consequences =
+      'Running apps keep their current secrets. The next ExternalSecret to fail will be media/';
     const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
     expect(text).toContain('@ada You hold an unseal key, and 3 keys are required');
     for (const { name } of vault.replicas)
@@ -244,12 +245,15 @@ describe('all Vault nodes', () => {
 
     const back = Date.now();
     site.slack.faults.down = false;
-    const text = await saying(4, 'recovered', 'ExternalSecrets Ready, ');
+    const text = await saying(4, 'recovered', 'ExternalSecrets recovered (');
     const { length } = apps;
     expect(text).toMatch(
-      new RegExp(`${length} of ${length} ExternalSecrets Ready, \\S+ s after the unseal\\.$`, 'm'),
+      new RegExp(
+        `${length} of ${length} ExternalSecrets recovered \\(checked \\S+ s after the unseal\\)\\.$`,
+        'm',
+      ),
     );
-    await inThread(4, `${length} of ${length} ExternalSecrets Ready`);
+    await inThread(4, `${length} of ${length} ExternalSecrets recovered`);
     const late = threadOf(4).slice(before);
     const order = [
       'vault-0 was unsealed',

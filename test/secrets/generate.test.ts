@@ -169,7 +169,7 @@ describe('createRecipe', () => {
     [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet only applies to passwords, not to hex values'],
     [{ kind: 'hex', length: 33 }, 'the length must be a multiple of 2'],
     [{ kind: 'base64', length: 43 }, 'the length must be a multiple of 4'],
-    [{ kind: 'base64url', length: 41 }, 'can’t be 41 characters long'],
+    [{ kind: 'base64url', length: 41 }, 'can’t have a length of 41'],
     [{ length: 0 }, 'with a length of 0, the value would have only 0 bits'],
   ])('%j is refused: %s', (asked, why) => {
     expect(problemOf(asked)).toContain(why);

@@ -151,7 +151,7 @@ const installers: readonly (readonly [group: string, maker: string])[] = [
 
 function installHint(kind: ResourceKind): string {
   const installer = installers.find(([group]) => resources[kind].base.includes(group))?.[1];
-  return installer === undefined ? '' : `, because ${installer} is not installed`;
+  return installer === undefined ? '' : ` (${installer} is not installed)`;
 }
 
 function isRead({ verb }: RequestSummary): boolean {

@@ -129,7 +129,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
 }
 
 function stillLoading(kind: ProtectedKind): ProbeResult {
-  const why = `the bot hasn’t found any ${kind} to test the admission policy on yet`;
+  const why = `the bot needs an existing ${kind} to test the admission policy, and hasn’t found one yet`;
   const transient = new ChatelaineError({
     code: 'cache-not-ready',
     doing: `testing the admission policy on ${kind}`,

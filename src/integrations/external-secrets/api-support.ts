@@ -53,8 +53,8 @@ async function explainAbsence(api: KubernetesApi, call: Call): Promise<Unsupport
     return { wrong: 'External Secrets is not installed', evidence, next: install };
   }
   return {
-    wrong: 'Vault Secrets Operator is not supported for delivering secrets',
-    evidence: 'this cluster has Vault Secrets Operator, but not External Secrets',
+    wrong: 'Vault Secrets Operator is not supported',
+    evidence: 'the bot requires External Secrets, which isn’t installed in this cluster',
     next: 'To manage secrets with the bot, sync them with External Secrets 0.16 or later.',
   };
 }

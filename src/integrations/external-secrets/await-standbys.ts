@@ -41,7 +41,7 @@ export async function awaitStandbys(
   // have been behind.
   if (secret.mark === mark) return `it may have read the old value from an OpenBao standby. ${fix}`;
   if (standbys.unconfirmed.length === 0) return undefined;
-  return `it may have read the old value from an OpenBao standby, because Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
+  return `it may have read the old value from an OpenBao standby. Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
 }
 
 async function checkStandbys(

@@ -58,7 +58,7 @@ function syncWouldRegenerate(doing: string, values: readonly GeneratedValue[]): 
   return new ChatelaineError({
     code: 'would-regenerate',
     doing,
-    wrong: `a sync would also replace its generated values (${describeGenerated(values)})`,
+    wrong: `a sync would also replace this secret’s generated values (${describeGenerated(values)})`,
     state: 'It was not synced.',
     next: 'To replace the generated values too, sync it with `--regenerate`.',
   });

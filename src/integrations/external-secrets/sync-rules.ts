@@ -12,7 +12,7 @@ import { describePin } from './pins.ts';
 export function unsyncableReason(summary: SecretSummary): string | undefined {
   if (summary.deleting) return 'it is being deleted';
   if (summary.owner !== undefined) {
-    return `ClusterExternalSecret ${summary.owner} owns it and overwrites its annotations, so annotate the ClusterExternalSecret instead`;
+    return `it is managed by ClusterExternalSecret ${summary.owner}. To force a sync, annotate the ClusterExternalSecret`;
   }
   // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
   if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;

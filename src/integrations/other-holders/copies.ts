@@ -65,7 +65,7 @@ export function secretCopies(
         .filter((other) => other !== namespace)
         .flatMap((other) => workloads.using(other, name))
         .filter((workload) => usesKeys(workload, keys));
-      const source = `${tool} may copy it to other namespaces. Chatelaine can’t check the copies, so restart the workloads that use them yourself.`;
+      const source = `${tool} may copy it to other namespaces. Chatelaine can’t check the copies, so you need to restart any workloads that use them.`;
       const user = `It appears to use a copy that ${tool} makes of the Secret. Restart it once the copy has been updated.`;
       return [
         { kind: 'Secret', namespace, name, why: source },

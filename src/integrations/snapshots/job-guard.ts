@@ -56,7 +56,7 @@ export class SnapshotGuard {
       next:
         guard.state === 'not-enforced'
           ? say`Reapply the policy from the Helm chart. To get the command for that, run ${suggest('/vault doctor')}.`
-          : say`Fix that, then try again. To check the installation, run ${suggest('/vault doctor')}.`,
+          : say`Run ${suggest('/vault doctor')} to check the installation, then fix the problem and try again.`,
     });
   }
 
@@ -64,7 +64,10 @@ export class SnapshotGuard {
     const { api, policy, cronJob: name } = this.#context;
     const cronJob = await findCronJob(this.#context, call);
     if (cronJob === undefined)
-      return { state: 'unknown', why: 'there is no CronJob to test the admission policy with' };
+      return {
+        state: 'unknown',
+        why: 'the admission policy can’t be tested, because the snapshot CronJob wasn’t found',
+      };
     const allowed = buildJob(cronJob, name.namespace, probeMark);
     // Differs from the CronJob's Job, and would do nothing even if it were created.
     const forbidden = {

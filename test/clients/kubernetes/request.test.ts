@@ -171,7 +171,7 @@ test('a cluster without External Secrets is distinguished from one that is down'
   expect(adapter.cluster.health().ready).toBe(false);
   expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
     state: 'unknown',
-    why: expect.stringContaining('hasn’t found any ExternalSecret') as string,
+    why: expect.stringContaining('needs an existing ExternalSecret') as string,
   });
 });
 

@@ -235,7 +235,9 @@ describe('secret lease', () => {
     await saying(house, 'approved, waiting for login');
     house.vault.access.logIn(own);
     house.vault.access.logOut(own);
-    expect(shownText(await ended)).toContain('· @kim may have used database/readonly');
+    expect(shownText(await ended)).toContain(
+      '· @kim has no active session for database/readonly from this request',
+    );
   });
 
   test('continues after Vault is unsealed, and during a global freeze', async () => {

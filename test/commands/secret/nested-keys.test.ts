@@ -67,18 +67,18 @@ describe('a nested key', () => {
 
 describe.each<[string, unknown, readonly SecretRead[], string]>([
   ['an object', smtp, [reads(`${path}#smtp`)], 'smtp.password'],
-  ['a JSON string that is read by a dotted name', JSON.stringify(smtp), byName, 'reads parts of smtp'],
+  ['a JSON string that is read by a dotted name', JSON.stringify(smtp), byName, 'reads fields inside smtp'],
   [
     'a JSON string that is extracted',
     JSON.stringify(smtp),
     [{ path, how: 'extract', selector: 'smtp' }],
-    'reads parts of smtp',
+    'reads fields inside smtp',
   ],
   [
     'an array that is read by an expression',
     [smtp],
     [{ path, how: 'data', selector: 'smtp.#.user' }],
-    'reads parts of smtp',
+    'reads fields inside smtp',
   ],
 ])('%s', (_title, value, read, explanation) => {
   test.each([

@@ -35,17 +35,17 @@ const staticRoles = [first.role, second.role];
 test.each<readonly [string, string, (house: House) => void]>([
   [
     'another secret has one of the passwords in its own way',
-    'home/reports shares these database users or the active setting, but is configured differently',
+    'home/reports uses the same database users or the same active setting as this secret. It is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { staticRoles: [second.role] })),
   ],
   [
     'another secret is switched by the same word',
-    'home/reports shares these database users or the active setting, but is configured differently',
+    'home/reports uses the same database users or the same active setting as this secret. It is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
     'the template does more than choose',
-    'its template doesn’t use active alone to choose between them',
+    'its template doesn’t choose between them based only on the active setting',
     ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: [] } })),
   ],
   [
@@ -74,7 +74,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'somebody has switched by hand',
-    'An app may still be logging in with wallabag-a',
+    'This would change the password of wallabag-a',
     ({ vault }) => vault.put(path, {}, { ...provenFirst, active: 'b' }),
   ],
 ])('is refused in every form if %s', async (_case, why, change) => {
@@ -91,7 +91,7 @@ test('never rotates the role that apps are using, through any secret', async () 
   const house = openHouseWith();
   house.cluster.add(externalSecret('home/reports', [], { staticRoles: [first.role] }));
   const card = await house.ask('secret rotate home/reports');
-  expect(wordsOf(card)).toContain('home/reports shares these database users');
+  expect(wordsOf(card)).toContain('home/reports uses the same database users');
   expect(house.vault.rotations.size).toBe(0);
 });
 

@@ -144,7 +144,7 @@ describe('unreadable metadata', () => {
   test('versions with unreadable records count towards the daily limit', async () => {
     const house = houseWith('key', { 'chatelaine-versions': 'v7=x,v6=x,v5=x,v4=x,v3=x' });
     expect(wordsOf(await house.ask('secret rotate flows/app key --location vault-only'))).toContain(
-      '5 times in 24 hours',
+      '5 times in the last 24 hours',
     );
   });
 

@@ -75,7 +75,7 @@ describe('secret rotate', () => {
     ['home/paperless smtp-password', 'It was issued by a third party', 'Get a new value from the issuer'],
     [
       'home/paperless',
-      'It has 3 keys, and you didn’t specify one',
+      'This secret has 3 keys, and you didn’t specify one',
       '/secret rotate home/paperless db-password or /secret rotate home/paperless secret-key',
     ],
     [
@@ -83,10 +83,10 @@ describe('secret rotate', () => {
       'kv/home/paperless has no key named api-key',
       '/secret new home/paperless api-key',
     ],
-    ['media/gallery', 'It reads 2 paths', 'Specify a key'],
+    ['media/gallery', 'This secret reads from 2 Vault paths', 'Specify a key'],
     [
       'home/search',
-      'Its ExternalSecret doesn’t refer to any path in kv',
+      'The ExternalSecret doesn’t refer to any path in kv',
       'Choose a secret that reads a specific path',
     ],
     ['media/nothing', 'There is no secret with that name, or you don’t have access to it', '/secret list'],
@@ -123,7 +123,7 @@ describe('secret rotate', () => {
         Only in Vault and its Secrets: rotate: /secret rotate media/sonarr token --location vault-only
         Also stored in another system: /secret policy media/sonarr token --location shared
         Issued by a vendor: /secret policy media/sonarr token --location external
-        An app keeps it or encrypts stored data with it: /secret policy media/sonarr token --location encryption-key
+        Used to encrypt data, or stored by the app: /secret policy media/sonarr token --location encryption-key
         Request ID
       "
     `);
@@ -240,7 +240,7 @@ describe('secret rotate', () => {
     const words = wordsOf(await house.ask('secret rotate media/sonarr --location vault-only', mediaPerson));
     expect(words).not.toContain('home/hidden');
     expect(words).toContain('media/sonarr would not sync a new value');
-    expect(words).toContain('1 ExternalSecret that you don’t have access to would not sync a new value');
+    expect(words).toContain('would not be synced to 1 ExternalSecret that you don’t have access to');
     expectUntouched(house);
   });
 
@@ -284,7 +284,7 @@ describe('secret rotate', () => {
       expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
     }
     const card = await house.ask('secret rotate media/jellyfin');
-    expect(wordsOf(card)).toContain('It was rotated 5 times in 24 hours');
+    expect(wordsOf(card)).toContain('This secret was rotated 5 times in the last 24 hours');
     expect(wordsOf(card)).toContain('The daily limit is 5');
   });
 
@@ -295,7 +295,7 @@ describe('secret rotate', () => {
     });
     for (let times = 0; times < 14; times += 1) await house.ask('secret rotate media/jellyfin --no-restart');
     expect(wordsOf(await house.ask('secret rotate media/jellyfin'))).toContain(
-      'It was rotated 14 times in 24 hours',
+      'This secret was rotated 14 times in the last 24 hours',
     );
   });
 
@@ -303,7 +303,7 @@ describe('secret rotate', () => {
     const house = openHouse({ settings: { pauseSeconds: 600 } });
     await house.ask('secret rotate media/jellyfin');
     const card = await house.ask('secret rotate media/jellyfin');
-    expect(wordsOf(card)).toMatch(/It was rotated .* ago \(v8\)/);
+    expect(wordsOf(card)).toMatch(/This secret was last rotated .* ago \(v8\)/);
     expect(house.vault.writes.filter((write) => write.startsWith('patch'))).toHaveLength(1);
   });
 

@@ -8,6 +8,9 @@ export async function settleAll(tasks: readonly Promise<void>[]): Promise<void> 
   if (failed?.status === 'rejected') throw failed.reason as Error;
 }
 
+/** Shared, because capturing a stack trace would cost more than the rest of `waitAtMost`. */
+const waitEnded = new Error('the wait has ended');
+
 /** Returns the work's result, or undefined on timeout. Throws the work's error, and leaves no timer running. */
 export async function waitAtMost<T>(
   clock: Clock,
@@ -22,7 +25,7 @@ export async function waitAtMost<T>(
   try {
     return await Promise.race([work, late]);
   } finally {
-    over.abort(new Error('over'));
+    over.abort(waitEnded);
   }
 }
 

@@ -4,11 +4,12 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import { FinalCards } from './real/final-cards.ts';
 import type { Row } from './report.ts';
 import { judge, milliseconds } from './report.ts';
+import { sampleSize } from './sample-size.ts';
 import { clusterSeed, vaultSeed } from './seed-rotations.ts';
 import type { BenchOptions } from './with-bot.ts';
 import { withBot } from './with-bot.ts';
 
-const [few, many] = [100, 1_000];
+const [few, many] = [sampleSize(100, 10), sampleSize(1_000, 100)];
 
 export async function measureLeak(bundle: string): Promise<readonly Row[]> {
   const small = await replaceAll(bundle, few);
@@ -25,6 +26,7 @@ export async function measureLeak(bundle: string): Promise<readonly Row[]> {
     describe(few, small),
     describe(many, large),
     judge('  time per path, as a ratio', growth('ms'), 1.3),
+    judge('  CPU time per path, as a ratio', growth('cpuMs'), 1.3),
     judge('  peak memory per path, as a ratio', growth('peakMb'), 1),
   ];
 }

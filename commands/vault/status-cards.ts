@@ -97,7 +97,7 @@ function titleOf({ replicas, raft, session, stores, staleCacheNotes, unseen = []
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
   if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is lagging';
   if (unseen.length > 0) return `Vault is up, but Chatelaine can’t reach ${joinNames(unseen)}`;
-  return staleCacheNotes.length > 0 ? 'Vault is up, but the Kubernetes API is unreachable' : 'Vault is up';
+  return staleCacheNotes.length > 0 ? 'Vault is up, but Chatelaine can’t check the cluster' : 'Vault is up';
 }
 
 export function isBroken({ ready }: Store): boolean {

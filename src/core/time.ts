@@ -14,10 +14,15 @@ export function describeDuration(milliseconds: number): string {
   if (milliseconds < 999.5) return `${Math.max(0, Math.round(milliseconds))} ms`;
   if (milliseconds < 99_950) return `${(milliseconds / 1000).toFixed(1)} s`;
   const seconds = Math.round(milliseconds / 1000);
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  if (seconds < 3600) return inTwoUnits(seconds, 'min', 's');
   const minutes = Math.round(seconds / 60);
-  if (minutes < 48 * 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  if (minutes < 48 * 60) return inTwoUnits(minutes, 'h', 'min');
   return `${Math.round(minutes / (24 * 60))} days`;
+}
+
+function inTwoUnits(amount: number, large: string, small: string): string {
+  const whole = `${Math.floor(amount / 60)} ${large}`;
+  return amount % 60 === 0 ? whole : `${whole} ${amount % 60} ${small}`;
 }
 
 const unitMs: Readonly<Record<string, number>> = {

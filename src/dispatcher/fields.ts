@@ -160,5 +160,5 @@ function boundsOf(inner: z.core.$ZodType): Pick<FormField, 'min' | 'max'> {
 
 /** Returns `--length` for a flag, or the label for a positional argument. */
 export function argumentName(field: FormField): string {
-  return field.isPositional ? field.label : `--${field.flag}`;
+  return field.isPositional ? field.label.toUpperCase() : `--${field.flag}`;
 }

@@ -82,7 +82,7 @@ class WordParser {
     if (field === undefined || field.isPositional) {
       const likely = closestMatch(
         name,
-        this.#fields.flatMap((each) => each.flag ?? []),
+        this.#fields.flatMap((each) => (each.isPositional ? [] : (each.flag ?? []))),
       );
       this.errors.push(
         `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : ` (did you mean --${likely}?)`}`,

@@ -118,23 +118,33 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     length: kind === 'uuid' ? defaultLengths.uuid : (options.length ?? defaultLengths[kind]),
     alphabet: options.alphabet ?? 'alphanumeric',
   };
-  const unusable = unusableOption(recipe, options);
-  const problem = unusable?.wrong ?? recipeProblem(recipe);
+  const problem = unusableOption(recipe, options) ?? lengthProblem(recipe);
   if (problem === undefined) return recipe;
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: 'choosing what to generate',
-    wrong: problem,
     state: 'Nothing was changed.',
-    next: unusable?.next ?? `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
-    argument: unusable?.argument ?? 'length',
+    argument: 'length',
+    ...problem,
   });
+}
+
+interface OptionProblem {
+  readonly wrong: string;
+  readonly next: string;
+  readonly argument?: string;
+}
+
+function lengthProblem(recipe: Recipe): OptionProblem | undefined {
+  const wrong = recipeProblem(recipe);
+  const next = `Omit the length to use the default of ${defaultLengths[recipe.kind]} characters.`;
+  return wrong === undefined ? undefined : { wrong, next };
 }
 
 function unusableOption(
   recipe: Recipe,
   options: { length?: number; alphabet?: Alphabet },
-): { readonly wrong: string; readonly next: string; readonly argument?: string } | undefined {
+): OptionProblem | undefined {
   if (recipe.kind === 'uuid' && options.length !== undefined)
     return { wrong: 'a UUID has a fixed length', next: 'Omit the length and try again.' };
   if (recipe.kind !== 'password' && options.alphabet !== undefined)

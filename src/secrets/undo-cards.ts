@@ -22,7 +22,8 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     isWriterKnown: true,
     lines: [
       ...state.warnings,
-      ...(write.version === undefined ? instructions(state, restores) : limits(state, restores)),
+      ...(write.version === undefined && status.phase === 'working' ? instructions(state, restores) : []),
+      ...(write.version === undefined ? [] : limits(state, restores)),
     ],
   });
   if (status.phase === 'working') {

@@ -56,7 +56,7 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
     isUnchanged: fault !== undefined && state.write.state === 'waiting',
     failure: fault && stoppedCard(state, fault, words),
     incomplete: {
-      explain: (reason) => `${versionName(state)} is in Vault. ${reason}`,
+      explain: (reason) => `${inVault(state)}. ${reason}`,
       lines: [...unknownWriterLines(state, words), ...unsavedMetadataLines(state), ...lines],
     },
     unverified: unknownWriter(state, words),
@@ -118,6 +118,10 @@ function writeStep(state: VersionState): Step {
   }
 }
 
+function inVault({ write, before }: VersionState): string {
+  return `Version ${write.version ?? before + 1} is in Vault`;
+}
+
 function versionName({ write, before }: VersionState): string {
   return `v${write.version ?? before + 1}`;
 }
@@ -132,7 +136,7 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
       state: 'warning',
       title: `${capitalise(words.done)} ${subject}, but ${missingDelivery(state)}`,
       lines: [
-        `${versionName(state)} is in Vault, but the operation stopped before it finished. ${sentence(fault.wrong)}`,
+        `${inVault(state)}, but the operation stopped before it finished. ${sentence(fault.wrong)}`,
         ...[describeLockOut(state) ?? []].flat(),
         ...unknownWriterLines(state, words),
         ...unsavedMetadataLines(state),
@@ -168,7 +172,7 @@ function missingDelivery({ readers, consumers }: VersionState): string {
 
 function deliveredLine(state: VersionState, verdict: Verdict): string {
   return state.readers.length === 0
-    ? `${versionName(state)} is in Vault, but Chatelaine didn’t find an ExternalSecret that reads it.`
+    ? `${inVault(state)}, but Chatelaine didn’t find an ExternalSecret that reads it.`
     : `${databaseWords(state)}${describeDelivered(state, verdict, versionName(state))}`;
 }
 

@@ -87,6 +87,12 @@ export function describeSlackFailure(slackError: SlackError, doing: string, stat
       ? `Slack rejected the request (${slackError.code})`
       : `Slack isn’t responding (${slackError.code})`,
     state,
-    next: refused ? 'Check the app’s installation and its scopes.' : 'Try again when Slack is available.',
+    next: refused ? adviceFor(slackError.code) : 'Try again when Slack is available.',
   });
+}
+
+function adviceFor(code: string): string {
+  return /scope|auth|token|account|access|permission|not_allowed/.test(code)
+    ? 'Check that the Slack app is installed and has the required scopes.'
+    : 'Try again. If it fails again, check the bot’s logs.';
 }

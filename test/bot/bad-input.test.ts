@@ -203,10 +203,10 @@ describe('wrong arguments', () => {
     ],
     [
       '/secret rotate media/jellyfin ../other',
-      'Keys can only contain letters, digits, dots, underscores and hyphens',
+      'KEYS can only contain letters, digits, dots, underscores and hyphens',
     ],
     ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
-    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Keys can have at most 50 entries'],
+    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'KEYS can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'too many arguments (the limit is 200)'],
     ['/secret rotate media/jellyfin --reason "open', 'The opening quote (") has no closing quote'],
     ['/secret list media home', 'unexpected argument “home”'],
@@ -275,7 +275,7 @@ describe('a missing argument', () => {
     world.slack.faults.failing['views.open'] = 'expired_trigger_id';
     const text = await refused('/secret rotate');
     delete world.slack.faults.failing['views.open'];
-    expect(text).toContain('/secret rotate was not run: Secret must be specified');
+    expect(text).toContain('/secret rotate was not run: SECRET must be specified');
     expect(text).toContain('/secret rotate SECRET [KEYS…]');
   });
 });

@@ -269,7 +269,7 @@ test('is rotated with a hint on what to check if the operator reports no status'
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
-    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in. If it can’t, check that mariadb-operator is running.',
+    '🟠 Can’t tell whether MariaDB has the new password\n  Version 2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in. If it can’t, check that mariadb-operator is running.',
   );
   expect(card.text).toContain('Deployment home/photoprism restarted and ready');
 });
@@ -301,7 +301,7 @@ test('is written only after someone agrees to restart a server that needs a manu
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
-  expect(written.text).toContain('v2 is in Vault');
+  expect(written.text).toContain('Version 2 is in Vault');
   expect(world.kubernetes.secretValue('home', 'immich-secret', 'password')).not.toBe('one');
   const synced = await ask(world, '/secret sync home/immich --restart');
   expect(synced.text).toContain('Deployment home/immich restarted and ready');
@@ -520,7 +520,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
   test('is listed with its workloads and what revokes it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created a user for this secret .* ago. It will expire when the Vault token .* maximum lifetime is 2 h 0 min/,
+      /Vault created a user for this secret .* ago. It will expire when the Vault token .* maximum lifetime is 2 h/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');

@@ -89,7 +89,7 @@ describe('Kubernetes', () => {
       world,
       '/vault status',
       'warning',
-      'Vault is up, but the Kubernetes API is unreachable',
+      'Vault is up, but Chatelaine can’t check the cluster',
       'the watch was interrupted',
     );
   });
@@ -136,7 +136,7 @@ describe('Kubernetes', () => {
       '/secret rotate media/frozen',
       'warning',
       'media/frozen still has the old api-key',
-      'v2 is in Vault. External Secrets hasn’t synced media/frozen yet.',
+      'Version 2 is in Vault. External Secrets hasn’t synced media/frozen yet.',
       '✗ media/frozen timed out: External Secrets hasn’t synced it yet',
       '– Deployment media/frozen not restarted because its Secret has not synced the new version',
       '/secret sync media/frozen',
@@ -155,7 +155,7 @@ describe('Kubernetes', () => {
       '/secret rotate media/late',
       'warning',
       'media/late still has the old api-key',
-      'v2 is in Vault.',
+      'Version 2 is in Vault.',
       'media/late: permission denied. Ask a Vault admin to let the External Secrets role read kv/data/media/late.',
       '/secret sync media/late',
     );
@@ -295,7 +295,7 @@ describe('without the admission policy', () => {
       expect(card.state).toBe('warning');
       for (const words of [
         'home/loose and media/loose still have the old api-key',
-        'v2 is in Vault. Chatelaine didn’t sync home/loose and media/loose',
+        'Version 2 is in Vault. Chatelaine didn’t sync home/loose and media/loose',
         'because the admission policy annotations-only is not enforced for ExternalSecret',
         'External Secrets will sync it within 1h.',
         'Deployment media/loose not restarted because the admission policy annotations-only is not enforced',

@@ -133,7 +133,9 @@ describe('a rotation', () => {
     const before = generationOf('media', 'quiet') ?? 0;
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still runs with the old api-key');
-    expect(quiet.text).toContain('v2 is in Vault. Deployment media/quiet was not restarted, as requested.');
+    expect(quiet.text).toContain(
+      'Version 2 is in Vault. Deployment media/quiet was not restarted, as requested.',
+    );
     expect(quiet.text).toContain('✓ home/quiet Ready with v2');
     expect(quiet.text).toContain('✓ media/quiet Ready with v2');
     expect(generationOf('media', 'quiet')).toBe(before);

@@ -79,9 +79,9 @@ describe('argument parsing', () => {
     ['secret rotate media/jellyfin --length -1', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --length 12.5', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --kind emoji', '--kind must be one of password, hex,'],
-    ['secret rotate media/jellyfin ../x', 'Keys can only contain letters, digits'],
+    ['secret rotate media/jellyfin ../x', 'KEYS can only contain letters, digits'],
     ['secret list media home', 'unexpected argument “home”'],
-    ['secret list Media', 'Namespace can only contain lowercase letters'],
+    ['secret list Media', 'NAMESPACE can only contain lowercase letters'],
     ['secret status media/jellyfin extra', 'unexpected argument “extra”'],
     ['vault status now', 'unexpected argument “now”'],
     [`secret status ${'x '.repeat(300)}`, 'too many arguments (the limit is 200)'],
@@ -95,7 +95,7 @@ describe('argument parsing', () => {
   });
 
   test.each([
-    ['secret rotate', 'Secret must be specified', ['target']],
+    ['secret rotate', 'SECRET must be specified', ['target']],
     ['secret policy home/paperless', '--every must be specified', ['properties', 'location']],
     ['secret sonarr', 'Unknown command', []],
   ])('/%s: %s', (line, why) => {

@@ -233,7 +233,7 @@ describe('the cluster inspection reports', () => {
     expect(adapter.clock.now() - Date.now()).toBeLessThan(610_000);
     expect(problemsIn((await kubernetes?.inspect(call())) ?? [])).toEqual([
       expect.stringMatching(
-        /^error: Kubernetes: the clock on the API server is (?:9|10) min .* ahead of the bot’s clock/,
+        /^error: Kubernetes: the clock on the API server is (?:9|10) min (?:\d+ s )?ahead of the bot’s clock/,
       ),
     ]);
   });

@@ -20,7 +20,7 @@ test.each([
   [-4_000, 'ok', 'the clock on vault-0 is in sync with the bot’s clock'],
   [10_000, 'warning', 'the clock on vault-0 is 9.5 s ahead of the bot’s clock'],
   [-10_000, 'warning', 'the clock on vault-0 is 9.5 s behind the bot’s clock'],
-  [300_000, 'error', 'the clock on vault-0 is 5 min 0 s ahead of the bot’s clock'],
+  [300_000, 'error', 'the clock on vault-0 is 5 min ahead of the bot’s clock'],
 ])('%i ms apart: %s', (apart, state, what) => {
   const finding = checkClock(findingsFor('Vault'), 'vault-0', {
     server: cut + apart,

@@ -376,7 +376,7 @@ describe('refused before anything is written:', () => {
       'secret new home/smtp password --category application',
       'kv/home/smtp already exists in Vault (version 7)',
     ],
-    ['no property', 'secret new media/jellyseerr --category application', 'Keys must be specified'],
+    ['no property', 'secret new media/jellyseerr --category application', 'KEYS must be specified'],
     [
       'a name without a namespace',
       'secret new jellyseerr api-key --category application',

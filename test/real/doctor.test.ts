@@ -471,7 +471,9 @@ describe('other checks', () => {
     const ahead: Clock = { ...systemClock, now: () => Date.now() + 10 * 60_000 };
     const found = wrongIn(await examine({ clock: ahead }));
     expect(found).toContainEqual(
-      expect.stringMatching(/^error: Vault: the clock on bao-0 is (?:9|10) min \d+ s behind the bot’s clock/),
+      expect.stringMatching(
+        /^error: Vault: the clock on bao-0 is (?:9|10) min (?:\d+ s )?behind the bot’s clock/,
+      ),
     );
     expect(found).toContainEqual(expect.stringMatching(/^error: Kubernetes: the clock on the API server is/));
   });

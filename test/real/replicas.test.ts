@@ -148,7 +148,7 @@ describe('two bot pods on real servers', () => {
       await run('secret thaw', 'media/frozen');
     }
     gate.resolve();
-    await until(async () => told('v2 is in Vault, but the operation stopped before it finished'), {
+    await until(async () => told('Version 2 is in Vault, but the operation stopped before it finished'), {
       what: 'the card of the stopped rotation',
     });
     await until(async () => worker.output().includes('"code":"frozen"'), { what: 'its end to be logged' });

@@ -107,7 +107,7 @@ test.each(['intended', 'waiting'] as const)(
 
 test('a version that was written before the crash is delivered', async () => {
   const card = await takeOver(vaultAt(8), { state: 'written', version: 8 });
-  expect(JSON.stringify(card)).toContain('v8 is in Vault');
+  expect(JSON.stringify(card)).toContain('Version 8 is in Vault');
 });
 
 test('values are dropped when the write has finished', async () => {

@@ -290,7 +290,7 @@ export function shownText(card: Card): string {
   return renderCard(card, { colours: false, width: 100 })
     .replace(/ *\d+(?:\.\d+)? (?:ms|s)(?=   asked by|\.?$)/gm, ' TOOK')
     .replace(/Request [0-9a-f]{8}/, 'Request ID')
-    .replace(/\d+ days ago|\d+ h \d+ min ago|\d+ min \d+ s ago/g, 'AGO');
+    .replace(/\d+ days ago|\d+ h (?:\d+ min )?ago|\d+ min (?:\d+ s )?ago/g, 'AGO');
 }
 
 function seededVault(): FakeVault {

@@ -291,9 +291,7 @@ describe('the Vault nodes', () => {
     expect(
       problemsIn(await adapter.inspector(async () => ({ paths, staticRoles: [] })).inspect(call)),
     ).toEqual([
-      expect.stringMatching(
-        /^error: the clock on 127\.0\.0\.1 is (?:59|1 h 0) min.* ahead of the bot’s clock/,
-      ),
+      expect.stringMatching(/^error: the clock on 127\.0\.0\.1 is (?:59 min|1 h) .*ahead of the bot’s clock/),
     ]);
     await adapter.close();
   });

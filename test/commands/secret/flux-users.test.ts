@@ -63,7 +63,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   house.cluster.rollout = { state: 'failed', reason: 'Flux could not apply it', message };
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
     "▲ Kustomization media/apps still has the old token   asked by @robin
-      v8 is in Vault. Kustomization media/apps: Flux could not apply it: variable substitution failed.
+      Version 8 is in Vault. Kustomization media/apps: Flux could not apply it: variable substitution failed.
       After you fix the problem, run /secret sync media/sonarr to finish the update.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
@@ -89,7 +89,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
 test('a rotation isn’t reported as done while a HelmRelease is waiting for its upgrade', async () => {
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
-      v8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
+      Version 8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
       To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade the release as soon as the Secret changes.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK

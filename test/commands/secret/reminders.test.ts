@@ -33,7 +33,7 @@ describe('rotation policies', () => {
 
   test.each([
     ['secret policy media/jellyfin', '--every must be specified'],
-    ['secret policy media/jellyfin --location external', 'Keys must be specified'],
+    ['secret policy media/jellyfin --location external', 'KEYS must be specified'],
     ['secret policy media/jellyfin every soon', '--every is not a valid duration'],
     ['secret policy media/jellyfin every', '--location must be specified'],
   ])('/%s prompts for more input or is refused', async (line, why) => {

@@ -97,7 +97,8 @@ describe('a secret with its own value in each cluster', () => {
     own.spec.data = [{ secretKey: 'api-key', remoteRef: { key: 'media/own', property: 'api-key' } }];
     kubernetes.put(own);
     const status = async () => (await ask(world, '/secret status media/jellyfin')).text;
-    await expect.poll(status, { timeout: 30_000 }).toContain('its own value');
+    for (const text of ['its own value', 'staging:media/jellyfin'])
+      await expect.poll(status, { timeout: 30_000 }).toContain(text);
     const answer = await ask(world, '/secret rotate media/jellyfin api-key --location vault-only');
     expect(answer.state, answer.text).toBe('success');
     expect(changedServers()).toEqual(['kubernetes-staging', 'kubernetes', 'kubernetes-staging-2']);

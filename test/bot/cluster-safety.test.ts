@@ -279,7 +279,7 @@ test('a leak response keeps the old versions and continues if a cluster disappea
   const world = await start();
   const { faults } = world.kubernetes;
   faults.frozenExternalSecrets.add('media/jellyfin');
-  const result = nextCard(world, { about: 'leaked value' });
+  const result = nextCard(world, { about: 'is not resolved yet' });
   void ask(world, '/secret leaked media/jellyfin,media/prowlarr --confirm').catch(() => undefined);
   const annotations = () =>
     world.kubernetes.object('ExternalSecret', 'media', 'jellyfin')?.metadata.annotations;

@@ -158,7 +158,7 @@ function boundsOf(inner: z.core.$ZodType): Pick<FormField, 'min' | 'max'> {
   };
 }
 
-/** Returns `--length` for a flag, or the label for a positional argument. */
+/** Returns `--length` for a flag, or `SECRET` for a positional argument, as in the usage line. */
 export function argumentName(field: FormField): string {
   return field.isPositional ? field.label.toUpperCase() : `--${field.flag}`;
 }

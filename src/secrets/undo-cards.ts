@@ -20,11 +20,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     value: `written by a person, who was asked to restore v${restores}`,
     write: writeStep(state),
     isWriterKnown: true,
-    lines: [
-      ...state.warnings,
-      ...(write.version === undefined && status.phase === 'working' ? instructions(state, restores) : []),
-      ...(write.version === undefined ? [] : limits(state, restores)),
-    ],
+    lines: [...state.warnings, ...rollbackLines(state, restores, status)],
   });
   if (status.phase === 'working') {
     const cancel = { label: 'Cancel', command: `secret undo ${target} --cancel ${status.requestId}` };
@@ -59,6 +55,12 @@ function writeStep({ mount, path, before, write }: SetByHandState): Step {
   return write.version === undefined
     ? { state: 'working', text: `waiting for a new version of ${mount}/${path} (currently v${before})` }
     : { state: 'done', text: `someone wrote v${write.version}, replacing v${before}` };
+}
+
+/** The rollback command is only shown while the bot is waiting for it, because nothing would deliver it afterwards. */
+function rollbackLines(state: SetByHandState, restores: number, { phase }: OperationStatus): readonly Text[] {
+  if (state.write.version !== undefined) return limits(state, restores);
+  return phase === 'working' ? instructions(state, restores) : [];
 }
 
 function instructions({ mount, path, command, until }: SetByHandState, restores: number): readonly Text[] {

@@ -38,7 +38,7 @@ export const lease = defineCommand({
   summary: 'Request temporary credentials from Vault',
   details: [
     'Asks for temporary credentials from a Vault role, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
-    'If several Vaults are configured, you can only request the roles of the main Vault.',
+    'If several Vaults are configured, you can only request credentials from the main Vault.',
     'You can run this command during a freeze.',
   ],
   guide: 'access.md',

@@ -166,8 +166,7 @@ export const newSecret = defineCommand({
       }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description:
-        'Vault path for the new keys. Only needed if the ExternalSecret already reads from more than one path',
+      description: 'Vault path for the new keys, if the ExternalSecret already reads from more than one path',
       isAskedLater: true,
       onlyWith: { category: ['infrastructure', 'application'] },
     }),

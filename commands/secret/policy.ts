@@ -29,7 +29,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'Where else the value is stored, if anywhere',
+      description: 'Whether the value is also stored outside Vault',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({

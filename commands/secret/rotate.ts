@@ -51,7 +51,7 @@ const args = z.object({
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
     description:
-      'Where else the value is stored, if anywhere. Chatelaine needs to know this before it rotates a key for the first time, and remembers your answer',
+      'Whether the value is also stored outside Vault. Chatelaine asks the first time you rotate a key, and remembers your answer',
     meanings: locationMeanings,
     isAskedLater: true,
   }),

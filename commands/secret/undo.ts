@@ -61,7 +61,7 @@ export const undo = defineCommand({
       .optional()
       .meta({
         title: 'Request to cancel',
-        description: 'Request ID of a pending rollback to cancel',
+        description: 'Cancel the pending rollback that has this request ID',
         isAskedLater: true,
       }),
   }),

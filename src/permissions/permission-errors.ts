@@ -40,11 +40,7 @@ export function notPermittedError(
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
   const names = namesOf(grantsToPeople);
-  const rules = grantsToPeople.map(({ key }) => key).join(', ');
-  const advice =
-    grants.length === 0
-      ? remedy
-      : say`Ask ${joinMessages(names, ' or ')} for help (see ${rules} in the configuration).`;
+  const advice = grants.length === 0 ? remedy : say`Ask ${joinMessages(names, ' or ')} for help.`;
   return new ChatelaineError({
     code: 'not-permitted',
     doing: 'checking your permissions',

@@ -314,7 +314,7 @@ describe('a button', () => {
     expect(refused.text).toContain('🔴 You don’t have permission to sync secrets');
     expect(refused.text).toContain('Nothing was read or changed.');
     expect(refused.text).toContain('Ask @platform-admins or @media-team');
-    expect(refused.text).toContain('(see grants[0], grants[1]');
+    expect(refused.text).toContain('for help.');
     expect(world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations).toEqual(before);
   });
 

@@ -122,7 +122,7 @@ describe('permissions', () => {
     expect(refusal.code).toBe('not-permitted');
     expect(refusal.wrong).toBe('you don’t have permission to rotate secrets in media (path media/jellyfin)');
     expect(refusal.state).toBe('Nothing was read or changed.');
-    expect(refusal.next).toBe('Ask @platform-admins for help (see grants[1] in the configuration).');
+    expect(refusal.next).toBe('Ask @platform-admins for help.');
   });
 
   test('a refusal names the grant whose paths exclude the requested path', () => {

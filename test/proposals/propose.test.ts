@@ -391,7 +391,7 @@ describe('refused before anything is written:', () => {
     [
       'a property of a certificate',
       'secret new media/web tls.key --category certificate --dns web.example.org',
-      'Keys can’t be used when --category is certificate',
+      'KEYS can’t be used when --category is certificate',
     ],
     [
       'a DNS name of an application',

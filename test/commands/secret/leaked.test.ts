@@ -100,7 +100,7 @@ describe('secret leaked', () => {
       Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
       Needs manual action:
       • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
-      • token in media/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help (see grants[0] in the configuration).
+      • token in media/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
       Chatelaine can’t fix or verify the following:
       • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.

@@ -324,7 +324,7 @@ describe('secret rotate', () => {
     );
     const card = await house.ask('secret rotate home/paperless secret-key', mediaPerson);
     expect(card.title).toBe('You don’t have permission to rotate secrets in home');
-    expect(wordsOf(card)).toContain('Ask @platform-admins for help (see grants[0] in the configuration).');
+    expect(wordsOf(card)).toContain('Ask @platform-admins for help.');
     expectUntouched(house);
   });
 

@@ -135,6 +135,8 @@ export interface SyncedSecret extends ObjectName {
    * from the current spec.
    */
   readonly template?: { readonly takes: readonly string[]; readonly settled: boolean };
+  /** The Secret keys that its template lists in `data`. Absent if the values that are read also go into the Secret. */
+  readonly templateKeys?: readonly string[];
   /** Set if the Secret holds exactly the values that are read, under their own keys, with no template or rewrite. */
   readonly isPlain?: true;
   readonly refreshPolicy: 'Periodic' | 'OnChange' | 'CreatedOnce';

@@ -9,7 +9,7 @@ import { syncReaders } from '../delivery/sync-step.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Applier } from '../ports/deployer.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
-import { deliversAddedKeys } from './added-keys.ts';
+import { checkAddedKeys } from './added-keys.ts';
 import type { StepProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
 
@@ -96,7 +96,8 @@ function isSecretUnused({
   );
 }
 
-type CheckResult = StepProgress | 'not-yet';
+/** `onTimeout` means that the bot keeps waiting, and reports this result if nothing changes before the deadline. */
+type CheckResult = StepProgress | 'not-yet' | { readonly onTimeout: StepProgress };
 
 const pollMs = 500;
 
@@ -110,6 +111,7 @@ async function pollUntilSeen(
   call: Call,
   check: () => Promise<CheckResult>,
 ): Promise<StepProgress | undefined> {
+  let onTimeout: StepProgress | undefined;
   const seen = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs: pollMs }, async () => {
     const result = await check().catch((error: unknown): CheckResult => {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
@@ -117,10 +119,13 @@ async function pollUntilSeen(
       const isRetryable = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
       return isRetryable ? 'not-yet' : { state: 'failed', words };
     });
-    return result === 'not-yet' ? undefined : result;
+    if (result !== 'not-yet' && 'state' in result) return result;
+    // A check that was cut short by the deadline doesn't replace the result of the previous one.
+    if (!call.signal.aborted) onTimeout = result === 'not-yet' ? undefined : result.onTimeout;
+    return undefined;
   });
   if (seen === undefined) context.call.signal.throwIfAborted();
-  return seen;
+  return seen ?? onTimeout;
 }
 
 function checkObject(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
@@ -134,7 +139,7 @@ function checkObject(context: StepContext<ApplyState>, call: Call): Promise<Chec
     : checkEncryptedSecret(context, call);
 }
 
-async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<StepProgress | 'not-yet'> {
   const { kind, namespace, name } = context.state.object;
   const label = `${kind} ${namespace}/${name}`;
   if (kind === 'Certificate') {
@@ -158,7 +163,10 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
  * Verifies that keys were removed. Either the ExternalSecret no longer reads them by name, or it reads the whole path
  * and its template omits them.
  */
-function checkPropertiesGone(secret: SyncedSecret, { progress, object }: ApplyState): CheckResult {
+function checkPropertiesGone(
+  secret: SyncedSecret,
+  { progress, object }: ApplyState,
+): StepProgress | 'not-yet' {
   const { reads, template, unprovable, unsyncable } = secret;
   const wasRemoved = (name: string | undefined): boolean => progress.properties.includes(name ?? '');
   if (reads.some(({ how, property }) => how === 'data' && wasRemoved(property))) return 'not-yet';
@@ -183,7 +191,12 @@ async function checkExternalSecret(context: StepContext<ApplyState>, call: Call)
     ? context.secretSync.externalSecret({ namespace, name })
     : undefined;
   if (secret === undefined || !readsNewProperties(secret, context.state)) return 'not-yet';
-  if (!(await deliversAddedKeys(context, secret, call))) return 'not-yet';
+  const delivery = await checkAddedKeys(context, secret, call);
+  if (delivery === 'no') return 'not-yet';
+  if (delivery !== 'yes') {
+    const words = `can’t tell whether ${object.kind} ${formatObjectName(object)} has the change: ${delivery.unknown}`;
+    return { onTimeout: { state: 'unsure', words: words.slice(0, 500) } };
+  }
   if (context.state.readers.length === 0)
     await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
   await syncReaders(context);

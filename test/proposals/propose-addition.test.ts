@@ -55,12 +55,15 @@ describe('a new key for an existing secret', () => {
     expect(house.gitHost.did).toEqual([]);
   });
 
-  test('isn’t reported as live until the template in the cluster uses it', async () => {
+  test.each([
+    ['doesn’t use the value', ['claim']],
+    ['uses the value under another key', ['claim', 'token']],
+  ])('isn’t reported as live while the old template %s', async (_, takesBefore) => {
     const house = openProposingHouse();
-    const plex = (...takes: string[]) =>
-      externalSecret('media/plex', ['media/plex'], { template: { takes, settled: true } });
+    const plex = (takes: string[], templateKeys: string[]) =>
+      externalSecret('media/plex', ['media/plex'], { template: { takes, settled: true }, templateKeys });
     house.vault.put('media/plex', { claim: 'x' });
-    house.cluster.add(plex('claim'));
+    house.cluster.add(plex(takesBefore, ['CLAIM']));
     await house.ask('secret new media/plex token --category application');
     house.gitHost.merge(1);
     // A chart's Kustomization is applied before its HelmRelease is upgraded, which may never happen.
@@ -68,11 +71,11 @@ describe('a new key for an existing secret', () => {
     let reads = 0;
     house.cluster.externalSecret = (name) => {
       if (/… waiting for ExternalSecret/.test(shownText(lastOf(house))) && ++reads === 3)
-        house.cluster.add(plex('claim', 'token'));
+        house.cluster.add(plex(['claim', 'token'], ['CLAIM', 'token']));
       return read.call(house.cluster, name);
     };
     await house.follow(() => lastOf(house).state === 'success');
-    expect(house.cluster.externalSecret(objectName('media/plex')).template.takes).toContain('token');
+    expect(house.cluster.externalSecret(objectName('media/plex')).templateKeys).toContain('token');
   });
 
   test.each([

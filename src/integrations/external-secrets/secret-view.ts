@@ -192,6 +192,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     reads: compactList(reads),
     targetSecret: summary.targetSecret,
     ...templateFields(summary),
+    ...templateKeysOf(summary),
     ...(summary.isPlain ? { isPlain: true } : {}),
     ...(summary.renamedInTemplate && { renamedInTemplate: summary.renamedInTemplate }),
     ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
@@ -221,4 +222,9 @@ function templateFields({
   if (templateProperties === undefined || !['Owner', 'Orphan'].includes(creationPolicy)) return {};
   const isSynced = ready.status === 'True' && ready.reason === 'SecretSynced';
   return { template: { takes: templateProperties, settled: isCurrent && isSynced } };
+}
+
+function templateKeysOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 'templateKeys'> {
+  const keys = templateTexts?.keepsValues === false ? Object.keys(templateTexts.data) : [];
+  return keys.length === 0 ? {} : { templateKeys: keys };
 }

@@ -69,3 +69,16 @@ describe('a template', () => {
     expect(seen(by({ X: '{{ .a }}' }), more)?.settled).toBe(false);
   });
 });
+
+test.each([
+  ['Replace', ['A', 'b']],
+  ['Merge', undefined],
+])('the Secret keys of a template with the merge policy %s are %j', (mergePolicy, keys) => {
+  const index = new SecretIndex(identity);
+  index.putStore(store('vault', { path: 'kv' }));
+  const target = { template: { mergePolicy, data: { A: '{{ .a }}', b: '{{ .a }}' } } };
+  index.put(
+    secretSummary('media/plex', { spec: { target, dataFrom: [{ extract: { key: 'media/plex' } }] } }),
+  );
+  expect(index.all().map(({ templateKeys }) => templateKeys)).toEqual([keys]);
+});

@@ -116,4 +116,6 @@ export const VaultsSection = z
   )
   .max(100)
   .default([])
-  .meta({ description: 'Additional Vaults, each with the same keys as `vault`. See docs/clusters.md.' });
+  .meta({
+    description: 'Additional Vaults, each with the same keys as `vault`. See docs/vaults-and-mounts.md.',
+  });

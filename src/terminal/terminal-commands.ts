@@ -168,7 +168,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     summary: 'Migrate data stored by an older release',
     details: [
       'Chatelaine stores records, such as freezes, in the cluster. It now requires these records to be signed, but older releases didn’t sign them. This command shows each unsigned record and asks whether to sign or delete it. No changes are made until you confirm at the end.',
-      'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/upgrading.md.',
+      'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/migrating-records.md.',
     ],
     flags: [
       { name: 'dry-run', description: 'Show the records without changing anything' },

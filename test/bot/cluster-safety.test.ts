@@ -216,7 +216,8 @@ test.each([
 );
 
 test('a rotation that is resumed after a cluster was added is not verified there', async () => {
-  const world = await start();
+  // The rollout must stay in progress until the bot has restarted, however long that takes.
+  const world = await start({ timing: { progressDeadlineMs: 600_000 }, limits: { rolloutSeconds: 600 } });
   const grants = [{ to: ['*'], may: ['read', 'rotate', 'sync'], namespaces: ['*'] }];
   await restart(world, { clusters: undefined, grants });
   const { faults } = world.kubernetes;

@@ -167,7 +167,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     const adopt = async () => (await ask(world, '/secret adopt home/paperless db-password')).text;
     await expect
       .poll(adopt, { timeout: 30_000 })
-      .toContain('production:home/paperless: waiting for approval');
+      .toContain('production:home/paperless as the database password: waiting for approval');
     expect(world.gitHost.pulls()).toHaveLength(1);
   });
 });

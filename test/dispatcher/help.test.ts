@@ -27,7 +27,7 @@ describe('help', () => {
       const card = helpFor(command);
       const text = (card.fields ?? []).flatMap(({ label, value }) => [label, plainText(value)]).join('\n');
       for (const field of fieldsOf(command)) {
-        expect(text).toContain(field.isPositional ? field.label : `--${field.flag}`);
+        expect(text).toContain(field.isPositional ? field.label.toUpperCase() : `--${field.flag}`);
         expect(field.hint, `${command.name} ${field.key} has no description`).not.toBe('');
         expect(text).toContain(field.hint);
         for (const choice of field.choices) expect(text).toContain(choice);

@@ -140,7 +140,7 @@ describe('argument parsing', () => {
     if (fresh === undefined) throw new Error('there is no new');
     const empty = dispatcher.parseFields(fresh, {}, admin);
     expect(empty).toMatchObject({ kind: 'ask', why: expect.stringContaining('Required: Name, Keys.') });
-    expect(cardOf('secret new').title).toContain('Name must be specified');
+    expect(cardOf('secret new').title).toContain('NAME must be specified');
     const rawArgs = {
       category: 'certificate',
       target: 'home/web',

@@ -121,18 +121,21 @@ test.each([
   ['a Secret by its name', { 'secret.reloader.stakater.com/reload': 'other, jellyfin' }, true],
   ['another Secret', { 'secret.reloader.stakater.com/reload': 'other' }, false],
   ['nothing', {}, false],
-])('Reloader decides whether to restart a workload annotated to watch %s', async (_what, annotations, restarts) => {
-  world = await startWorld([externalSecret('jellyfin'), workload('Deployment', { annotations })]);
-  const { kubernetes, vault } = world;
-  vault.write('media/jellyfin', { 'api-key': 'second' });
-  const path = '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/jellyfin';
-  await call(kubernetes, 'PATCH', path, { metadata: { annotations: { 'force-sync': 'a' } } });
-  await until(() => kubernetes.secretValue('media', 'jellyfin', 'api-key') === 'second');
-  if (restarts) {
-    await until(() => app('Deployment').status?.['observedGeneration'] === 2);
-    expect(JSON.stringify(app('Deployment').spec)).toContain('STAKATER_JELLYFIN_SECRET');
-  } else {
-    await until(() => kubernetes.settled());
-    expect(app('Deployment').metadata.generation).toBe(1);
-  }
-});
+])(
+  'Reloader decides whether to restart a workload annotated to watch %s',
+  async (_what, annotations, restarts) => {
+    world = await startWorld([externalSecret('jellyfin'), workload('Deployment', { annotations })]);
+    const { kubernetes, vault } = world;
+    vault.write('media/jellyfin', { 'api-key': 'second' });
+    const path = '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/jellyfin';
+    await call(kubernetes, 'PATCH', path, { metadata: { annotations: { 'force-sync': 'a' } } });
+    await until(() => kubernetes.secretValue('media', 'jellyfin', 'api-key') === 'second');
+    if (restarts) {
+      await until(() => app('Deployment').status?.['observedGeneration'] === 2);
+      expect(JSON.stringify(app('Deployment').spec)).toContain('STAKATER_JELLYFIN_SECRET');
+    } else {
+      await until(() => kubernetes.settled());
+      expect(app('Deployment').metadata.generation).toBe(1);
+    }
+  },
+);

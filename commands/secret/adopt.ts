@@ -20,7 +20,7 @@ export const adopt = defineCommand({
   summary: 'Set up rotation for an existing database password',
   details: [
     `Opens a pull request that configures CloudNativePG to read a database user’s password from this secret. The password itself doesn’t change. After the pull request is merged, ${commandExample('/secret rotate')} will update the password in both Vault and the database.`,
-    'If the password is managed by the Vault database secrets engine, use --overlap. The pull request then sets up zero-downtime rotation instead.',
+    'A password that is managed by the Vault database secrets engine can already be rotated, but the old password stops working immediately. To avoid this downtime, use --overlap. The pull request then sets up the app to alternate between two database users.',
   ],
   guide: 'databases.md',
   examples: [

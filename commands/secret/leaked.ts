@@ -14,7 +14,7 @@ export const leaked = defineCommand({
   summary: 'Replace leaked values and delete their old versions',
   details: [
     'Use this command if secret values may have been exposed. It first shows a preview of the keys that Chatelaine can rotate and the keys that you must change yourself. After you confirm, it rotates the keys and deletes their old versions from Vault.',
-    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, you can specify the user instead. This selects every secret that the user has access to.',
+    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, you can specify the user instead. This selects every secret covered by that user’s grants in Chatelaine.',
   ],
   guide: 'leaks.md',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],

@@ -151,7 +151,8 @@ export const newSecret = defineCommand({
       .default([])
       .meta({
         title: 'Entered by you',
-        description: 'Additional keys whose values you want to enter yourself, such as a vendor’s API key',
+        description:
+          'Extra keys whose values you enter yourself, such as a vendor’s API key, while the other keys are generated. To enter all values yourself, use --kind typed instead',
         onlyWith: { category: categoriesWithValues },
       }),
     user: z

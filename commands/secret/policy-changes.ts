@@ -144,7 +144,7 @@ function notAutomaticError(
   const { wrong, next } =
     kept === undefined
       ? {
-          wrong: `the value of ${properties.join(', ')} may also be stored outside Vault, so it isn’t safe to rotate automatically`,
+          wrong: `the value of \`${properties.join(', ')}\` might also be stored outside Vault, so it isn’t safe to rotate automatically`,
           next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {

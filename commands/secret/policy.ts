@@ -29,7 +29,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'Whether the value is also stored outside Vault',
+      description: 'Where the value is stored',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
@@ -45,7 +45,7 @@ const args = z
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Allow a key to be rotated even though it looks like an encryption key. Use this only if the key isn’t used to encrypt stored data',
+        'Confirm that a suspected encryption key doesn’t encrypt any stored data. Chatelaine won’t rotate such a key until you confirm this',
       isAskedLater: true,
     }),
     path: pathArgument(),

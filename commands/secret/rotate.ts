@@ -38,7 +38,8 @@ const args = z.object({
     .meta({ title: 'Alphabet', description: 'Character set to use if the value is a password' }),
   restart: z.boolean().optional().meta({
     title: 'Restart',
-    description: 'Whether to restart the workloads (default: restart only those that need it)',
+    description:
+      'By default, only workloads that need it are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
   }),
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
@@ -51,7 +52,7 @@ const args = z.object({
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
     description:
-      'Whether the value is also stored outside Vault. Chatelaine asks the first time you rotate a key, and remembers your answer',
+      'Where the value is stored. Chatelaine asks the first time you rotate a key, and remembers your answer',
     meanings: locationMeanings,
     isAskedLater: true,
   }),

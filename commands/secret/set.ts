@@ -54,7 +54,8 @@ export const set = defineCommand({
     properties: secretProperties().default([]),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'Whether to restart the workloads (default: restart only those that need it)',
+      description:
+        'By default, only workloads that need it are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),

@@ -26,7 +26,8 @@ export const sync = defineCommand({
     target: secretTarget(),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'Whether to restart the workloads (default: restart only those that use an older version)',
+      description:
+        'By default, only workloads that use an older version are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
     }),
     regenerate: regenerateArgument(),
   }),

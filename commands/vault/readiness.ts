@@ -17,7 +17,7 @@ export const readiness = defineCommand({
   summary: 'Show the disaster recovery checklist for Vault',
   details: [
     `Chatelaine checks that a recent snapshot exists and that the Vault nodes are unsealed. The other items on the checklist are manual checks, such as restoring a snapshot to a test cluster. When you complete a manual check, record it with ${commandExample('/vault confirm')}.`,
-    'Repeat the manual checks every 90 days. The root token and audit device checks only need to be repeated every 180 days.',
+    'Repeat most manual checks every 90 days. The root token and audit device checks only need to be repeated every 180 days.',
   ],
   guide: 'snapshots.md',
   examples: ['vault readiness'],

@@ -114,5 +114,5 @@ export function formatKey(path: Problem['key']): string {
 
 /** Shows a key only if it looks like words or a Slack user ID, and not like a secret in the wrong place. */
 function safeKey(key: string): string {
-  return /^(?:[A-Za-z]{1,24}(?:[-_ ][A-Za-z]{1,24}){0,3}|[UW][A-Z0-9]{2,11})$/.test(key) ? key : '<hidden>';
+  return /^(?:[A-Za-z]{1,24}(?:[-_ ][A-Za-z]{1,24}){0,3}|[UW][A-Z0-9]{2,11})$/.test(key) ? key : '<redacted>';
 }

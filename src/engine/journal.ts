@@ -329,7 +329,7 @@ export class Journal {
    */
   #loseDeleted(): ChatelaineError {
     this.#removed = this.#msSinceRenewal() <= this.#maxMsWithoutRenewal();
-    return this.#lose('the operation’s journal was deleted');
+    return this.#lose('the operation’s saved progress was deleted');
   }
 
   #loseUnrenewed(): ChatelaineError {
@@ -344,7 +344,7 @@ export class Journal {
       code: 'lease-lost',
       doing: `holding ${this.#lease.name}`,
       wrong: why,
-      state: 'This pod has stopped working on it, and another pod will continue.',
+      state: 'This pod has stopped working on the operation.',
       next: 'No action is needed.',
     });
     this.#lost.abort(error);

@@ -109,9 +109,9 @@ function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState):
   return replicas.filter((replica) => replica.state === state).map(({ name }) => name);
 }
 
-/** Returns text like `vault-1 is sealed: 1 of 3 unseal keys entered` or `vault-2 can’t be reached: refused the connection`. */
+/** Returns text like `vault-1 is sealed: 1 of 3 unseal keys entered` or `vault-2 can’t be reached: it refused the connection`. */
 export function describeReplica({ name, state, unseal, why }: SeenReplica): string {
-  if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: ${why}`}`;
+  if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: it ${why}`}`;
   const progress = describeShares({ state, unseal });
   return `${name} is ${state === 'uninitialised' ? 'not initialised' : state}${progress && `: ${progress}`}`;
 }

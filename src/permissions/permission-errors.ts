@@ -14,7 +14,7 @@ const verbs: Record<Permission, string> = {
   policy: 'change policies',
   inspect: 'check the installation',
   freeze: 'freeze',
-  thaw: 'thaw',
+  thaw: 'unfreeze',
   snapshot: 'take snapshots',
   confirm: 'confirm recovery checks',
   propose: 'open pull requests for secrets',
@@ -96,7 +96,7 @@ export function explainClusters(
   const shared = why === 'shared' ? `This value may also be used in ${named.join(', ')}. ` : '';
   return {
     reason: `${shared}Your grant (${grant.key}) ${describeCoverage(grant, layout)}. To extend it, an admin can set ${clustersSetting(all)}.`,
-    remedy: 'No one else has this permission.',
+    remedy: 'There is no other user who could run this command for you.',
   };
 }
 

@@ -148,7 +148,7 @@ function unverifiedClusters({
 
 function caveatOf({ progress, missing = [] }: ApplyState): string {
   if (missing.length > 0) return `, but ${plural(missing.length, 'a value is', 'values are')} missing`;
-  return unverifiedClusters(progress).length === 0 ? '' : ', but not verified in every cluster';
+  return unverifiedClusters(progress).length === 0 ? '' : ', but some clusters couldn’t be verified';
 }
 
 function unconfirmedWriteLines({ written, where, target }: ProposalProgress): readonly Text[] {

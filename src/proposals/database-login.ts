@@ -132,7 +132,7 @@ function loginNotes(
   isInUse: boolean,
 ): readonly string[] {
   const { operator, server } = database;
-  const taken = `${operator} will set the password for ${user} in ${formatObjectName(database)} from the Secret ${secret}, and update it whenever the Secret changes.`;
+  const taken = `${operator} will read the password for database user ${user} from the Secret ${secret}, and update it in ${formatObjectName(database)} whenever the Secret changes.`;
   if (isDeclared) return [taken];
   const role = isInUse
     ? `The operator will then manage all attributes of ${user}. Declare any other privileges (such as createdb or inRoles) in the user’s role definition, or the operator will remove them.`

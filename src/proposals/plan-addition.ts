@@ -203,7 +203,7 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
 function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
     wrong: [
-      'adding a key requires an approved pull request, but there is nothing to change in Git.',
+      'Chatelaine only adds keys through pull requests, and it can’t open one because there is nothing to change in Git.',
       ...notes,
     ]
       .join(' ')

@@ -108,7 +108,7 @@ function describeKept(where: string, kept: Retention['kept'], canSee: Visibility
 
 const reasonsWithoutReader = {
   'cluster-not-visible':
-    'Chatelaine has no current data from the cluster, so it can’t tell what reads the secret.',
+    'Chatelaine has no current data from the cluster, so it can’t tell whether the secret’s old values are still in use.',
   'no-readers': 'nothing in this cluster reads the secret, so it may be in use somewhere else.',
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
   'keys-unknown': 'Vault didn’t list the keys, so Chatelaine can’t tell whether they are in use.',

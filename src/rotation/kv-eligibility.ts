@@ -64,7 +64,7 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   throw new ChatelaineError({
     code: 'location-unknown',
     doing: `rotating ${target}`,
-    wrong: `\`${unclassified.join(', ')}\` may also be stored outside Vault`,
+    wrong: `\`${unclassified.join(', ')}\` might also be stored outside Vault`,
     state: 'Nothing was changed.',
     next: 'Confirm where the value is stored. The answer is saved with the secret, so you only need to do this once.',
     candidates: unclassified,

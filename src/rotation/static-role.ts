@@ -230,7 +230,7 @@ function chooseRole(request: RotationRequest): StaticRole {
     doing: `rotating ${name}`,
     wrong: `this secret has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
     state: 'Nothing was changed.',
-    next: say`Specify what to rotate, for example ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
+    next: say`Specify what to rotate. For example, to rotate a database password, run ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
     candidates: commands.map((each) => `${name} ${each}`),
   });
 }

@@ -12,7 +12,7 @@ export function locationQuestion(target: string, unknown: readonly string[], rot
     title: `Before rotating ${target}: where else is ${unknown.join(', ')} stored?`,
     lines: [
       'Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system, such as a database, also stores the value, changing it only in Vault would lock the app out.',
-      'If the app encrypts stored data with this value or keeps its own copy, don’t rotate it, because the data could become unreadable. Choose the last option instead.',
+      'If the app encrypts stored data with this value or only reads it during setup, don’t rotate it, because the data could become unreadable. Choose the last option instead.',
       'Nothing has changed yet. Your answer will be saved with the secret.',
     ],
     actions: locations.map((location) =>

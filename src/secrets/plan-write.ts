@@ -244,6 +244,6 @@ function assertSomeReaderUpdates(
     doing: `${words.doing} ${target}`,
     wrong: problems.join('. '),
     state: 'Nothing was changed.',
-    next: `To fix this, ${fixes.join(', and ')}. Make the change in Git, then try again.`,
+    next: `In your Git repository, ${fixes.join(', and ')}. Then try again.`,
   });
 }

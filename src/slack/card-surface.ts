@@ -153,7 +153,7 @@ export function createCardSurface(options: {
         throw describeSlackFailure(
           toSlackError(error),
           'deleting a Slack message',
-          'The message is out of date. Progress is shown in another message.',
+          'An outdated progress message couldn’t be deleted. A newer message shows the current progress.',
         );
       });
     },

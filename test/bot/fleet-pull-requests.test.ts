@@ -199,7 +199,7 @@ describe('a directory that both clusters apply', () => {
   ] as const)('is reported as not verified in the other cluster (%s)', async (shape, advice) => {
     await open({ shape, remoteObjects, limits: { syncSeconds: 3 } });
     await approveAndMerge(await propose(command));
-    expect(await shown(/has been applied, but not verified in every cluster/)).toContain(advice);
+    expect(await shown(/has been applied, but some clusters couldn’t be verified/)).toContain(advice);
   });
 
   test('needs the permission in both, and stops at a freeze in either', async () => {

@@ -164,7 +164,7 @@ describe.concurrent('an invalid configuration', () => {
       'line 3: kubernetes.namespace can only contain lowercase letters',
       'line 4: grants[0].may[0]',
       'line 5: limits.pauseSeconds',
-      '<hidden> is not a known key',
+      '<redacted> is not a known key',
       'Chatelaine did not start.',
     ]) {
       expect(err).toContain(words);

@@ -183,7 +183,7 @@ describe('a change by someone else', () => {
     expect(plainText(card?.title ?? '')).toBe(
       'Rotated api-key in media/jellyfin, but the change was not delivered',
     );
-    expect(plainText(card?.lines?.[0] ?? '')).toContain('The operation’s journal was deleted');
+    expect(plainText(card?.lines?.[0] ?? '')).toContain('The operation’s saved progress was deleted');
     expect(world.lastCards()).toEqual([card]);
     expect([...world.leases.keys()]).toEqual([]);
   });

@@ -263,7 +263,7 @@ describe('a key that can’t be added is refused before a pull request is opened
     house.gitHost.put(fileOf('plex'), readWhole.replace(/ {4}template:\n.*\n.*\n/, ''));
     const text = shownText(await house.ask('secret new media/plex token --category application'));
     expect(text).toContain(
-      'Adding a key requires an approved pull request, but there is nothing to change in Git',
+      'Chatelaine only adds keys through pull requests, and it can’t open one because there is nothing to change in Git',
     );
     // A mount with cas_required refuses commands without -cas.
     expect(text).toContain('bao kv patch -cas=7 -mount=kv media/plex token=-');

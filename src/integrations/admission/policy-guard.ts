@@ -119,7 +119,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       const advice = 'Exempt the bot’s ServiceAccount from that policy, so that the bot can test its own.';
       return { guard: { state: 'unknown', why }, cacheable: true, advice };
     }
-    const why = `the admission policy could not be tested on ${kind}: ${error.wrong}`;
+    const why = `the admission policy could not be tested on ${kind} objects, because ${error.wrong}`;
     const advice = adviceOf(error);
     // A rejected token says nothing about the policy, and the next request may have a renewed token.
     return error.status === 401 || isTransient(error)

@@ -36,12 +36,13 @@ export async function awaitStandbys(
   checks.set(call, check);
   const standbys = await check;
   if (standbys === 'no-standby-reads') return undefined;
-  const fix = 'To avoid this, point its store at the active Service, such as `openbao-active`';
+  const fix = 'To avoid this, point the secret store at the active Service, such as `openbao-active`';
   // If `force-sync` already has this request's value, the sync started before this check, when a standby may still
   // have been behind.
-  if (secret.mark === mark) return `it may have read the old value from an OpenBao standby. ${fix}`;
+  if (secret.mark === mark)
+    return `External Secrets may have read the old value from an OpenBao standby. ${fix}`;
   if (standbys.unconfirmed.length === 0) return undefined;
-  return `it may have read the old value from an OpenBao standby. Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
+  return `External Secrets may have read the old value from an OpenBao standby. Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
 }
 
 async function checkStandbys(

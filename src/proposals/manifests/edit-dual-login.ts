@@ -104,7 +104,7 @@ function selectLoginInTemplates(
   )
     throw notEditable(
       target.file,
-      'the resulting Secret also includes keys that aren’t listed in the template, so it would end up with both passwords',
+      'it also copies keys that aren’t listed in the template, so the Secret would contain the passwords of both database users',
     );
   const keys = mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey));
   const templates = isRecord(data)

@@ -95,7 +95,7 @@ export async function sharedWith(
   }
   if (built.filter((each) => each.path === path).length > 1) return 'it is built for several namespaces';
   const builders = [...new Set(await buildersOfFile(snapshot, covering, path))];
-  return builders.length > 1 ? `it is built by ${listInProse(builders)}` : undefined;
+  return builders.length > 1 ? `it is deployed by ${listInProse(builders)}` : undefined;
 }
 
 async function buildersOfFile(

@@ -118,7 +118,7 @@ describe('secret freeze and thaw', () => {
 
   test.each<[string, Actor, string]>([
     ['secret freeze --reason x', mediaPerson, 'You don’t have permission to freeze'],
-    ['secret thaw', syncPerson, 'You don’t have permission to thaw'],
+    ['secret thaw', syncPerson, 'You don’t have permission to unfreeze'],
   ])('%s requires its own permission', async (line, actor, title) => {
     const house = openHouse();
     expect((await house.ask(line, actor)).title).toBe(title);

@@ -58,7 +58,7 @@ describe('vault unseal', () => {
   test('does not count an unreachable node as unsealed', async () => {
     const house = openHouse();
     house.vault.seen = house.vault.seen.map((each) =>
-      each.name === 'vault-1' ? { ...each, state: 'unreachable', why: 'it refused the connection' } : each,
+      each.name === 'vault-1' ? { ...each, state: 'unreachable', why: 'refused the connection' } : each,
     );
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 can’t be reached

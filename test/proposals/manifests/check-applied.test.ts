@@ -207,7 +207,7 @@ describe('a new file under Argo CD', () => {
       'several apps use the chart',
       shared,
       [app({ path: 'charts/web' }), app({ path: 'charts/web' }, { name: 'sonarr', applied: [] })],
-      'it is built by argocd/jellyfin and argocd/sonarr',
+      'it is deployed by argocd/jellyfin and argocd/sonarr',
     ],
     [
       'the chart is a general one',

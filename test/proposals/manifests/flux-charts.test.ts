@@ -70,7 +70,7 @@ test.each([
   [
     'two releases use the chart',
     { 'cluster/radio.yaml': release('radio') },
-    'it is built by media/radio and media/tv',
+    'it is deployed by media/radio and media/tv',
   ],
   [
     'the version can’t be raised',

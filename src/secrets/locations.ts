@@ -173,6 +173,5 @@ export const locationMeanings: Readonly<Record<Location, string>> = {
   'vault-only': 'apps get the value only from Vault, so it is safe to rotate',
   shared: 'another system, such as a database, also stores the value',
   external: 'a third party issued the value',
-  'encryption-key':
-    'never rotated, because an app encrypts data with the value or only reads it during setup',
+  'encryption-key': 'never rotated, because an app encrypts data with it or saves it at setup',
 };

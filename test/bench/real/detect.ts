@@ -64,7 +64,7 @@ async function sealNow({ vault }: WatchSite, active: Replica): Promise<void> {
 function rowOf(what: string, times: readonly number[], most: number): Row {
   const longest = percentile(times, 100);
   return {
-    what: `${what} of the active replica of Vault, until its alert is in the channel (${times.length} times)`,
+    what: `${what} of the active Vault node, until the alert is posted (${times.length} times)`,
     measured: `median ${milliseconds(median(times))}, longest ${milliseconds(longest)}`,
     target: `≤ ${most / 1_000} s`,
     met: longest <= most,

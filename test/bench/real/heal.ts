@@ -2,7 +2,7 @@ import { vaultCall } from '../../real/support.ts';
 import { until } from '../../servers/until.ts';
 import { milliseconds, type Row } from '../report.ts';
 import { sampleSize } from '../sample-size.ts';
-import { median, pairedRatio } from '../statistics.ts';
+import { median } from '../statistics.ts';
 import { openWatchSite, type WatchSite } from './watch-site.ts';
 
 const many = 100;
@@ -25,15 +25,19 @@ export async function measureHealing(): Promise<readonly Row[]> {
       own.push(sinceSeen);
       whole.push(sinceUnseal);
     }
-    const ratio = pairedRatio(own, bare);
+    // With only two rounds, the median of the paired ratios would be the better round.
+    const ratio = median(own) / median(bare);
     return [
       {
-        what: `healing ${many} ExternalSecrets once Vault is seen to serve, as a ratio to a bare loop that marks the store and all of them at once`,
+        what: `resync of ${many} ExternalSecrets after the bot detects the unseal, relative to a plain loop`,
         measured: `${ratio.toFixed(2)} (median ${milliseconds(median(own))} and ${milliseconds(median(bare))})`,
         target: '≤ 1.2',
         met: ratio <= 1.2,
       },
-      { what: 'the same from the unseal itself', measured: `median ${milliseconds(median(whole))}` },
+      {
+        what: 'the same resync, measured from the unseal',
+        measured: `median ${milliseconds(median(whole))}`,
+      },
     ];
   } finally {
     await world.close();

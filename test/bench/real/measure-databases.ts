@@ -56,7 +56,7 @@ export async function measureDatabases(): Promise<readonly Row[]> {
     const ratio = median(took) / median(bare);
     return [
       {
-        what: 'a database’s password: from the command to a login with the new one, as a ratio to the bare calls',
+        what: 'database password, from command to login, relative to the plain calls',
         measured: `${ratio.toFixed(2)} (${milliseconds(median(took))} and ${milliseconds(median(bare))})`,
         target: '≤ 1.3',
         met: ratio <= 1.3,

@@ -43,7 +43,7 @@ function rowsOf(taken: ReadonlyMap<number, number>): readonly Row[] {
       measured: `${milliseconds(taken.get(size) ?? Number.NaN)}, ${milliseconds(perObject(size))} each`,
     })),
     {
-      what: '  each of 1,000 as a ratio to each of 10',
+      what: '  time per ExternalSecret with 1,000, relative to 10',
       measured: ratio.toFixed(2),
       target: 'linear: ≤ 1.1',
       met: ratio <= 1.1,

@@ -83,12 +83,12 @@ function rowsOf(samples: Readonly<Record<Who, readonly number[]>>): readonly Row
       : `median ${milliseconds(median(samples[who]))}, p99 ${milliseconds(percentile(samples[who], 99))}`;
   const { bot, same, least, script } = samples;
   return [
-    { what: 'rotate until live, the least: four calls in a bare loop', measured: show('least') },
-    { what: 'rotate until live, all calls of the bot in a bare loop', measured: show('same') },
-    { what: "rotate until live, an expert's shell script", measured: show('script') },
-    { what: 'rotate until live, Chatelaine', measured: show('bot') },
+    { what: 'one rotation, minimal calls', measured: show('least') },
+    { what: 'one rotation, the bot’s calls in a plain loop', measured: show('same') },
+    { what: 'one rotation, shell script', measured: show('script') },
+    { what: 'one rotation, Chatelaine', measured: show('bot') },
     judge('  as a ratio to the same calls', pairedRatio(bot, same), 1.25),
-    judge('  as a ratio to the four calls', pairedRatio(bot, least), 1.5),
+    judge('  relative to the minimal calls', pairedRatio(bot, least), 1.5),
     ...(script.length === 0 ? [] : [judge('  as a ratio to the script', median(bot) / median(script), 0.35)]),
   ];
 }

@@ -95,14 +95,14 @@ function rowsOf({
 }: Readonly<Record<'bare' | 'ofLeast' | 'ofSame' | 'ofAll', number>>): readonly Row[] {
   const rate = (value: number): string => `${value.toFixed(value < 100 ? 1 : 0)} a second`;
   return [
-    { what: `${atOnce} at once: bare writes to the same OpenBao`, measured: rate(bare) },
-    { what: `${atOnce} at once: the least until live, in a bare loop`, measured: rate(ofLeast) },
-    { what: `${atOnce} at once: all calls of the bot in a bare loop`, measured: rate(ofSame) },
+    { what: `${atOnce} at once: plain OpenBao writes`, measured: rate(bare) },
+    { what: `${atOnce} at once: minimal calls`, measured: rate(ofLeast) },
+    { what: `${atOnce} at once: the bot’s calls in a plain loop`, measured: rate(ofSame) },
     { what: `${atOnce} at once: rotations by Chatelaine`, measured: rate(ofAll) },
-    { what: '  as a ratio to the same calls in a bare loop', measured: (ofAll / ofSame).toFixed(2) },
-    { what: '  as a ratio to the bare writes', measured: (ofAll / bare).toFixed(2) },
+    { what: '  relative to the plain loop', measured: (ofAll / ofSame).toFixed(2) },
+    { what: '  relative to the plain writes', measured: (ofAll / bare).toFixed(2) },
     {
-      what: '  as a ratio to the four calls',
+      what: '  relative to the minimal calls',
       measured: (ofAll / ofLeast).toFixed(2),
       target: '≥ 0.8',
       met: ofAll / ofLeast >= 0.8,

@@ -85,8 +85,7 @@ export const newSecret = defineCommand({
     }),
     target: typedName(3).meta({
       title: 'Name',
-      description:
-        'Name of the new secret in the form namespace/name, such as media/jellyseerr. To select a cluster, add its name as a prefix, as in staging:media/jellyseerr',
+      description: 'Name of the new secret in the form namespace/name, such as media/jellyseerr',
     }),
     properties: z
       .array(PropertyName)

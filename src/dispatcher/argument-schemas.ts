@@ -8,7 +8,7 @@ export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
     description:
-      'ExternalSecret in the form namespace/name. You can omit the namespace if the name is unique. To select a cluster, add its name as a prefix, as in staging:media/jellyfin',
+      'ExternalSecret in the form namespace/name. You can omit the namespace if the name is unique',
     field: 'target',
   });
 }

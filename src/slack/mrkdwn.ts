@@ -91,7 +91,7 @@ function renderTime(time: string): string {
   const at = Date.parse(time);
   if (!Number.isFinite(at)) return renderString(time).join('');
   const iso = new Date(at).toISOString();
-  return `<!date^${Math.floor(at / 1000)}^{date_short_pretty} {time}|${iso}>`;
+  return `<!date^${Math.floor(at / 1000)}^{date_short_pretty} at {time}|${iso}>`;
 }
 
 /** Enough for a command with all its flags. */

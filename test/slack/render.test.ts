@@ -161,7 +161,7 @@ test.each([
 
 /** The control sequences that the renderer itself writes. */
 const allowedMarkup =
-  /<@[UW][A-Z0-9]+>|<!date\^-?\d+\^\{date_short_pretty\} \{time\}\|[+\-\dTZ:.]+>|<https?:\/\/[^<>|\s]+\|[^<>]*>/g;
+  /<@[UW][A-Z0-9]+>|<!date\^-?\d+\^\{date_short_pretty\} at \{time\}\|[+\-\dTZ:.]+>|<https?:\/\/[^<>|\s]+\|[^<>]*>/g;
 
 function markups(value: unknown): readonly string[] {
   if (Array.isArray(value)) return value.flatMap(markups);

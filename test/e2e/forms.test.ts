@@ -142,7 +142,7 @@ it('requests a new secret by category, using only the keyboard', async (context)
   await page.keyboard.press('Tab');
   // Skip the field for additional user-provided keys.
   await page.keyboard.press('Tab');
-  await page.keyboard.type('the key of the new app');
+  await page.keyboard.type('API key for the new app');
   await page.setViewportSize({ width: 1280, height: 1200 });
   await takePicture(dialog, 'new-secret-form');
   await page.setViewportSize({ width: 1280, height: 800 });

@@ -20,7 +20,7 @@ export async function showCertificate(context: RequestContext, certificate: Cert
     title: titleOf(certificate, name, left),
     fields: [
       { label: 'Issuer', value: issuer },
-      { label: 'DNS names', value: certificate.dnsNames.join(', ') || 'none' },
+      { label: 'Names', value: certificate.dnsNames.join(', ') || 'none' },
       { label: 'Secret', value: `${certificate.namespace}/${certificate.secret}` },
       ...timeFields(certificate),
     ],

@@ -28,7 +28,7 @@ export interface RunMessageOptions extends DefaultView {
 
 type State = JournalEntry['state'];
 
-/** What the message needs to know about the run that it shows. */
+/** The parts of a running operation that are needed to render its message. */
 interface ShownRun {
   /** Aborts at shutdown, and when this pod loses the journal. */
   readonly call: Call;

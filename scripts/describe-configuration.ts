@@ -233,11 +233,13 @@ function inline(value: unknown): string {
 export function configurationPage(): string {
   return `# Configuration
 
-Chatelaine reads one YAML file. Pass its path with \`--config FILE\` or \`CHATELAINE_CONFIG\` (default: \`chatelaine.yaml\` in the
-working directory). The file contains no secrets, only the names of the files or environment variables that hold them.
+Chatelaine is a Slack bot and CLI that manages Kubernetes secrets stored in Vault. It reads its configuration from one YAML file. Pass the file's path with
+\`--config FILE\` or the \`CHATELAINE_CONFIG\` environment variable. The default is \`chatelaine.yaml\` in the working directory.
 
-At startup, Chatelaine reports all errors at once, each with its line and key. Errors never quote a value. Unknown keys are
-rejected, so a typo can't silently leave a default in place. Anchors, merge keys (\`<<\`) and a trailing \`---\` are accepted.
+The file contains no secrets. For each token or other credential, you specify the file or environment variable that contains it.
+
+Chatelaine validates the configuration at startup, and reports all errors at once. Each error message includes the line number and the key, but never the
+value. Unknown keys are rejected, so a misspelt key can't go unnoticed. You can use YAML anchors and merge keys (\`<<\`), and the file can end with \`---\`.
 
 For completion and validation in your editor, start the file with this line:
 
@@ -247,13 +249,24 @@ For completion and validation in your editor, start the file with this line:
 
 ## Keys
 
-A key that ends in \`Seconds\`, \`Hours\` or \`Days\` takes a plain number in that unit.
+A key that ends in \`Seconds\`, \`Hours\` or \`Days\` takes a plain number in that unit. In a key's name, \`[]\` stands for each item of a list.
+If a required key belongs to an optional section, you only need to set the key when you use that section.
 
 ${keyTable()}
 
+## Grants without paths
+
+If a grant lists specific namespaces and omits \`paths\`, its users can only write to a Vault path when both of these conditions are met:
+
+- No other namespace reads the path.
+- The ExternalSecrets that read the path were applied by Flux from your GitOps repository (\`git.repository\`).
+
+Without these rules, anyone who can create an ExternalSecret could point it at another team's path, and then use the bot to overwrite that team's secret.
+If you deploy with Argo CD, the second condition is never met, so you must set \`paths\` to allow writes. See [Permissions](permissions.md#grants-without-paths).
+
 ## Full example
 
-Commented-out keys are alternatives, or are rarely needed. A minimal configuration needs only \`slack.botToken\`,
+Keys that are commented out in this example are either rarely needed or alternatives to other keys. A minimal configuration needs only \`slack.botToken\`,
 \`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`.
 
 \`\`\`yaml

@@ -32,64 +32,104 @@ const characters = withUnit('characters');
 
 const sections: Readonly<Record<string, readonly Limit[]>> = {
   Values: [
-    ['Minimum entropy of a generated value', 'src/secrets/generate.ts', 'minBits', withUnit('bits')],
-    ['Size of an entered value', 'src/web/form.ts', 'maxValueBytes', bytes],
-    ['Lifetime of a link to the one-time page', 'src/web/one-time-links.ts', 'linkLifetimeMs', duration],
     [
-      'Time to write a value with the Vault CLI after `/secret set`',
+      'Minimum entropy of a secret value that the bot generates',
+      'src/secrets/generate.ts',
+      'minBits',
+      withUnit('bits'),
+    ],
+    [
+      'Size of a secret value that a user enters in the bot’s web form',
+      'src/web/form.ts',
+      'maxValueBytes',
+      bytes,
+    ],
+    [
+      'Lifetime of a single-use link to that web form',
+      'src/web/one-time-links.ts',
+      'linkLifetimeMs',
+      duration,
+    ],
+    [
+      'Time that `/secret set` waits for you to write the value, if you use the Vault CLI instead of the web form',
       'commands/secret/set.ts',
       'byHandTimeoutMs',
       duration,
     ],
     [
-      'Versions per path for which the bot records the author',
+      'Versions of each Vault path for which the bot keeps a record of the author',
       'src/secrets/version-metadata.ts',
       'maxVersionRecords',
       number,
     ],
   ],
   Rotation: [
-    ['Paths in one bulk rotation or leak response', 'src/rotation/batch-state.ts', 'maxPaths', number],
-    ['Rotation interval', 'src/secrets/rotation-policy.ts', 'maxDays', withUnit('days')],
-    ['Concurrent syncs in one operation', 'src/delivery/sync-step.ts', 'maxConcurrentSyncs', number],
-    ['Concurrent restarts in one operation', 'src/delivery/restart-step.ts', 'maxConcurrentRestarts', number],
     [
-      'Time to wait for Reloader to start a rollout',
+      'Vault paths that one command can rotate, either in a bulk rotation or with `/secret leaked`',
+      'src/rotation/batch-state.ts',
+      'maxPaths',
+      number,
+    ],
+    [
+      'Interval between rotations that you can set in a secret’s rotation policy',
+      'src/secrets/rotation-policy.ts',
+      'maxDays',
+      withUnit('days'),
+    ],
+    [
+      'ExternalSecrets that the bot syncs in parallel during one operation',
+      'src/delivery/sync-step.ts',
+      'maxConcurrentSyncs',
+      number,
+    ],
+    [
+      'Workloads that the bot restarts in parallel during one operation',
+      'src/delivery/restart-step.ts',
+      'maxConcurrentRestarts',
+      number,
+    ],
+    [
+      'Time that the bot waits for Stakater Reloader to start a rollout, if Reloader manages the workload',
       'src/delivery/restart-step.ts',
       'reloaderTimeoutMs',
       duration,
     ],
     [
-      'Time to wait for Vault to rotate a static role',
+      'Time that the bot waits for Vault to rotate the password of a static database role',
       'src/rotation/static-role.ts',
       'rotationTimeoutMs',
       duration,
     ],
     [
-      'Time to wait for cert-manager to renew a certificate',
+      'Time that the bot waits for cert-manager to renew a certificate',
       'src/certificates/plan-renewal.ts',
       'waitMs',
       duration,
     ],
   ],
   'Pull requests': [
-    ['Keys in one pull request', 'src/secrets/value-sources.ts', 'maxProperties', number],
+    [
+      'Keys that one pull request can add to a secret',
+      'src/secrets/value-sources.ts',
+      'maxProperties',
+      number,
+    ],
     ['DNS names in a new certificate', 'src/proposals/manifests/build-certificate.ts', 'maxDnsNames', number],
     ['Size of a file that the bot reads from Git', 'src/clients/git/trees.ts', 'maxFileBytes', bytes],
     [
-      'Files that the bot reads per namespace in a Kustomization',
+      'Existing manifest files that the bot reads to prepare a pull request, counted per namespace in each Flux Kustomization',
       'src/proposals/manifests/survey.ts',
       'maxFilesRead',
       number,
     ],
     [
-      'Files searched for references to a path',
+      'Files in the Git repository that the bot searches for references to a Vault path',
       'src/proposals/manifests/references.ts',
       'maxFilesSearched',
       number,
     ],
     [
-      'Time to wait for Flux to apply a merged change',
+      'Time that the bot waits for Flux to apply a merged change',
       'src/proposals/proposal.ts',
       'defaultApplyTimeoutMs',
       duration,
@@ -99,45 +139,95 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ['Length of a Slack command', 'src/slack/tokenize-input.ts', 'maxLength', characters],
     ['Arguments in a command', 'src/dispatcher/parse-words.ts', 'maxWords', number],
     ['Options shown in a Slack menu', 'src/slack/build-form.ts', 'maxOptions', number],
-    ['Secrets checked for the Home tab', 'src/dispatcher/home.ts', 'maxSecretsToRead', number],
     [
-      'Time that a request can wait to start before it is dropped',
+      'Secrets whose rotation status the bot checks for a user’s Home tab in Slack. Users with more secrets can run `/secret list --overdue` instead.',
+      'src/dispatcher/home.ts',
+      'maxSecretsToRead',
+      number,
+    ],
+    [
+      'Time that a requested operation can wait to start. After this time, the bot drops the request.',
       'src/engine/run.ts',
       'maxPendingMs',
       duration,
     ],
-    ['Times an operation can be resumed by another pod', 'src/engine/operation.ts', 'maxTakeOvers', number],
     [
-      'Time to approve a request for temporary access',
+      'Number of times that an interrupted operation can be resumed by another bot pod',
+      'src/engine/operation.ts',
+      'maxTakeOvers',
+      number,
+    ],
+    [
+      'Time that a teammate has to approve a request for temporary credentials (`/secret lease`)',
       'commands/secret/lease.ts',
       'approvalTimeoutMs',
       duration,
     ],
-    ['Time to wait for a snapshot', 'commands/vault/snapshot.ts', 'waitMs', duration],
-    ['Concurrent MCP tool calls', 'src/terminal/mcp-tool-runner.ts', 'maxCalls', number],
     [
-      'Time before a long-running MCP call returns its progress so far',
+      'Time that `/vault snapshot` waits for the Vault snapshot to finish',
+      'commands/vault/snapshot.ts',
+      'waitMs',
+      duration,
+    ],
+    [
+      'Concurrent tool calls from a coding agent to Chatelaine’s Model Context Protocol (MCP) server',
+      'src/terminal/mcp-tool-runner.ts',
+      'maxCalls',
+      number,
+    ],
+    [
+      'Time that an MCP tool call waits for its operation to finish. After this time, the call returns a progress report, and the operation continues.',
       'src/terminal/mcp-tool-runner.ts',
       'answerTimeoutMs',
       duration,
     ],
   ],
   'Freezes and incidents': [
-    ['Active freezes', 'src/freeze/state.ts', 'maxFreezes', number],
-    ['Length of a freeze reason', 'src/freeze/state.ts', 'maxReasonLength', characters],
-    ['Wildcards in a freeze scope', 'src/permissions/freeze-scope.ts', 'maxWildcards', number],
-    ['Past incidents kept', 'src/incidents/history.ts', 'maxPastIncidents', number],
+    [
+      'Freezes that can be active at once. A freeze stops the bot from changing some or all secrets until someone lifts it.',
+      'src/freeze/state.ts',
+      'maxFreezes',
+      number,
+    ],
+    ['Length of the reason that you give for a freeze', 'src/freeze/state.ts', 'maxReasonLength', characters],
+    [
+      'Wildcards in the pattern that selects which secrets to freeze, such as `media/**`',
+      'src/permissions/freeze-scope.ts',
+      'maxWildcards',
+      number,
+    ],
+    [
+      'Past incidents, such as Vault outages, that the bot keeps in its history',
+      'src/incidents/history.ts',
+      'maxPastIncidents',
+      number,
+    ],
   ],
   Doctor: [
-    ['Vault paths checked for permissions', 'src/clients/vault/doctor.ts', 'maxPathsToInspect', number],
     [
-      'Namespaces checked for excessive permissions',
+      'Vault paths on which the diagnostic command `/vault doctor` checks the bot’s permissions',
+      'src/clients/vault/doctor.ts',
+      'maxPathsToInspect',
+      number,
+    ],
+    [
+      'Namespaces in which `/vault doctor` checks whether the bot has more permissions than it needs',
       'src/integrations/account/excess-permissions.ts',
       'maxNamespaces',
       number,
     ],
-    ['Database roles checked', 'src/integrations/databases/doctor/context.ts', 'maxRoles', number],
-    ['Slack users checked', 'src/slack/doctor.ts', 'maxPeople', number],
+    [
+      'Vault database roles that `/vault doctor` checks',
+      'src/integrations/databases/doctor/context.ts',
+      'maxRoles',
+      number,
+    ],
+    [
+      'Slack users from the configuration that `/vault doctor` looks up',
+      'src/slack/doctor.ts',
+      'maxPeople',
+      number,
+    ],
   ],
 };
 
@@ -165,12 +255,16 @@ export function limitsPage(): string {
   );
   return `# Limits
 
-This page is generated from the source by \`npm run docs\`. These limits are fixed, and each is a maximum unless stated otherwise.
+This page lists the limits that are built into the Chatelaine bot and can't be changed. Each value is a maximum unless stated otherwise.
+An *operation* is a task with several steps, such as rotating a secret and restarting the workloads that use it.
 
-You can change the rotation rate limits, the sync and rollout timeouts, and the expiry of pull requests in the
-[configuration](configuration.md). See also [High availability](high-availability.md#number-of-pods) for the number of pods, and
-[Compatibility](compatibility.md) for unsupported setups.
+Other limits are adjustable, and are described in [Configuration](configuration.md). They include how often a secret can be rotated, how long the bot waits
+for syncs and rollouts, and when pull requests expire. For the number of bot pods that you can run, see [High availability](high-availability.md#number-of-pods).
+For unsupported setups, see [Compatibility](compatibility.md).
 
 ${tables.join('\n\n')}
+
+---
+This page is generated from the source code by \`npm run docs\`.
 `;
 }

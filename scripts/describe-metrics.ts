@@ -49,37 +49,66 @@ function alertTable(): string {
 export function metricsPage(): string {
   return `# Metrics
 
-If you set \`web.metrics\`, every bot pod serves Prometheus metrics at \`/metrics\` on a separate port (8083).
-[The Helm chart](../manifests/chart/README.md#prometheus-and-grafana) controls access to the metrics, and provides a ServiceMonitor, the
-alert rules below and a Grafana dashboard.
+If you set \`web.metrics\` in the [configuration](configuration.md), every Chatelaine bot pod serves Prometheus metrics at \`/metrics\` on a dedicated port
+(8083 by default). [The Helm chart](../manifests/chart/README.md#prometheus-and-grafana) controls access to this port. The chart also provides a ServiceMonitor,
+a Grafana dashboard and the [alert rules](#alerts) on this page.
 
 Labels never contain the name of a secret, path, namespace or person. Metrics are served from memory, so a scrape sends no requests to
 Vault or any other service.
 
+## Available metrics
+A *command* is a request that a user sends to the bot, such as \`/secret rotate\`. Commands that are run with the CLI are not counted. An *operation* is a task
+with several steps that the bot carries out, such as rotating a secret and restarting the workloads that use it.
+
+One bot pod at a time is the *leader*, which does the background monitoring. Metrics marked "Leader only" are reported only by that pod.
+Aggregate these metrics with \`max\` rather than \`sum\`, for example \`max(chatelaine_frozen)\`.
+
 ${metricTable()}
 
-**Leader only:** only the leader pod reports a value for these metrics. Aggregate them with \`max\`, as in \`max(chatelaine_frozen)\`, not with
-\`sum\`. Metrics that depend on the \`alerts\`, \`git\` or \`recovery\` section are absent if that section isn't configured.
+Some metrics are only reported if the configuration has the corresponding section: \`alerts\` for monitoring Vault and ExternalSecrets, \`git\` for pull
+requests, or \`recovery\` for snapshots.
 
+## Labels
 | Label | Values |
 |---|---|
 | \`command\` | The command name, such as \`secret rotate\` |
-| \`kind\` | The operation type, as in the log: \`rotate\`, \`set\`, \`set-by-hand\`, \`sync\`, \`renew\`, \`propose\`, \`apply\` (the steps after a merge), \`snapshot\`, \`access\` (\`/secret lease\`) |
-| \`outcome\` | \`success\`, \`warning\`, \`failure\`, or \`info\` for informational responses and pending pull requests |
-| \`code\` | The error code, as in the log |
-| \`replica\` | The Vault node's name in \`vault.replicas\`, or \`vault\` if there is only one node |
-| \`cluster_name\` | The cluster's name in \`clusters\`. The label isn't called \`cluster\`, because many Prometheus setups add that label themselves. |
-| \`vault\` | The Vault's name in \`vaults\` |
+| \`kind\` | The type of operation, as it appears in the bot's log. See [Operation kinds](#operation-kinds). |
+| \`outcome\` | \`success\`, \`warning\`, \`failure\` or \`info\`. The value \`info\` means that the bot only replied with information, or that a pull request is still pending. |
+| \`code\` | The error code, as it appears in the bot's log |
+| \`replica\` | The name of the Vault node, from the \`vault.replicas\` setting. If there is only one node, the value is \`vault\`. |
+| \`cluster_name\` | The name of the Kubernetes cluster, from the \`clusters\` setting. The label isn't called \`cluster\`, because many Prometheus setups add that label themselves. |
+| \`vault\` | The name of the Vault server, from the \`vaults\` setting |
 
-With [several clusters or Vaults](clusters.md), \`chatelaine_vault_serving\`, \`chatelaine_vault_replica_sealed\` and the snapshot metrics describe the
-main Vault. \`chatelaine_externalsecrets_failing\` and \`chatelaine_secrets_overdue\` are totals over everything that the bot can currently reach.
-\`chatelaine_ready\` and \`/readyz\` depend only on the bot's own cluster.
+### Operation kinds
+| \`kind\` | Operation |
+|---|---|
+| \`rotate\` | Replacing a secret value with a newly generated value |
+| \`rotate-many\` | Rotating several secrets in one request |
+| \`rotate-role\` | Rotating the password of a static database role in Vault |
+| \`rotate-user\` | Replacing the credentials issued by a dynamic database role in Vault |
+| \`switch-login\` | Rotating database credentials for an app that alternates between two database users |
+| \`set\` | Writing a value that a user provides |
+| \`set-by-hand\` | Waiting for a user to write a value with the Vault CLI, and then rolling out that value |
+| \`sync\` | Syncing ExternalSecrets and restarting the workloads that need it |
+| \`renew\` | Renewing a certificate |
+| \`propose\` | Opening a pull request |
+| \`apply\` | Completing a change after its pull request is merged |
+| \`snapshot\` | Taking a Vault snapshot |
+| \`access\` | Handling a request for temporary credentials (\`/secret lease\`) |
 
-CLI commands are not counted.
+## Several clusters or Vaults
+If the bot manages [several clusters or Vault servers](clusters.md):
+
+- \`chatelaine_vault_serving\`, \`chatelaine_vault_replica_sealed\` and the snapshot metrics describe only the server in the \`vault\` section of the configuration.
+  For additional servers, use the \`chatelaine_other_vault_*\` metrics.
+- \`chatelaine_externalsecrets_failing\` and \`chatelaine_secrets_overdue\` are totals across all the clusters and Vault servers that the bot can currently reach.
+- An outage in another cluster doesn't affect \`chatelaine_ready\` or the \`/readyz\` endpoint. They depend only on the cluster that the bot runs in.
 
 ## Alerts
-The bot reports these problems in Slack before the alert rules fire. Use these rules to page someone through Alertmanager, and to get alerts
-when the bot can't reach Slack.
+The Helm chart provides the following Prometheus alert rules. The bot normally reports a problem in Slack before the corresponding rule fires.
+Use the rules to page someone through Alertmanager, and to be alerted even when the bot can't reach Slack.
+
+In the summaries, POD stands for the name of a Vault node, and NAME stands for the name of a Vault server or cluster.
 
 ${alertTable()}
 

@@ -69,15 +69,16 @@ const example: CommandResult = {
 };
 
 const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
-  done: '0 | The change is complete. For a rotation, `set`, `undo` or `sync`, it was also verified.',
+  done: '0 | The change is complete. For `secret rotate`, `secret set`, `secret undo` and `secret sync`, the bot has also verified that the change took effect.',
   warning:
-    '0 | A command such as `policy` or `freeze` ended with a warning. Read the message to see what it did.',
+    '0 | A command such as `secret policy` or `secret freeze` finished with a warning. Read the human-readable message to find out what was changed.',
   answered: '0 | A read-only command completed. The result can still report a problem, so check its fields.',
   waiting: '0 | The request is waiting for a person, for example to merge a pull request.',
-  partial: '3 | The operation finished only in part, or could not be verified. Vault may have a new value.',
+  partial:
+    '3 | The change was only partly completed, or the bot could not verify it. A new value may already have been written to Vault.',
   'not-started':
-    '1 | Nothing was changed. The response is a question, a preview or a link for entering a value.',
-  'in-progress': '1 | The operation continues in the background. Don’t start it again.',
+    '1 | Nothing was changed. Instead, the command asked for more information, showed a preview, or returned a link to a web form for entering the secret value.',
+  'in-progress': '1 | The operation is still running in the background. Don’t run the command again.',
   failed: '1 | The command was refused or failed. See `error`.',
   invalid: '2 | The command or its arguments are not valid.',
 };
@@ -85,9 +86,11 @@ const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
 export function resultPage(): string {
   return `# JSON output
 
-With \`--output json\`, a terminal command prints one JSON document. Scripts should read its \`result\` object, which contains structured data
-and does not depend on the wording of messages. It never contains a secret value. [MCP tools](agents.md) return the same object as
-\`structuredContent.result\`.
+If you run a Chatelaine CLI command with \`--output json\`, it prints one JSON document. Scripts should read the document's \`result\` object, which contains
+structured data and does not depend on the wording of messages. The output never contains a secret value.
+
+Coding agents that call Chatelaine's [Model Context Protocol (MCP) tools](agents.md) receive the same object in \`structuredContent.result\`.
+On this page, "the bot" means Chatelaine, whether you use it from Slack, the CLI or an agent.
 
 \`\`\`
 chatelaine secret rotate media/sonarr api-key --output json | jq .result
@@ -96,13 +99,13 @@ chatelaine secret rotate media/sonarr api-key --output json | jq .result
 ${JSON.stringify(example, undefined, 2)}
 \`\`\`
 
-The other top-level fields (\`state\`, \`title\`, \`lines\`, \`fields\`, \`table\`, \`steps\`, \`details\`, \`actions\`, \`links\`, \`askedBy\` and
+Apart from \`result\`, the document's top-level fields (\`state\`, \`title\`, \`lines\`, \`fields\`, \`table\`, \`steps\`, \`details\`, \`actions\`, \`links\`, \`askedBy\` and
 \`requestId\`) contain the human-readable message. These fields won't be removed, but their text can change in any release.
 
 ## Versioning
 
-\`result.version\` is ${resultVersion}. It changes only if a field is removed or its meaning changes. A release may add fields, error codes and
-other enum values, so ignore unknown fields and treat an unknown outcome or state as "not verified".
+\`result.version\` is ${resultVersion}. This number only changes if a field is removed or a field's meaning changes. Any release can add fields, error codes and
+other enum values, so your scripts should ignore unknown fields. If a script sees an unknown \`outcome\` or \`state\`, it should not assume that the change took effect.
 The [JSON schema](reference/result.schema.json) describes the current release.
 
 ## Outcomes
@@ -113,44 +116,69 @@ ${Object.entries(outcomes)
   .map(([name, row]) => `| \`${name}\` | ${row} |`)
   .join('\n')}
 
-Two commands can return a non-zero exit code even though their outcome is \`answered\`. \`vault status\` exits with 1 if Vault is
-unavailable. \`doctor\` exits with 1 if it finds an error, and with 3 if it finds only warnings. \`secret status\` exits with 0 even if a workload
-is out of date, so check its \`upToDate\` field.
+Two commands can return a non-zero exit code even though their outcome is \`answered\`:
+
+- \`vault status\` exits with 1 if Vault is unavailable.
+- \`doctor\`, which checks your installation, exits with 1 if it finds an error, and with 3 if it finds only warnings.
+
+In contrast, \`secret status\` exits with 0 by default, even if a workload has an old value. To detect old values, check \`result.upToDate\`.
 
 ## States
 
-| \`state\` of an ExternalSecret, workload or database user | Meaning |
+The \`state\` field of an ExternalSecret, workload or database user tells you whether that object has the newest value from Vault.
+
+| \`state\` | Meaning |
 |---|---|
-| \`verified\` | It has the newest value. |
-| \`stale\` | It has an older value. |
-| \`unverifiable\` | The bot can't tell which value it has. If a step failed or was skipped, \`cause\` gives the reason. |
-| \`pending\` | It hasn't been updated yet, because the operation was only planned or stopped early. |
-| \`unaffected\` | The change doesn't affect it, for example because the same key from another Vault path takes precedence. |
-| \`no-restart-needed\` | The workload gets new values without a restart, for example from a mounted volume or at its next run. |
+| \`verified\` | The object has the newest value. |
+| \`stale\` | The object has an older value. |
+| \`unverifiable\` | The bot can't tell which value the object has. If a sync, restart or other step failed or was skipped, the \`cause\` field gives the reason. |
+| \`pending\` | The object hasn't been updated yet. Either the command only showed a preview, or it stopped before it reached this object. |
+| \`unaffected\` | The change doesn't affect the object. For example, an ExternalSecret might read the same key from two Vault paths, and use the value from the path that didn't change. |
+| \`no-restart-needed\` | The workload gets new values without a restart. For example, it mounts the Secret as a volume, or it is a CronJob that reads the Secret on each run. |
 
 ## Fields by command
 
 | Command | Fields |
 |---|---|
-| \`secret rotate\`, \`set\`, \`undo\` | \`secret\`, \`paths\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\` |
-| \`secret rotate\` or \`undo\` of a database role | The same fields as in the previous row, with \`roles\` instead of \`paths\` |
-| \`secret rotate\` or \`status\` of a certificate | \`certificate\` |
-| \`secret rotate\` of several secrets, \`secret leaked\` | \`batch\` |
+| \`secret rotate\`, \`secret set\`, \`secret undo\` | \`secret\`, \`paths\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\` |
+| \`secret rotate\` or \`secret undo\` for a Vault database role | The same fields as in the previous row, with \`roles\` instead of \`paths\` |
+| \`secret rotate\` or \`secret status\` for a certificate | \`certificate\` |
+| \`secret rotate\` for several secrets, or \`secret leaked\` (which rotates secrets after a leak) | \`batch\` |
 | \`secret sync\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. Workloads that were already up to date are not listed. |
 | \`secret status\` | \`secret\`, \`upToDate\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
-| \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`, without states |
-| \`secret history\` | \`secret\`, \`paths\` with \`versions\` |
-| \`secret list\` | \`externalSecrets\` and \`freezes\`, or \`overdue\` with \`--overdue\` |
+| \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. The entries have no \`state\` field. |
+| \`secret history\` | \`secret\`, \`paths\`. Each path includes a \`versions\` list. |
+| \`secret list\` | \`externalSecrets\`, \`freezes\` |
+| \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |
 | \`doctor\` | \`findings\` |
 
-Other commands return only \`version\`, \`command\`, \`outcome\` and, if they apply, \`operation\`, \`error\` and \`unchecked\`.
+The \`freezes\` field lists the active *freezes*. A freeze stops the bot from changing some or all secrets until someone lifts it.
+
+Commands that aren't in the table return only the common fields: \`version\`, \`command\` and \`outcome\`. Where relevant, they also return \`operation\`, \`error\`
+and \`unchecked\`.
+
+## Unchecked data
+
+If a command can't read or verify some of the data that it needs, the \`unchecked\` field lists that data.
+
+| Value | Data that wasn't checked |
+|---|---|
+| \`cluster\` | The current state of the Kubernetes cluster |
+| \`vault\` | Information from Vault |
+| \`freezes\` | Active freezes |
+| \`proposals\` | Pull requests that the bot is tracking |
+| \`role-policies\` | Rotation policies of database roles |
+| \`confirmations\` | Manual disaster recovery checks that people have confirmed with \`/vault confirm\` |
 
 ## Without a signing key
 
-Read-only commands work without \`signing.terminalKeys\`. Without a key, however, the CLI can't verify the bot's records of freezes, pull requests,
-confirmations and the rotation policies of database roles. The message says what was not checked, and \`unchecked\` lists it.
-Every other command fails with \`config-invalid\` and changes nothing.
+The bot signs the state that it stores in the cluster, so that the state can't be forged. To sign or verify this state, the CLI needs a
+[signing key](signing-keys.md), which you configure in \`signing.terminalKeys\`. If no key is configured:
+
+- Read-only commands still work, but can't verify the data for \`freezes\`, \`proposals\`, \`role-policies\` or \`confirmations\`. Both the human-readable message and
+  the \`unchecked\` field tell you which data wasn't checked.
+- All other commands fail with the error code \`config-invalid\`, and change nothing.
 
 ## Field reference
 
@@ -161,6 +189,8 @@ Times are in ISO 8601 format. A required field is always present if its parent o
 ${fieldRows(resultSchema(), '').join('\n')}
 
 ## Error codes
+
+The \`error.code\` field contains one of the following codes. In codes that start with \`forge-\`, "forge" means the Git host, such as GitHub or Gitea.
 
 ${asCode(errorCodes)}
 

@@ -24,7 +24,7 @@ interface LabelledGauge {
 const labelledGauges: readonly LabelledGauge[] = [
   {
     name: 'chatelaine_cluster_available',
-    help: '1 if this pod can watch the cluster. If 0, changes cannot be verified in that cluster. Reported only if several clusters are configured.',
+    help: '1 if this pod can watch resources in the Kubernetes cluster. If 0, the pod cannot verify changes in that cluster. Reported only if several clusters are configured.',
     labelNames: ['cluster_name'],
     read: ({ clusters = new Map() }) => [...clusters].map(([name, isUp]) => [{ cluster_name: name }, isUp]),
   },
@@ -37,7 +37,7 @@ const labelledGauges: readonly LabelledGauge[] = [
   },
   {
     name: 'chatelaine_other_vault_serving',
-    help: '1 if the Vault has an active node. Reported for each additional Vault in the vaults setting. Leader only.',
+    help: '1 if the Vault has an active node. Reported for each additional Vault server, as listed in the "vaults" section of the configuration. Leader only.',
     labelNames: ['vault'],
     read: ({ readings }) =>
       [...(readings.otherVaults ?? [])].map(([vault, replicas]) => [
@@ -47,7 +47,7 @@ const labelledGauges: readonly LabelledGauge[] = [
   },
   {
     name: 'chatelaine_other_vault_replica_sealed',
-    help: '1 if the Vault node is sealed. Reported for each additional Vault in the vaults setting. Absent if the node does not respond. Leader only.',
+    help: '1 if the Vault node is sealed. Reported for each additional Vault server, as listed in the "vaults" section of the configuration. Absent if the node does not respond. Leader only.',
     labelNames: ['vault', 'replica'],
     read: ({ readings }) =>
       [...(readings.otherVaults ?? [])].flatMap(([vault, replicas]) =>

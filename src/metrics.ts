@@ -39,7 +39,7 @@ interface GaugeOfState {
 const gaugesOfState: readonly GaugeOfState[] = [
   {
     name: 'chatelaine_ready',
-    help: '1 if this pod is ready: its caches are synced and Slack is connected. If 0, see the pod log.',
+    help: '1 if this pod is ready, which means that it has synced its Kubernetes caches and is connected to Slack. If 0, check the pod log.',
     read: ({ isReady }) => Number(isReady),
   },
   {
@@ -49,7 +49,7 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
   {
     name: 'chatelaine_leader',
-    help: '1 if this pod is the leader, which monitors Vault, ExternalSecrets, snapshots and pull requests.',
+    help: '1 if this pod is the leader. The leader is the bot pod that monitors Vault, ExternalSecrets, snapshots and pull requests.',
     read: ({ isLeader }) => Number(isLeader),
   },
   {
@@ -60,22 +60,22 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
   {
     name: 'chatelaine_externalsecrets_failing',
-    help: 'Number of ExternalSecrets that are failing or whose Secret is missing, for any reason. Leader only.',
+    help: 'Number of ExternalSecrets that are failing for any reason, including those whose target Secret is missing. Leader only.',
     read: ({ readings }) => readings.failing,
   },
   {
     name: 'chatelaine_secrets_overdue',
-    help: 'Number of rotations that are overdue under their policy. Updated every 5 minutes, or less often if there are many secrets. Leader only.',
+    help: 'Number of secret rotations that are overdue, based on the interval in the rotation policy of each secret. Updated every 5 minutes, or less often if there are many secrets. Leader only.',
     read: ({ readings }) => readings.overdue,
   },
   {
     name: 'chatelaine_frozen',
-    help: 'Number of active freezes. Leader only.',
+    help: 'Number of active freezes. A freeze stops the bot from changing some or all secrets until someone lifts it. Leader only.',
     read: ({ readings }) => readings.freezes,
   },
   {
     name: 'chatelaine_proposals_waiting',
-    help: 'Number of pull requests opened by the bot that are waiting for approval, a merge or a value. Leader only.',
+    help: 'Number of pull requests from the bot that are waiting for someone to approve them, merge them or enter a secret value. Leader only.',
     read: ({ readings }) => readings.proposals,
   },
   {
@@ -86,7 +86,7 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
   {
     name: 'chatelaine_snapshots_missing',
-    help: '1 if Vault snapshots have stopped: the last successful one is older than recovery.snapshots.maxAgeHours, or the CronJob is suspended or missing. Leader only.',
+    help: '1 if the last successful Vault snapshot is older than the recovery.snapshots.maxAgeHours setting allows. Also 1 if the snapshot CronJob is suspended or missing. Leader only.',
     read: ({ readings: { snapshotsMissing } }) =>
       snapshotsMissing === undefined ? undefined : Number(snapshotsMissing),
   },
@@ -109,13 +109,13 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   const ended = {
     commands: new Counter({
       name: 'chatelaine_commands_total',
-      help: 'Number of commands handled, by outcome. Refused commands count as failures.',
+      help: 'Number of commands handled, by outcome. A command that the bot refuses to run counts as a failure.',
       labelNames: ['command', 'outcome'],
       registers,
     }),
     operations: new Counter({
       name: 'chatelaine_operations_total',
-      help: 'Number of completed operations, including those started by a merge. The outcome is success if the result was verified, and warning if it was incomplete or unverified.',
+      help: 'Number of finished operations, whether they were started by a command or by merging a pull request. The outcome label is "success" if the bot verified the change, and "warning" if the change was incomplete or could not be verified.',
       labelNames: ['kind', 'outcome'],
       registers,
     }),
@@ -128,20 +128,20 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   });
   const duration = new Histogram({
     name: 'chatelaine_operation_duration_seconds',
-    help: 'Time from the request to the end of the operation. If the kind label is set-by-hand or access, this includes the time spent waiting for a person.',
+    help: 'Time from when an operation is requested until it ends. For operations of kind "set-by-hand" or "access", this includes the time spent waiting for a person to write a value or approve the request.',
     labelNames: ['kind'],
     buckets: [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800],
     registers,
   });
   const proof = new Histogram({
     name: 'chatelaine_proof_seconds',
-    help: 'Time from writing a new version to Vault until all workloads are verified to use it, including restarts. Changes that could not be verified are not counted.',
+    help: 'Time from when the bot writes a new secret value to Vault until it has verified that all workloads use that value. This includes the time taken to restart the workloads. Changes that could not be verified are not counted.',
     buckets: [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600],
     registers,
   });
   const sealed = new Gauge({
     name: 'chatelaine_vault_replica_sealed',
-    help: '1 if the Vault node is sealed. The replica label is the name of the node in vault.replicas. Absent if the node does not respond. Leader only.',
+    help: '1 if the Vault node is sealed. The replica label identifies the node. Absent if the node does not respond. Leader only.',
     labelNames: ['replica'],
     registers,
   });

@@ -6,10 +6,13 @@ import { weekdays } from '../rotation/reminder-slot.ts';
 import { channelId, timeZone } from './schema-fields.ts';
 
 export const AlertsSection = z.strictObject({
-  channel: channelId.meta({ description: 'ID or link of the alerts channel. The bot must be a member.' }),
+  channel: channelId.meta({
+    description:
+      'ID or URL of the Slack channel that receives alerts. The bot must be a member of the channel.',
+  }),
   mention: z.array(z.string().min(1)).max(50).default([]).meta({
     description:
-      'Groups or Slack user IDs to mention when Vault has no active node, usually the unseal key holders',
+      'People to mention in the alert when Vault has no active node, as Slack user IDs or names from `groups`. These are usually the people who hold the unseal keys.',
   }),
   pollSeconds: z.number().min(0.2).max(60).default(1.5).meta({
     description: 'How often to check each Vault node’s seal status, in seconds',
@@ -39,11 +42,11 @@ export const AlertsSection = z.strictObject({
     .prefault({})
     .meta({
       description:
-        'Daily window for rotating secrets that have an `--auto` policy, one at a time. It uses the time zone of `reminders`.',
+        'Daily time window for automatic rotation, which you enable for a secret with `/secret policy --auto`. During the window, the bot rotates the secrets that are due, one at a time. The hours are in the time zone set by `alerts.reminders.zone`.',
     }),
   calmSeconds: z.number().min(1).max(3600).default(300).meta({
     description:
-      'Number of seconds that the status must stay healthy before an incident is closed. If the problem returns within this time, it counts as the same incident.',
+      'How long the bot waits after a problem clears before it closes the incident, in seconds. If the problem returns within this time, the bot treats it as part of the same incident.',
   }),
   failingSeconds: z.number().min(1).max(3600).default(60).meta({
     description: 'How long an ExternalSecret must be failing before it is reported, in seconds',
@@ -65,13 +68,13 @@ export const RecoverySection = z.strictObject({
         }),
       maxAgeHours: z.number().min(1).max(720).default(13).meta({
         description:
-          'The bot sends an alert if the latest successful snapshot is older than this many hours. The default allows for two failed runs on a six-hour schedule.',
+          'The bot sends an alert if the latest successful snapshot is older than this many hours. For example, if snapshots run every six hours, the default triggers an alert after two consecutive runs fail.',
       }),
     })
     .prefault({})
-    .meta({ description: 'Location of the snapshot CronJob, and when to alert on missing snapshots' }),
+    .meta({ description: 'Settings for monitoring the CronJob that takes Vault snapshots' }),
   shareHolders: z.array(z.string().min(1)).max(50).default([]).meta({
     description:
-      'Groups or Slack user IDs of the unseal key holders. Each holder runs `/vault confirm shares` to confirm that they still have their key.',
+      'People who hold the Vault unseal keys, as Slack user IDs or names from `groups`. Each person runs `/vault confirm shares` to confirm that they still have their key.',
   }),
 });

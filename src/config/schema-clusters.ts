@@ -13,14 +13,14 @@ export const KubernetesSection = z
         'Path of a kubeconfig file. If neither this nor `server` is set, the bot uses its pod’s ServiceAccount.',
     }),
     context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
-    server: url
-      .optional()
-      .meta({ description: 'URL of the API server. Use it with `tokenFile` instead of a kubeconfig.' }),
-    tokenFile: z
-      .string()
-      .min(1)
-      .optional()
-      .meta({ description: 'Token file for `server`. It is read again when it changes.' }),
+    server: url.optional().meta({
+      description:
+        'URL of the API server. To connect without a kubeconfig file, set both `server` and `tokenFile`.',
+    }),
+    tokenFile: z.string().min(1).optional().meta({
+      description:
+        'File that contains the token for authenticating to `server`. The bot reloads the file when it changes.',
+    }),
     caFile: z
       .string()
       .min(1)
@@ -28,7 +28,7 @@ export const KubernetesSection = z
       .meta({ description: 'CA certificate (PEM file) for the API server' }),
     namespace: Namespace.default('chatelaine' as Namespace).meta({
       description:
-        'The bot’s namespace. The bot stores its locks and the progress of its operations there as Leases. No one else should have write access to Leases in this namespace.',
+        'The bot’s namespace. The bot stores its locks and the progress of its operations in Kubernetes Lease objects in this namespace. No one else should have write access to these Leases.',
     }),
   })
   .superRefine(({ kubeconfig, server }, context) => {
@@ -46,38 +46,37 @@ export const KubernetesSection = z
 const ClusterEntry = z.strictObject({
   name: ClusterName.meta({
     description:
-      'Name of the cluster in commands and messages, as in `staging:media/jellyfin`. The bot also uses this name as the kubeconfig context in the commands that it suggests.',
+      'Name that identifies the cluster in commands and messages. For example, `staging:media/jellyfin` refers to the secret `media/jellyfin` in the cluster `staging`. When the bot suggests a command for you to run, it also uses this name as the kubeconfig context.',
   }),
   local: z.boolean().default(false).meta({
     description:
-      'Whether the bot runs in this cluster. If true, the bot connects using the `kubernetes` settings. Exactly one cluster must be local.',
+      'Whether the bot runs in this cluster. If true, the bot connects using the `kubernetes` settings. Exactly one cluster must be local. All other clusters are remote.',
   }),
   server: url
     .optional()
     .meta({ description: 'URL of a remote cluster’s API server. Use it with `tokenFile`.' }),
-  tokenFile: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({ description: 'Token file for `server`. It is read again when it changes.' }),
+  tokenFile: z.string().min(1).optional().meta({
+    description:
+      'File that contains the token for authenticating to `server`. The bot reloads the file when it changes.',
+  }),
   caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for `server`' }),
   kubeconfig: z
     .string()
     .min(1)
     .optional()
-    .meta({ description: 'Path of a kubeconfig file, instead of `server`' }),
+    .meta({ description: 'Path of a kubeconfig file. This is an alternative to `server`.' }),
   context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
   vaults: z.array(VaultName).min(1).optional().meta({
     description:
-      'Names of the Vault servers that this cluster reads from (default: the server configured under `vault`). Secret store URLs in this cluster are matched only against these Vaults.',
+      'Names of the Vault servers that this cluster reads from (default: the server configured under `vault`). To find out which Vault a secret store in this cluster uses, the bot compares the store’s URL with the URLs of these servers only.',
   }),
   mounts: z.array(VaultMount).min(1).optional().meta({
     description:
-      'The KV mounts that this cluster reads (default: all mounts of its Vaults). Commands that affect only other mounts can succeed even while this cluster is unreachable.',
+      'KV mounts that this cluster reads from (default: every mount in the cluster’s Vault servers). Listing the mounts limits the impact of an outage: if this cluster is unreachable, the bot can still complete changes to secrets in other mounts.',
   }),
   maxObjects: z.int().min(1).max(1_000_000).default(20_000).meta({
     description:
-      'Maximum number of cached objects of one kind in a remote cluster. If the cluster exceeds this limit, the bot stops using the cluster so that enough memory is left for the others.',
+      'Maximum number of Kubernetes objects of each kind that the bot caches for a remote cluster. If the cluster has more objects than this, the bot stops managing it, so that the bot has enough memory left for the other clusters.',
   }),
   gitops: GitopsOverrides.optional().meta({
     description: 'Settings that override the top-level `gitops` settings for this cluster',

@@ -39,7 +39,7 @@ export const Git = z
       .default({})
       .meta({
         description:
-          'Only needed if Flux deploys from OCI artifacts. Maps each OCIRepository to the directory in the `base` branch that its artifact is built from, such as `flux-system/home-ops: kubernetes`',
+          'Source directories of your OCI artifacts. Only needed if Flux deploys from an OCIRepository. Each key is the `namespace/name` of an OCIRepository, and each value is the directory in the `git.base` branch that the artifact is built from. For example: `flux-system/home-ops: kubernetes`.',
       }),
     auth: z
       .union(
@@ -47,7 +47,7 @@ export const Git = z
           z.strictObject({
             token: secretSource.meta({
               description:
-                'Access token with the permissions listed in docs/git-host.md. It is read again on each use.',
+                'Access token with the permissions listed in docs/git-host.md. The bot reloads the token each time it is needed.',
             }),
           }),
           z.strictObject({
@@ -64,15 +64,15 @@ export const Git = z
       )
       .meta({
         description:
-          'How the bot authenticates: `token: { file }` for a dedicated bot account, or `app` for a GitHub App',
+          'How the bot authenticates to the Git host. Use `token` for a dedicated bot account, or `app` for a GitHub App.',
       }),
     people: z.record(slackUserId, z.array(GitLogin).min(1)).default({}).meta({
       description:
-        'Maps Slack user IDs to their accounts on the Git host. Approvals from unlisted accounts don’t count.',
+        'Maps each person’s Slack user ID to their usernames on the Git host. The bot ignores pull request approvals from accounts that aren’t listed here.',
     }),
     approval: z.enum(['second-person', 'anybody']).default('second-person').meta({
       description:
-        'Who must approve a pull request before the bot changes Vault. With `second-person`, someone other than the requester must approve it. With `anybody`, merging counts as approval, which is useful if you are the only admin.',
+        'Who must approve a pull request before the bot makes the corresponding change in Vault, such as writing the value of a new secret. With `second-person`, someone other than the requester must approve the pull request. With `anybody`, merging counts as approval, which is useful if you are the only admin.',
     }),
     label: label
       .default('chatelaine')
@@ -100,11 +100,12 @@ export const Git = z
           'Repository webhook, which lets the bot react to reviews and merges immediately. The bot also polls, so a missed webhook only causes a delay.',
       }),
     expiryDays: z.int().min(1).max(365).default(14).meta({
-      description: 'Days before an unmerged pull request is closed',
+      description:
+        'Number of days after which the bot closes one of its pull requests if it hasn’t been merged',
     }),
     graceDays: z.int().min(1).max(365).default(30).meta({
       description:
-        'Number of days after a secret is removed before the bot sends a reminder to destroy its data. The data can be restored until it is destroyed.',
+        'Grace period for removed secrets, in days. When you remove a secret, its data can still be restored in Vault. After the grace period, the bot reminds you to destroy the data permanently.',
     }),
   })
   .superRefine(({ host, address, auth }, context) => {

@@ -14,22 +14,25 @@ export const Gitops = z
     paths: z
       .strictObject({
         bootstrap: PathTemplate.default(appFile('secret.sops.yaml')).meta({
-          description: 'Path for SOPS-encrypted Secrets. It must match a creation rule in `.sops.yaml`.',
+          description:
+            'File path for bootstrap secrets, which are stored in Git as SOPS-encrypted Secrets. The path must match a creation rule in `.sops.yaml`.',
         }),
         infrastructure: PathTemplate.default(appFile('externalsecret.yaml')).meta({
-          description: 'Path for the ExternalSecrets of infrastructure secrets',
+          description:
+            'File path for ExternalSecrets in the `infrastructure` category, which is for platform services such as databases',
         }),
         application: PathTemplate.default(appFile('externalsecret.yaml')).meta({
-          description: 'Path for the ExternalSecrets of application secrets',
+          description:
+            'File path for ExternalSecrets in the `application` category, which is the default for new secrets',
         }),
         certificate: PathTemplate.default(appFile('certificate.yaml')).meta({
-          description: 'Path for Certificates',
+          description: 'File path for cert-manager Certificates',
         }),
       })
       .prefault({})
       .meta({
         description:
-          'Path templates for new files in each category, relative to the repository root. `{namespace}` and `{app}` are replaced with the secret’s namespace and name.',
+          'Path templates for new manifests, relative to the repository root. There is one template for each category that you can choose with `/secret new --category`. `{namespace}` and `{app}` are replaced with the secret’s namespace and name.',
       }),
     secretPath: SecretPathTemplate.default('{namespace}/{app}' as SecretPathTemplate).meta({
       description: 'Path template for new secrets in Vault, relative to the mount',
@@ -45,11 +48,11 @@ export const Gitops = z
       .meta({ description: 'Secret store for new ExternalSecrets' }),
     key: z.enum(['mount/data/path', 'mount/path', 'path']).default('mount/data/path').meta({
       description:
-        'Format of `remoteRef.key` in new ExternalSecrets. Used only if the bot can’t infer the format from nearby manifests.',
+        'Format of `remoteRef.key` in new ExternalSecrets. The bot normally copies the format from nearby manifests in the repository, and only uses this setting as a fallback.',
     }),
     read: z.enum(['data', 'extract']).default('data').meta({
       description:
-        'How new ExternalSecrets read from Vault. With `data`, they have one entry for each key. With `extract`, they read the whole path and use a template to select the keys.',
+        'How new ExternalSecrets read from Vault. With `data`, the ExternalSecret has one `data` entry for each key. With `extract`, it reads the whole Vault path and uses a template to select the keys.',
     }),
     refreshInterval: z
       .string()
@@ -94,7 +97,10 @@ export const GitopsOverrides = z.strictObject({
       certificate: override(pathFields.certificate),
     })
     .optional()
-    .meta({ description: 'Path templates for this cluster’s new files' }),
+    .meta({
+      description:
+        'Path templates for this cluster’s new manifests, with one template for each category that you can choose with `/secret new --category`',
+    }),
   secretPath: override(secretPath),
   store: z
     .strictObject({

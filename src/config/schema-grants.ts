@@ -39,19 +39,19 @@ function isOldPermission(name: string): name is keyof typeof renamedPermissions 
 export const GrantSection = z.strictObject({
   to: z.array(z.string().min(1)).min(1).meta({
     description:
-      'Who gets the permissions: names from `groups`, Slack user IDs, `*` (all full workspace members), `terminal` or `agent`',
+      'Who gets the permissions. Each item is a name from `groups`, a Slack user ID, `*` (all full members of the Slack workspace), `terminal` (the CLI) or `agent` (coding agents).',
   }),
   may: z.array(GrantedPermission).min(1).meta({ description: 'Permissions to grant' }),
   namespaces: z
     .array(namespacePattern)
     .default([])
-    .meta({ description: 'Namespaces that the grant covers. `*` matches any characters.' }),
+    .meta({ description: 'Kubernetes namespaces that the grant covers. You can use `*` as a wildcard.' }),
   clusters: z.array(clusterPattern).min(1).optional().meta({
     description:
-      'Clusters that the grant covers. The grant also covers every Vault and mount that those clusters use. `*` matches any characters. If unset, the grant covers only the bot’s own cluster and `vault.mount`.',
+      'Clusters that the grant covers. You can use `*` as a wildcard. The grant also covers every Vault server and KV mount that those clusters use. If unset, the grant covers only the cluster that the bot runs in, and only the mount set in `vault.mount`.',
   }),
   paths: z.array(pattern).optional().meta({
     description:
-      'Vault paths that the grant covers, relative to the mount. `*` matches within one segment, and `**` matches across segments. If you omit `paths` from a grant for the namespace `*`, the grant covers every path. If you omit it from any other grant, changes are restricted with Flux and not allowed with Argo CD. See “Grants without paths” in docs/permissions.md.',
+      'Vault paths that the grant covers, relative to the mount. `*` matches within one path segment, and `**` matches across segments. If you omit `paths`, a grant for all namespaces (`*`) covers every path. A grant for specific namespaces covers only the paths that are read by ExternalSecrets in those namespaces, and has restrictions on writing. See “Grants without paths” in docs/configuration.md.',
   }),
 });

@@ -45,14 +45,12 @@ export const SlackSection = z
       .optional()
       .meta({
         description:
-          'Hours during which the bot delays non-urgent notifications. These are the notifications about overdue rotations, expired pull requests, removed secrets that are ready to destroy, and missing snapshots. Replies and alerts about a sealed Vault or failing secrets are always sent immediately.',
+          'Hours during which the bot delays non-urgent notifications. This applies to notifications about overdue rotations, expired pull requests and missing Vault snapshots, and to reminders to destroy the data of removed secrets. The bot always replies to commands immediately, and never delays alerts about a sealed Vault or failing ExternalSecrets.',
       }),
-    editsPerMinute: z
-      .int()
-      .min(5)
-      .max(200)
-      .default(40)
-      .meta({ description: 'Maximum number of message updates per minute, across all messages' }),
+    editsPerMinute: z.int().min(5).max(200).default(40).meta({
+      description:
+        'Maximum number of edits per minute that the bot makes to its Slack messages, for example to show progress. The limit is shared by all messages.',
+    }),
     apiUrl: url.optional().meta({ description: 'Alternative URL for the Slack Web API, for tests' }),
   })
   .superRefine((slack, context) => {

@@ -19,7 +19,7 @@ export const VaultName: z.ZodType<string, string> = ClusterName;
 export const VaultSection = z.strictObject({
   name: VaultName.default('vault').meta({
     description:
-      'Name of this Vault in `clusters` and in messages. Before you change the name, wait for running operations to finish, because they refer to the Vault by name.',
+      'Name that identifies this Vault in `clusters[].vaults` and in the bot’s messages. Running operations, such as rotations, refer to the Vault by this name, so wait for them to finish before you change it.',
   }),
   address: vaultUrl.meta({
     description:
@@ -27,7 +27,7 @@ export const VaultSection = z.strictObject({
   }),
   knownAs: z.array(vaultUrl).default([]).meta({
     description:
-      'Other URLs that your secret stores use for this Vault. For example, if the bot runs outside the cluster, add the URL of the in-cluster Service.',
+      'Other URLs that your SecretStores and ClusterSecretStores use to reach this Vault. The bot needs these URLs to recognise which stores read from this Vault. For example, if `address` is an external URL, add the URL of the in-cluster Service here.',
   }),
   namespace: z
     .string()
@@ -41,7 +41,8 @@ export const VaultSection = z.strictObject({
     description: 'Mount paths of additional KV v2 secrets engines in this Vault',
   }),
   people: z.record(slackUserId, RoleName).default({}).meta({
-    description: 'Maps Slack user IDs to Vault usernames, for the people who can use `/secret lease`',
+    description:
+      'Maps Slack user IDs to Vault usernames. List everyone who uses `/secret lease`, the command for requesting temporary credentials.',
   }),
   caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for Vault' }),
   auth: z
@@ -106,11 +107,11 @@ export const VaultsSection = z
     VaultSection.extend({
       name: VaultName.meta({
         description:
-          'Name of this Vault in `clusters` and in messages. The bot also uses this name to identify its locks on paths in this Vault.',
+          'Name that identifies this Vault in `clusters[].vaults` and in the bot’s messages. The bot locks a Vault path while changing it, and also uses this name to identify the lock.',
       }),
       skipDuplicateCheck: z.boolean().default(false).meta({
         description:
-          'Use this Vault even if it has the same cluster ID as a Vault listed before it. Enable this only if the two are separate servers, and one was restored from a snapshot of the other.',
+          'Whether to skip the check for duplicate Vaults. By default, the bot doesn’t use a Vault that reports the same Vault cluster ID as an earlier entry, because both entries probably point to the same server. Set this to `true` only if this Vault is a separate server that has the same ID because it was restored from a snapshot.',
       }),
     }),
   )

@@ -23,26 +23,24 @@ const Limits = z
   .strictObject({
     rotationsPerDay: z.int().min(1).max(maxVersionRecords).default(5).meta({
       description:
-        'Maximum rotations of one path per day. The limit is never more than half of the path’s `max_versions`.',
+        'Maximum number of rotations of one Vault path in 24 hours. The bot also caps this number at half of the path’s `max_versions` setting in Vault, so that repeated rotations don’t push the last working value out of the version history.',
     }),
     pauseSeconds: z
       .int()
       .min(0)
       .max(86_400)
       .default(30)
-      .meta({ description: 'Minimum time between two rotations of one path, in seconds' }),
-    syncSeconds: z
-      .int()
-      .min(1)
-      .max(600)
-      .default(60)
-      .meta({ description: 'How long to wait for External Secrets to sync a new version, in seconds' }),
+      .meta({ description: 'Minimum time between two rotations of the same Vault path, in seconds' }),
+    syncSeconds: z.int().min(1).max(600).default(60).meta({
+      description:
+        'How long to wait for External Secrets Operator to sync a new value from Vault, in seconds',
+    }),
     rolloutSeconds: z
       .int()
       .min(1)
       .max(3600)
       .default(300)
-      .meta({ description: 'How long to wait for a rollout to become ready, in seconds' }),
+      .meta({ description: 'How long to wait for a restarted workload to become ready, in seconds' }),
   })
   .prefault({})
   .meta({ description: 'Rate limits and timeouts' });
@@ -70,19 +68,21 @@ export const Configuration = z.strictObject({
     .default({})
     .meta({
       description:
-        'Named lists of Slack user IDs. Slack’s own user groups aren’t supported, because workspace members can edit them.',
+        'Named lists of Slack user IDs, for use in other settings such as `grants`. Slack user groups aren’t supported, because workspace members could edit a user group to give themselves permissions.',
     }),
   grants: z.array(GrantSection).default([]).meta({
-    description: 'Permissions for users and groups. Everything is denied unless a grant allows it.',
+    description:
+      'Access rules. Each entry, called a grant, gives a set of permissions to users or groups. Anything that no grant allows is denied.',
   }),
   limits: Limits,
   git: Git.optional().meta({
     description:
-      'Git repository for pull requests. If unset, commands that open pull requests are unavailable.',
+      'Git repository in which the bot opens pull requests. If unset, commands that open pull requests are unavailable.',
   }),
   gitops: Gitops,
   alerts: AlertsSection.optional().meta({
-    description: 'Alerts for sealed Vault nodes and failing ExternalSecrets. If unset, nothing is monitored.',
+    description:
+      'Alerts for sealed Vault nodes and failing ExternalSecrets. If unset, the bot doesn’t monitor Vault nodes or ExternalSecrets.',
   }),
   recovery: RecoverySection.optional().meta({
     description:
@@ -90,7 +90,7 @@ export const Configuration = z.strictObject({
   }),
   docsUrl: url.optional().meta({
     description:
-      'URL of Chatelaine’s `docs` directory, for links in messages. If unset, messages show the file name.',
+      'URL of Chatelaine’s `docs` directory, which the bot uses to link to the documentation. If unset, messages show the file name of a page instead of a link.',
   }),
   operations: z
     .strictObject({
@@ -100,29 +100,32 @@ export const Configuration = z.strictObject({
       }),
     })
     .prefault({})
-    .meta({ description: 'Settings for resuming operations after a bot pod fails' }),
+    .meta({
+      description: 'Settings for resuming unfinished operations, such as rotations, after a bot pod fails',
+    }),
   signing: z
     .strictObject({
       keys: secretSource.default({ file: '/var/run/secrets/signing/bot' }).meta({
         description:
-          'The bot’s signing keys, one per line. The first key is used to sign records, and all keys are used to verify them. The bot’s ServiceAccount must not be able to read them through the Kubernetes API.',
+          'The bot’s signing keys, one per line. The first key is used to sign records, and all keys are used to verify them. The bot’s ServiceAccount must not be able to read these keys through the Kubernetes API.',
       }),
       terminalKeys: secretSource.optional().meta({
         description:
-          'Signing keys for the CLI. Records signed with them are valid only for actions by the `terminal` user. If unset, the CLI can only run read-only commands.',
+          'Signing keys for the CLI, which acts as the built-in `terminal` user. These keys can’t sign records on behalf of any other user. If unset, the CLI can only run read-only commands.',
       }),
       agentKeys: secretSource.optional().meta({
         description:
-          'Signing keys for coding agents (`chatelaine mcp`). Records signed with them are valid only for actions by the `agent` user. If unset, agents can’t run commands.',
+          'Signing keys for coding agents, which connect through `chatelaine mcp` and act as the built-in `agent` user. These keys can’t sign records on behalf of any other user. If unset, agents can’t run commands.',
       }),
     })
     .prefault({})
     .meta({
       description:
-        'Keys for signing the records that the bot stores in Leases. The bot never acts on a record without a valid signature.',
+        'Signing keys. The bot saves its state, such as the progress of a rotation, as records in Kubernetes Lease objects. It signs each record to prevent forgery, and only acts on records that have a valid signature.',
     }),
   web: Web.optional().meta({
-    description: 'HTTP endpoints: health checks (`/healthz` and `/readyz`), the one-time page and metrics',
+    description:
+      'HTTP endpoints for health checks (`/healthz` and `/readyz`), metrics, and the web page where users enter secret values',
   }),
   log: z
     .strictObject({

@@ -32,69 +32,77 @@ const delivery = {
   state: z
     .enum(['verified', 'pending', 'stale', 'unverifiable', 'unaffected', 'no-restart-needed'])
     .optional()
-    .describe('Whether it has the newest value. See [States](#states)'),
+    .describe('Whether this object has the newest value. See [States](#states)'),
   cause: z
     .enum(['failed', 'timed-out', 'gone', 'skipped', 'interrupted'])
     .optional()
-    .describe('Why the operation could not verify it'),
+    .describe('Why the bot could not verify this object. `gone` means that the object was deleted'),
 };
 
 const write = z
   .enum(['written', 'not-written', 'uncertain'])
   .optional()
   .describe(
-    'Whether this command changed the value. `uncertain` means that the response from Vault was lost',
+    'Whether this command changed the value. `uncertain` means that the bot sent the change to Vault but received no response',
   );
 
-const vaultName = text('Name of the Vault. Only set if several clusters or mounts are configured').optional();
+const vaultName = text(
+  'Name of the Vault server. Only present if Chatelaine is configured with several clusters or KV mounts',
+).optional();
 
-const paths = listOf('Paths in the KV engine', {
+const paths = listOf('Paths in the Vault KV secrets engine', {
   vault: vaultName,
   mount: text('KV mount'),
   path: text('Path under the mount'),
   write,
   version: integer('Version that was written. For a read-only command, the current version').optional(),
-  previousVersion: integer('Current version before the write (0 for a new path)').optional(),
+  previousVersion: integer('Version that was current before the write, or 0 for a new path').optional(),
   restoredVersion: integer('Version that `undo` restores').optional(),
-  verifiedVersion: integer('Last version that was verified everywhere').optional(),
+  verifiedVersion: integer(
+    'Most recent version that the bot verified in every ExternalSecret and workload that uses the path',
+  ).optional(),
   keys: texts(
     'Keys that the command writes. For a read-only command, the keys that it reports on',
   ).optional(),
-  missingKeys: texts('Keys that the ExternalSecret reads but Vault does not have').optional(),
+  missingKeys: texts('Keys that the ExternalSecret refers to but that are missing from Vault').optional(),
   errorCode: text('Why the path could not be read').optional(),
   versions: listOf('Version history, newest first', {
     version: integer('Version number'),
-    createdAt: text('When it was written'),
+    createdAt: text('When the version was written'),
     state: text('`live`, `deleted` or `destroyed`'),
-    actor: text('Slack user ID, `terminal` or `agent`. Absent if the author is unknown').optional(),
-    vaultUser: text(
-      'Display name of the token that wrote the version. Only HashiCorp Vault 2 records this',
+    actor: text(
+      'Who wrote the version: a Slack user ID, `terminal` (the CLI) or `agent` (a coding agent). Absent if unknown',
     ).optional(),
-    requestId: text('Request that wrote it').optional(),
+    vaultUser: text(
+      'Display name of the Vault token that wrote the version. Only available with version 2 of the HashiCorp Vault server',
+    ).optional(),
+    requestId: text('ID of the Chatelaine request that wrote the version').optional(),
   }).optional(),
 });
 
-const roles = listOf('Roles in the Vault database engine', {
+const roles = listOf('Roles in the Vault database secrets engine', {
   vault: vaultName,
   mount: text('Database engine mount'),
   name: text('Role name'),
   type: z.enum(['static', 'dynamic']).describe('Role type'),
   write,
   user: text('Database user').optional(),
-  previousUser: text('User that workloads logged in as before the switch').optional(),
+  previousUser: text(
+    'Database user that workloads logged in as before the rotation. Only applies to apps that alternate between two database users',
+  ).optional(),
   errorCode: text('Why the role could not be read').optional(),
 });
 
-const externalSecrets = listOf('ExternalSecrets that you can see', {
+const externalSecrets = listOf('ExternalSecrets that you have permission to view', {
   name: text('`namespace/name`'),
   ...delivery,
-  ready: flag('Whether its Ready condition is true').optional(),
-  reason: text('Reason of its Ready condition').optional(),
-  lastSyncAt: text('When it last synced').optional(),
-  paths: texts('Vault paths that it references, without the mount').optional(),
+  ready: flag('Whether the object’s Ready condition is true').optional(),
+  reason: text('The `reason` field of the Ready condition').optional(),
+  lastSyncAt: text('When the ExternalSecret last synced').optional(),
+  paths: texts('Vault paths that the ExternalSecret reads, relative to the mount').optional(),
 });
 
-const workloads = listOf('Workloads that use those ExternalSecrets', {
+const workloads = listOf('Workloads that use the Secrets created by the listed ExternalSecrets', {
   kind: text('Kubernetes kind'),
   name: text('`namespace/name`'),
   ...delivery,
@@ -105,42 +113,53 @@ const workloads = listOf('Workloads that use those ExternalSecrets', {
 });
 
 const databaseUsers = listOf('Database users whose passwords are set by a Kubernetes operator', {
-  kind: text('Kind of the operator’s resource'),
-  name: text('`namespace/name` of that resource'),
+  kind: text('Kind of the custom resource that defines the database user'),
+  name: text('`namespace/name` of the custom resource'),
   user: text('Database user'),
   ...delivery,
 });
 
-const otherHolders = listOf('Anything else that has or may have the value, such as a copy of the Secret', {
-  name: text('Kind and name'),
-  namespace: text('Namespace. Absent for a cluster-scoped object').optional(),
-  state: delivery.state,
-  message: text('Human-readable reason for the state. Its wording may change').optional(),
-});
+const otherHolders = listOf(
+  'Other objects that contain or might contain the value, such as a copy of the Secret',
+  {
+    name: text('Kind and name'),
+    namespace: text('Namespace. Absent for a cluster-scoped object').optional(),
+    state: delivery.state,
+    message: text('Human-readable reason for the state. Its wording may change').optional(),
+  },
+);
 
 const batch = z
   .strictObject({
-    scopes: texts('Scopes as requested'),
-    isLeak: flag('Whether old versions are to be deleted'),
-    manualCount: integer('Number of items that need manual action. They are not listed in `items`'),
-    items: listOf('One item per path or role', {
+    scopes: texts('Namespaces, secrets or patterns that were specified in the command'),
+    isLeak: flag('Whether the command is `secret leaked`, which also deletes the old versions from Vault'),
+    manualCount: integer(
+      'Number of items that the bot can’t rotate automatically, and that you need to handle yourself. They are not listed in `items`',
+    ),
+    items: listOf('One item for each Vault path or database role in the rotation', {
       secret: text('`namespace/name` of the ExternalSecret'),
-      path: text('KV path without the mount, or a role’s credentials path'),
+      path: text(
+        'Vault path. For a KV secret, the path is relative to the mount. For a database role, it is the path of the role’s credentials',
+      ),
       keys: texts('Keys to rotate').optional(),
       state: z
         .enum(['not-started', 'interrupted', 'verified', 'unverified', 'failed'])
-        .describe('An `interrupted`, `unverified` or `failed` item may have a new value in Vault'),
+        .describe(
+          'State of this item’s rotation. If it is `interrupted`, `unverified` or `failed`, the new value may already have been written to Vault',
+        ),
       version: integer('New version').optional(),
     }),
   })
-  .describe('A bulk rotation or `secret leaked`, or its preview');
+  .describe(
+    'Result or preview of a command that rotates several secrets: either a bulk `secret rotate` or `secret leaked`',
+  );
 
 const certificate = z
   .strictObject({
     name: text('`namespace/name`'),
-    revision: integer('Newest known revision'),
-    ready: flag('Whether its Ready condition is true').optional(),
-    notAfter: text('When it expires').optional(),
+    revision: integer('Latest revision of the Certificate that the bot has seen'),
+    ready: flag('Whether the object’s Ready condition is true').optional(),
+    notAfter: text('When the certificate expires').optional(),
     renewal: z
       .enum(['not-started', 'pending', 'renewed', 'failed', 'timed-out', 'gone'])
       .optional()
@@ -150,12 +169,16 @@ const certificate = z
 
 const vault = z
   .strictObject({
-    available: flag('Whether Vault serves secrets'),
-    healthy: flag('Whether every node, store and Raft peer is healthy, and the bot is logged in'),
-    login: z.enum(['logged-in', 'logged-out', 'failing']).describe('State of the bot’s login'),
-    failureTolerance: integer('How many more Raft voters can fail. Absent if unknown').optional(),
+    available: flag('Whether Vault is able to serve secrets'),
+    healthy: flag(
+      'True if the bot is logged in to Vault and all Vault nodes, Raft peers and secret stores are healthy',
+    ),
+    login: z.enum(['logged-in', 'logged-out', 'failing']).describe('State of the bot’s login to Vault'),
+    failureTolerance: integer(
+      'Number of additional Raft voters that can fail without Vault losing quorum. Absent if unknown',
+    ).optional(),
     nodes: listOf('Vault nodes', {
-      name: text('Name in the configuration'),
+      name: text('Name of the node in the Chatelaine configuration'),
       state: z.enum(['active', 'standby', 'sealed', 'uninitialised', 'unreachable']).describe('Node state'),
       version: text('Server version').optional(),
       raftRole: z
@@ -165,10 +188,10 @@ const vault = z
       unsealProgress: integer('Unseal keys entered so far').optional(),
       unsealThreshold: integer('Unseal keys required').optional(),
     }),
-    stores: listOf('Secret stores that you can see', {
+    stores: listOf('Secret stores that you have permission to view', {
       kind: text('`SecretStore` or `ClusterSecretStore`'),
-      name: text('Name, with its namespace if it has one'),
-      ready: flag('Whether its Ready condition is true'),
+      name: text('`namespace/name` of a SecretStore, or the name of a ClusterSecretStore'),
+      ready: flag('Whether the object’s Ready condition is true'),
     }),
   })
   .describe('The state of Vault');
@@ -193,7 +216,9 @@ export const CommandResult = z.strictObject({
     .strictObject({
       code: text('See [Error codes](#error-codes)'),
       mayHaveChanged: flag('Whether the command may have taken effect despite the error'),
-      candidates: texts('Names that you may have meant').optional(),
+      candidates: texts(
+        'Suggested names, if a name in the command was not found, was ambiguous or was missing',
+      ).optional(),
     })
     .optional()
     .describe('The reason that the command was refused or failed'),
@@ -201,11 +226,13 @@ export const CommandResult = z.strictObject({
     .array(z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations']))
     .readonly()
     .optional()
-    .describe('Sources that could not be read or verified, so the answer may be incomplete'),
+    .describe(
+      'Data that the command could not read or verify. If any is listed, the result may be incomplete. See [Unchecked data](#unchecked-data)',
+    ),
   operation: text('Kind of operation, such as `rotate`, `rotate-role` or `sync`').optional(),
   secret: text('`namespace/name` of the ExternalSecret that was specified in the command').optional(),
   upToDate: flag(
-    'Whether the newest version is verified everywhere. Only returned by `secret status`',
+    'Whether the bot verified that everything that uses the secret has the newest value. Only returned by `secret status`',
   ).optional(),
   paths: paths.optional(),
   roles: roles.optional(),
@@ -215,10 +242,10 @@ export const CommandResult = z.strictObject({
   otherHolders: otherHolders.optional(),
   hidden: z
     .strictObject({
-      externalSecrets: integer('Number of ExternalSecrets'),
-      workloads: integer('Number of workloads'),
-      databaseUsers: integer('Number of database users'),
-      otherHolders: integer('Number of `otherHolders` entries. Absent if there are none').optional(),
+      externalSecrets: integer('Number of hidden ExternalSecrets'),
+      workloads: integer('Number of hidden workloads'),
+      databaseUsers: integer('Number of hidden database users'),
+      otherHolders: integer('Number of hidden `otherHolders` entries. Absent if there are none').optional(),
     })
     .optional()
     .describe(
@@ -227,26 +254,31 @@ export const CommandResult = z.strictObject({
   batch: batch.optional(),
   certificate: certificate.optional(),
   overdue: listOf('Overdue rotations, with the most overdue first', {
-    path: text('KV path without the mount, or a role’s credentials path'),
-    key: text('Name of the key. Absent if the policy covers the whole path').optional(),
-    everyDays: integer('Rotation interval'),
-    lastRotatedAt: text('When it was last rotated'),
-    dueAt: text('When it was due'),
+    path: text(
+      'Vault path. For a KV secret, the path is relative to the mount. For a database role, it is the path of the role’s credentials',
+    ),
+    key: text('Name of the key. Absent if the rotation policy applies to the whole path').optional(),
+    everyDays: integer('Rotation interval, in days'),
+    lastRotatedAt: text('When the value was last rotated'),
+    dueAt: text('When the rotation was due'),
   }).optional(),
-  freezes: listOf('Active freezes that you can see. Absent if they could not be checked', {
-    scope: text('What is frozen'),
-    since: text('When the freeze started'),
-    actor: text('Slack user ID, `terminal` or `agent`'),
-  }).optional(),
+  freezes: listOf(
+    'Active freezes that you have permission to view. Absent if the command could not check for freezes',
+    {
+      scope: text('What the freeze applies to, such as a namespace or a Vault path'),
+      since: text('When the freeze started'),
+      actor: text('Who set the freeze: a Slack user ID, `terminal` (the CLI) or `agent` (a coding agent)'),
+    },
+  ).optional(),
   vault: vault.optional(),
   vaults: z
     .array(vault.extend({ name: text('Name of the Vault in the configuration') }))
     .describe(
-      'The state of each Vault, if several are configured. In that case, `vault` describes the Vault that you selected, or the main Vault by default',
+      'The state of each Vault server, if several are configured. The `vault` field then describes the server that you selected in the command. If you didn’t select one, it describes the server in the `vault` section of the configuration',
     )
     .optional(),
   findings: listOf('Results of all `doctor` checks', {
-    area: text('Part of the installation, such as `Vault`'),
+    area: text('Part of the installation that was checked, such as `Vault`'),
     cluster: text('Cluster that was checked, if several are configured').optional(),
     vault: text('Vault that was checked, if several are configured').optional(),
     state: z.enum(['ok', 'warning', 'error', 'unknown']).describe('Result of the check'),

@@ -90,6 +90,7 @@ requests, or \`recovery\` for snapshots.
 | \`set\` | Writing a value that a user provides |
 | \`set-by-hand\` | Waiting for a user to write a value with the Vault CLI, and then rolling out that value |
 | \`sync\` | Syncing ExternalSecrets and restarting the workloads that need it |
+| \`staged\` | Rotating or syncing a secret that has a different value in each cluster, one cluster at a time |
 | \`renew\` | Renewing a certificate |
 | \`propose\` | Opening a pull request |
 | \`apply\` | Completing a change after its pull request is merged |

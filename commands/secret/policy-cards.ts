@@ -5,6 +5,7 @@ import type { PropertyName } from '../../src/core/names.ts';
 import { count } from '../../src/core/text.ts';
 import type { Location } from '../../src/secrets/locations.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
+import type { SharedDatabases } from '../../src/secrets/shared-databases.ts';
 
 /** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
 export function undoLines(
@@ -51,6 +52,13 @@ export function intervalLines(every: string | undefined, auto = false): readonly
       ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window and post the result here.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
+}
+
+export function sharedDatabaseLines(shared: SharedDatabases = new Map()): readonly Text[] {
+  return [...shared].map(
+    ([key, clusters]) =>
+      `You confirmed that the apps in ${clusters.join(', ')} log in to the database that gets the new value of ${key}. If they use their own database, a rotation will lock them out. To withdraw the confirmation, set the location to shared.`,
+  );
 }
 
 export function locationLines(location: Location | undefined): readonly Text[] {

@@ -5,9 +5,10 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { say, suggest } from '../../src/core/message.ts';
 import type { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { plural } from '../../src/core/text.ts';
+import { findConfirmableClusters } from '../../src/delivery/cluster-databases.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import type { StaticRole } from '../../src/ports/vault.ts';
+import type { KeyTree, StaticRole } from '../../src/ports/vault.ts';
 import { findReplaceable } from '../../src/rotation/kv-eligibility.ts';
 import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, policyCommand } from '../../src/secrets/location-cards.ts';
@@ -16,11 +17,14 @@ import { isConfirmedRotatable, locationsPatch, readLocations } from '../../src/s
 import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { assertUnprotected } from '../../src/secrets/protected-keys.ts';
 import { parseDays, rotationPolicyPatch } from '../../src/secrets/rotation-policy.ts';
+import type { SharedDatabases } from '../../src/secrets/shared-databases.ts';
+import { sharedDatabasesPatch } from '../../src/secrets/shared-databases.ts';
 import type { Policy } from './policy-cards.ts';
 import { intervalLines, policyTitle } from './policy-cards.ts';
 
 interface LocationChange extends Policy {
   readonly path: VaultPath;
+  readonly tree: KeyTree;
   readonly properties: readonly PropertyName[];
   readonly location: Location;
   readonly confirm: boolean | undefined;
@@ -31,10 +35,12 @@ interface LocationChange extends Policy {
  * encryption key to be rotated, it saves nothing and returns a card that asks for confirmation.
  */
 export async function saveLocation(
-  { vault, secretSync, workloads, call, permissions, actor }: CommandContext,
+  context: CommandContext,
   { name: target, target: { namespace } }: Secret,
-  { path, properties, location, every, auto, confirm }: LocationChange,
-): Promise<Card | undefined> {
+  change: LocationChange,
+): Promise<{ readonly question?: Card; readonly shared?: SharedDatabases }> {
+  const { vault, secretSync, workloads, call, permissions, actor } = context;
+  const { path, properties, location, every, auto, confirm } = change;
   permissions.require(actor, 'policy', { namespace, path });
   const { custom } = await vault.metadata(path, call);
   const stored = readLocations(custom, properties);
@@ -46,11 +52,32 @@ export async function saveLocation(
   if (names.length > 0 && confirm !== true) {
     const schedule = `${every === undefined ? '' : ` --every ${every}`}${auto === true ? ' --auto' : ''}`;
     const confirmCommand = `${policyCommand(target, properties, location)}${schedule} --confirm`;
-    return encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand });
+    return {
+      question: encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand }),
+    };
   }
   const changes = new Map(properties.map((name) => [name, location]));
-  await vault.annotate(path, locationsPatch(custom, changes, names), call);
-  return undefined;
+  // If `--confirm` answers the question about an encryption key, it says nothing about databases.
+  const shared: SharedDatabases = names.length === 0 ? await findSharedDatabases(context, change) : new Map();
+  const withdrawn = location === 'vault-only' ? [] : properties;
+  const patch = {
+    ...locationsPatch(custom, changes, names),
+    ...sharedDatabasesPatch(custom, shared, withdrawn),
+  };
+  await vault.annotate(path, patch, call);
+  return { shared };
+}
+
+/** Returns the clusters that this command confirms as sharing a database, for each key that has any. */
+async function findSharedDatabases(
+  context: CommandContext,
+  change: LocationChange,
+): Promise<SharedDatabases> {
+  if (change.location !== 'vault-only' || change.confirm !== true) return new Map();
+  const found = await Promise.all(
+    change.properties.map(async (key) => [key, await findConfirmableClusters(context, change, key)] as const),
+  );
+  return new Map(found.filter(([, clusters]) => clusters.length > 0));
 }
 
 /** Returns the static roles that the user is referring to, or none if the policy is for KV keys. */

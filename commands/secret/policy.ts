@@ -12,7 +12,7 @@ import { findSecretToChange } from '../../src/secrets/choose-path.ts';
 import { locationMeanings, locations } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { maxDays } from '../../src/secrets/rotation-policy.ts';
-import { intervalLines, locationLines, policyTitle, undoLines } from './policy-cards.ts';
+import { intervalLines, locationLines, policyTitle, sharedDatabaseLines, undoLines } from './policy-cards.ts';
 import { saveInterval, saveLocation, saveRolePolicy, selectedRoles } from './policy-changes.ts';
 
 /** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
@@ -100,9 +100,10 @@ export const policy = defineCommand({
     const tree = await readKeyTree(context.vault, path, context.call);
     const existing = findLeaves(tree).names;
     const unknown = properties.filter((name) => !hasKey(tree, name));
-    const question =
-      location && (await saveLocation(context, secret, { path, properties, location, every, auto, confirm }));
-    if (question !== undefined) return { card: question };
+    const saved =
+      location &&
+      (await saveLocation(context, secret, { path, tree, properties, location, every, auto, confirm }));
+    if (saved?.question !== undefined) return { card: saved.question };
     if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
     const what = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
     return {
@@ -116,6 +117,7 @@ export const policy = defineCommand({
                 `The current version doesn’t contain ${unknown.join(', ')}. Its keys are: ${existing.join(', ')}.`,
                 ...undoLines(secret.name, unknown, every),
               ]),
+          ...sharedDatabaseLines(saved?.shared),
           ...locationLines(location),
           ...intervalLines(every, auto),
         ],

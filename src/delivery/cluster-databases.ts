@@ -54,6 +54,8 @@ interface PasswordChange {
   readonly tree: KeyTree;
   /** The keys that get set in a database in at least one cluster. */
   readonly passwords: readonly PropertyName[];
+  /** Whether a user has confirmed that the cluster's apps log in to the database that gets this password. */
+  readonly isConfirmed: (key: PropertyName, cluster: ClusterName) => boolean;
 }
 
 /**
@@ -62,31 +64,52 @@ interface PasswordChange {
  */
 export async function assertSetInEveryCluster(context: PlanContext, change: PasswordChange): Promise<void> {
   if (context.view === undefined) return;
-  const { target, passwords } = change;
+  const { target, passwords, isConfirmed } = change;
   for (const key of passwords) {
-    const cluster = await findClusterThatOnlyReads(context, change, key);
+    const clusters = await findClustersThatOnlyRead(context, change, key);
+    const [cluster, ...others] = clusters.filter((name) => !isConfirmed(key, name));
     if (cluster === undefined) continue;
+    const scope = others.length === 0 ? '' : ` That command also confirms it for ${others.join(', ')}.`;
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong: `\`${key}\` is a database password that cluster ${cluster} also reads, but nothing in that cluster would set it in a database`,
       state: `If the apps in ${cluster} use their own database, they would be locked out. Nothing was changed.`,
-      next: `Give cluster ${cluster} its own Vault path, or let an operator there manage the password. If its apps log in to the database that gets the new password, confirm that with ${commandExample(`/secret policy ${target} ${key} --location vault-only`)}.`,
+      next: `Give cluster ${cluster} its own Vault path, or let an operator there manage the password. If its apps log in to the database that gets the new password, confirm that with ${commandExample(`/secret policy ${target} ${key} --location vault-only --confirm`)}.${scope}`,
     });
   }
 }
 
-async function findClusterThatOnlyReads(
+/**
+ * Returns the clusters for which a user can confirm a shared database: those that read a database password without
+ * setting it. A cluster that the bot can't search is left out, because it may have a database of its own.
+ */
+export async function findConfirmableClusters(
   context: PlanContext,
-  { path, tree }: PasswordChange,
+  { path, tree }: Pick<PasswordChange, 'path' | 'tree'>,
   key: PropertyName,
-): Promise<ClusterName | undefined> {
+): Promise<readonly ClusterName[]> {
+  if (context.view === undefined) return [];
+  const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
+  const unchecked = findUncheckedClusters(context, recipients);
+  const change = { readers: recipients.readers, path, properties: [key] };
+  if (!isSetInDatabase(key, await findDatabaseUsage(context, change, context.call))) return [];
+  const clusters = await findClustersThatOnlyRead(context, { path, tree }, key);
+  return clusters.filter((name) => !unchecked.includes(name));
+}
+
+async function findClustersThatOnlyRead(
+  context: PlanContext,
+  { path, tree }: Pick<PasswordChange, 'path' | 'tree'>,
+  key: PropertyName,
+): Promise<readonly ClusterName[]> {
   const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
   const byCluster = Map.groupBy(recipients.readers, (each) => clusterOfReader(context, each));
-  if (byCluster.size < 2) return undefined;
+  if (byCluster.size < 2) return [];
+  const reading: ClusterName[] = [];
   for (const [cluster, readers] of byCluster) {
     const usage = await findDatabaseUsage(context, { readers, path, properties: [key] }, context.call);
-    if (!isSetInDatabase(key, usage)) return cluster;
+    if (cluster !== undefined && !isSetInDatabase(key, usage)) reading.push(cluster);
   }
-  return undefined;
+  return reading;
 }

@@ -22,6 +22,8 @@ import type { VersionContext, VersionPlan } from '../secrets/plan-write.ts';
 import { planVersion } from '../secrets/plan-write.ts';
 import { assertUnprotected, findProtections } from '../secrets/protected-keys.ts';
 import { readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
+import { readConfirmedClusters } from '../secrets/shared-databases.ts';
+import { hasDatabaseOnRecord } from '../secrets/version-metadata.ts';
 import { touchedByVersion, versionFacts, versionFields } from '../secrets/version-state.ts';
 import { versionSteps, writeVersion } from '../secrets/version-steps.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
@@ -148,7 +150,8 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
 
 /**
  * Throws not-rotatable if replacing one of the existing values could lock apps out of a database in some cluster. It
- * trusts only the locations that are already saved, because a batch applies `--location` to many keys at once.
+ * ignores the request's `--location`, because a batch applies it to many keys at once. Rotations also save that
+ * location, so `vault-only` alone is never trusted for a key that may be a database password.
  */
 async function assertSafeInEveryCluster(
   context: PlanContext,
@@ -161,15 +164,23 @@ async function assertSafeInEveryCluster(
   const plain = replaced.filter(
     (name) => notSetInDatabase.includes(name) && (saved.get(name) ?? 'vault-only') === 'vault-only',
   );
+  // A password looks like a plain key while the cluster that has its database is unreachable.
+  const mayBePassword = (name: PropertyName): boolean =>
+    hasDatabaseOnRecord(custom) || readConfirmedClusters(custom, name).length > 0;
   if (plain.length > 0)
     assertDatabasesChecked(context, target, {
       unchecked,
-      isDeclared: plain.every((name) => saved.has(name)),
+      isDeclared: plain.every((name) => saved.has(name) && !mayBePassword(name)),
     });
-  const passwords = replaced.filter(
-    (name) => !notSetInDatabase.includes(name) && saved.get(name) !== 'vault-only',
-  );
-  await assertSetInEveryCluster(context, { target, path, tree, passwords });
+  await assertSetInEveryCluster(context, {
+    target,
+    path,
+    tree,
+    passwords: replaced.filter((name) => !notSetInDatabase.includes(name)),
+    // Older releases change a location without withdrawing the confirmation.
+    isConfirmed: (name, cluster) =>
+      saved.get(name) === 'vault-only' && readConfirmedClusters(custom, name).includes(cluster),
+  });
 }
 
 /** Returns the requested recipe. The default is the recipe of the last generated value, or else a password. */

@@ -109,6 +109,11 @@ export function verifiedVersionPatch(version: number, before?: number): Record<s
  */
 const databasesKey = 'chatelaine-databases';
 
+/** Whether the bot has ever written a database user's password to this path. The record doesn't say to which key. */
+export function hasDatabaseOnRecord(custom: CustomMetadata): boolean {
+  return readList(custom, databasesKey).length > 0;
+}
+
 /** The name of a database user's entry. It is a short hash, because custom_metadata has little room. */
 export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserName): string {
   const text = JSON.stringify([kind, namespace, name, user]);

@@ -178,7 +178,7 @@ test('a database password isn’t rotated if another cluster reads it without se
   expect(world.vault.read('home/paperless')?.version).toBe(5);
 
   await readInStaging('db-password');
-  await ask(world, '/secret policy home/paperless db-password --location vault-only');
+  await ask(world, '/secret policy home/paperless db-password --location vault-only --confirm');
   await ask(world, line);
   expect(world.vault.read('home/paperless')?.version).toBe(6);
 });

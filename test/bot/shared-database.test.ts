@@ -1,0 +1,123 @@
+/** Only an explicit confirmation allows the rotation of a database password that another cluster only reads. */
+
+import { expect, onTestFinished, test } from 'vitest';
+import type { FleetWorld } from '../support/fleet-world.ts';
+import { startFleetWorld } from '../support/fleet-world.ts';
+import { ask } from './ask.ts';
+
+const rotate = '/secret rotate home/paperless db-password';
+const policy = '/secret policy home/paperless db-password --location';
+
+async function untilShown(world: FleetWorld, line: string, text: string): Promise<void> {
+  await expect
+    .poll(async () => (await ask(world, line)).text, { timeout: 30_000, interval: 300 })
+    .toContain(text);
+}
+
+/** Starts two clusters. Only production uses the password, which by default has no location. */
+async function start(custom: object = { owner: 'home' }): Promise<FleetWorld> {
+  const world = await startFleetWorld({
+    limits: { rolloutSeconds: 60, syncSeconds: 60, pauseSeconds: 0 },
+  });
+  onTestFinished(() => world.close());
+  await fetch(`${world.vault.url}/v1/kv/metadata/home/paperless`, {
+    method: 'POST',
+    headers: { 'x-vault-token': world.vault.rootToken },
+    body: JSON.stringify({ custom_metadata: custom }),
+  });
+  await untilShown(world, '/secret list media', 'staging:media/jellyfin');
+  return world;
+}
+
+async function readInStaging(world: FleetWorld): Promise<void> {
+  const { kubernetes } = world.staging;
+  const reader = structuredClone(kubernetes.object('ExternalSecret', 'media', 'jellyfin'));
+  const property = 'db-password';
+  reader.spec.data = [{ secretKey: property, remoteRef: { key: 'kv/data/home/paperless', property } }];
+  kubernetes.put(reader);
+  await untilShown(world, '/secret uses home/paperless db-password', 'staging:media/jellyfin');
+}
+
+function version({ vault }: FleetWorld): number | undefined {
+  return vault.read('home/paperless')?.version;
+}
+
+test('a location that a rotation saved confirms nothing, but the suggested command does', async () => {
+  const world = await start();
+  await ask(world, `${rotate} --location vault-only`);
+  await readInStaging(world);
+  const refusal = await ask(world, rotate);
+  expect(version(world)).toBe(5);
+
+  const [suggested = ''] = /\/secret policy[\w :/-]+/.exec(refusal.text) ?? [];
+  expect((await ask(world, suggested)).text).toMatch(/staging.*database/);
+  await ask(world, rotate);
+  expect(version(world)).toBe(6);
+});
+
+test('a policy confirms nothing without --confirm, or before the other cluster reads the password', async () => {
+  const world = await start();
+  await ask(world, `${policy} vault-only --confirm`);
+  await readInStaging(world);
+  await ask(world, `${policy} vault-only`);
+  expect((await ask(world, rotate)).text).toContain('locked out');
+  expect(version(world)).toBe(4);
+});
+
+test('another location withdraws the confirmation', async () => {
+  const world = await start();
+  await readInStaging(world);
+  for (const location of ['vault-only --confirm', 'shared', 'vault-only'])
+    await ask(world, `${policy} ${location}`);
+  expect((await ask(world, rotate)).text).toContain('locked out');
+  expect(version(world)).toBe(4);
+});
+
+test('confirming that a password is not an encryption key says nothing about databases', async () => {
+  const world = await start();
+  await readInStaging(world);
+  for (const location of ['encryption-key', 'vault-only --confirm'])
+    await ask(world, `${policy} ${location}`);
+  expect((await ask(world, rotate)).text).toContain('locked out');
+});
+
+test('a confirmation doesn’t cover a cluster that was unreachable', async () => {
+  const world = await start();
+  await readInStaging(world);
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
+  const answer = await ask(world, `${policy} vault-only --confirm`);
+  expect(answer.state).toBe('success');
+  expect(answer.text).not.toContain('staging');
+});
+
+test.each([
+  ['another cluster', 'vault-only', 'dev'],
+  ['a key whose location an older release changed', 'shared', 'staging'],
+])('a confirmation for %s doesn’t count', async (_, location, cluster) => {
+  const world = await start({
+    'chatelaine-locations': `db-password=${location}`,
+    'chatelaine-shared-databases': `db-password=${cluster}`,
+  });
+  await readInStaging(world);
+  expect((await ask(world, rotate)).text).toContain('locked out');
+});
+
+test.each([
+  ['a rotation', `${rotate} --location vault-only`, `${policy} vault-only`],
+  ['a confirmation', `${policy} vault-only`, `${policy} vault-only --confirm`],
+])('naming a cluster doesn’t skip the search for a database that %s recorded', async (_, first, second) => {
+  const world = await start();
+  await ask(world, first);
+  await readInStaging(world);
+  await ask(world, second);
+  const before = version(world);
+  // The bot now sees what it would see if the database were in the unreachable cluster.
+  for (const { metadata } of world.kubernetes.objects('Cluster'))
+    world.kubernetes.remove('Cluster', metadata.namespace, metadata.name);
+  world.staging.link.cut('refused');
+  await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
+  const answer = await ask(world, '/secret rotate production:home/paperless db-password');
+  expect(version(world)).toBe(before);
+  expect(answer.text).toContain('whether a database');
+});

@@ -23,11 +23,8 @@ export interface UnloadedCluster {
  * ExternalSecrets. If it asked afterwards, a cluster that finished loading in between would seem to have none.
  */
 export function unloadedClusters(cluster: Pick<Cluster, 'health'>): readonly UnloadedCluster[] {
-  const { unloaded = [], problems } = cluster.health();
-  return unloaded.map((name) => ({
-    name,
-    problem: problems.find((each) => each.startsWith(`${name}: `))?.slice(name.length + 2) ?? 'not loaded',
-  }));
+  const { unloaded = [], problemByCluster } = cluster.health();
+  return unloaded.map((name) => ({ name, problem: problemByCluster?.get(name) ?? 'not loaded' }));
 }
 
 /** Returns the entry that keeps a delivery from counting as verified in this cluster. */

@@ -33,11 +33,10 @@ export interface WatchClustersOptions extends ClusterRules {
 export function unavailableClusters(views: readonly Pick<Cluster, 'health'>[]): ReadonlyMap<string, string> {
   return new Map(
     views.flatMap((view) => {
-      const { unseen = [], problems } = view.health();
-      return unseen.map((name) => {
-        const problem = problems.find((each) => each.startsWith(`${name}: `));
-        return [name, problem?.slice(name.length + 2) ?? 'its resources haven’t been loaded'] as const;
-      });
+      const { unseen = [], problemByCluster } = view.health();
+      return unseen.map(
+        (name) => [name, problemByCluster?.get(name) ?? 'its resources haven’t been loaded'] as const,
+      );
     }),
   );
 }

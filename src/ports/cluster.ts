@@ -48,6 +48,8 @@ export interface ClusterHealth {
    * in the others.
    */
   readonly unseen?: readonly ClusterName[];
+  /** The first problem of each cluster in `unseen`, without the cluster's name. */
+  readonly problemByCluster?: ReadonlyMap<ClusterName, string | undefined>;
   /** Set if this port combines several clusters. Lists all of them, in the order in which changes are rolled out. */
   readonly clusters?: readonly ClusterName[];
   /**

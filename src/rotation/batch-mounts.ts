@@ -32,10 +32,8 @@ export function mountsToSearch(
     .map((mount) => fleet.viewOf(viewOfMount(mount)));
   const loaded = views.filter(({ cluster }) => cluster.health().ready);
   const unseen = views.flatMap(({ cluster }) => {
-    const { unseen: names = [], problems } = cluster.health();
-    const problemOf = (name: string) =>
-      problems.find((each) => each.startsWith(`${name}: `))?.slice(name.length + 2);
-    return names.filter(isInScope).map((name) => unseenCluster(name, problemOf(name) ?? ''));
+    const { unseen: names = [], problemByCluster } = cluster.health();
+    return names.filter(isInScope).map((name) => unseenCluster(name, problemByCluster?.get(name) ?? ''));
   });
   return {
     // If no mount is loaded, return them all, so that planning fails with an error that says why.

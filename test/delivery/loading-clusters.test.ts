@@ -12,7 +12,16 @@ const clusters = ['staging', 'production'];
 
 function healthWith(unloaded: readonly string[]) {
   const problems = unloaded.map((name) => `${name}: no response`);
-  return { ready: true, externalSecrets: 2, clusters, unloaded, unseen: unloaded, problems };
+  const problemByCluster = new Map(unloaded.map((name) => [name, 'no response']));
+  return {
+    ready: true,
+    externalSecrets: 2,
+    clusters,
+    unloaded,
+    unseen: unloaded,
+    problems,
+    problemByCluster,
+  };
 }
 
 /** A house with two apps, in which `unloaded` returns the clusters that aren't loaded. */

@@ -53,6 +53,7 @@ function federateCluster(members: Members, primary: Member): Cluster {
         isUnreachable: all.every(({ isUnreachable }) => isUnreachable) || undefined,
         clusters: members.all.map(({ name }) => name),
         unseen: unseen.map(({ name }) => name),
+        problemByCluster: new Map(unseen.map((member) => [member.name, member.problems()[0]])),
         unloaded: unseen.filter((member) => !healthOf(member).ready).map(({ name }) => name),
       };
     },

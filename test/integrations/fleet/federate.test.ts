@@ -27,6 +27,7 @@ test('a cluster with a broken watch counts as a holder, and makes the possible r
   expect(await workloads.otherHolders(locations, call)).toEqual([]);
   staging.problems = ['the watch is broken'];
   expect(cluster.health().unseen).toEqual(['staging']);
+  expect(cluster.health().problemByCluster).toEqual(new Map([['staging', 'the watch is broken']]));
   expect(await workloads.otherHolders(locations, call)).toMatchObject([{ kind: 'cluster', name: 'staging' }]);
   expect(() => secretSync.possibleReadersOf(path)).toThrow('has no current data from cluster staging');
 });

@@ -100,10 +100,10 @@ export const policy = defineCommand({
     const tree = await readKeyTree(context.vault, path, context.call);
     const existing = findLeaves(tree).names;
     const unknown = properties.filter((name) => !hasKey(tree, name));
-    const saved =
-      location &&
-      (await saveLocation(context, secret, { path, tree, properties, location, every, auto, confirm }));
-    if (saved?.question !== undefined) return { card: saved.question };
+    const { question, shared } = location
+      ? await saveLocation(context, secret, { path, tree, properties, location, every, auto, confirm })
+      : {};
+    if (question !== undefined) return { card: question };
     if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
     const what = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
     return {
@@ -117,7 +117,7 @@ export const policy = defineCommand({
                 `The current version doesn’t contain ${unknown.join(', ')}. Its keys are: ${existing.join(', ')}.`,
                 ...undoLines(secret.name, unknown, every),
               ]),
-          ...sharedDatabaseLines(saved?.shared),
+          ...sharedDatabaseLines(shared),
           ...locationLines(location),
           ...intervalLines(every, auto),
         ],

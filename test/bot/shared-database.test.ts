@@ -81,6 +81,13 @@ test('confirming that a password is not an encryption key says nothing about dat
   expect((await ask(world, rotate)).text).toContain('locked out');
 });
 
+test('nothing is confirmed for a key that is not a database password yet', async () => {
+  const world = await start();
+  const answer = await ask(world, '/secret policy media/jellyfin api-key --location vault-only --confirm');
+  expect(answer.state).toBe('success');
+  expect(answer.text).not.toContain('database');
+});
+
 test('a confirmation doesn’t cover a cluster that was unreachable', async () => {
   const world = await start();
   await readInStaging(world);

@@ -59,9 +59,9 @@ export function findMissingTerminalKey(
   return new ChatelaineError({
     code: 'config-invalid',
     doing: 'reading signing.terminalKeys',
-    wrong: 'this terminal has no signing key',
+    wrong: 'no signing key is configured for the CLI',
     state: 'Without a key, you can only run read-only commands. Nothing was changed.',
-    next: 'Set `signing.terminalKeys` to the same key here and in the bot’s configuration. You can generate a key with `openssl rand -hex 32`.',
+    next: 'Set `signing.terminalKeys` to the same key in both your local configuration and the bot’s configuration. You can generate a key with `openssl rand -hex 32`.',
   });
 }
 
@@ -87,7 +87,7 @@ function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): v
   throw new ChatelaineError({
     code: 'config-invalid',
     doing: 'reading the signing keys',
-    wrong: `a key in signing.${keyNames[one]} is also in signing.${keyNames[moreTrusted]}, so anyone with that key could run any operation as ${name}`,
+    wrong: `a key in signing.${keyNames[one]} is also in signing.${keyNames[moreTrusted]}, so anyone with that key could impersonate ${name}`,
     state: 'Chatelaine did not start.',
     next: 'Generate a separate key with `openssl rand -hex 32`.',
   });

@@ -102,7 +102,7 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
       { server: undefined, tokenFile: undefined, kubeconfig: '/missing/kubeconfig' },
       'can’t read the kubeconfig',
     ],
-    ['is too large', { maxObjects: 1 }, 'exceeds this cluster’s cache limit of 1'],
+    ['is too large', { maxObjects: 1 }, 'than the bot is configured to cache (1)'],
   ])('%s', async ([, changes, expected]) => {
     const world = await startWorld();
     const fleet = await connect(world, withStaging(world, changes));
@@ -117,7 +117,7 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     await fleet.clusterOf('staging', main).ready(call().signal);
     for (let at = 0; at < 20; at++) world.staging.kubernetes.put(manifest(`media/extra-${at}`));
     await until(
-      () => problemsOf(fleet).includes('externalsecrets exceeds this cluster’s cache limit of 20'),
+      () => problemsOf(fleet).includes('more externalsecrets than the bot is configured to cache (20)'),
       'the limit',
     );
     expect(fleet.home.cluster.health()).toMatchObject({ ready: true, problems: [] });
@@ -128,8 +128,7 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     const { server, tokenFile } = world.configuration.kubernetes;
     const fleet = await connect(world, withStaging(world, { server: await aliasOf(server), tokenFile }));
     const staging = fleet.clusterOf('staging', main);
-    const expected =
-      'the entries for staging and production point to the same cluster, so staging is ignored';
+    const expected = 'the configuration for staging points to the same cluster as production';
     await until(() => problemsOf(fleet) === expected, expected);
     await expect(staging.ready(call().signal)).rejects.toThrow(expected);
     await expect(staging.schemaOf('ExternalSecret', call())).rejects.toThrow(expected);
@@ -143,7 +142,7 @@ test('a second entry for the same Vault is refused, with both names', async () =
   const fleet = await connect(world, { vaults: [{ ...entry, address: await aliasOf(world.vault.url) }] });
   await expect(
     fleet.vaultOf({ vault: 'staging', mount: 'kv' }).vault.metadata('media/jellyfin', call()),
-  ).rejects.toThrow('staging and production point to the same Vault');
+  ).rejects.toThrow('“staging” and “production” are the same Vault server');
   expect(await fleet.main.vault.metadata('media/jellyfin', call())).toBeDefined();
   const clone = { ...entry, address: await aliasOf(world.vault.url), skipDuplicateCheck: true };
   const allowed = await connect(world, { vaults: [clone] });

@@ -24,11 +24,11 @@ import {
 import { listSources } from './list-sources.ts';
 
 const notListed =
-  'syncs, restarts, temporary credentials, database user rollbacks, pull requests that are no longer open, or older secret removals (by default, those from more than 30 days ago)';
+  'Not shown: syncs, restarts, temporary credentials, switches between database users, and closed or merged pull requests. Removed secrets are listed for a limited time (30 days by default).';
 
-const coverageNote = `This list doesn’t include ${notListed}. For database passwords and certificates, it includes only the latest rotation.`;
+const coverageNote = `${notListed} For database passwords and certificates, only the latest rotation is shown.`;
 
-const coverageNoteForPerson = `This list doesn’t include ${notListed}. It also leaves out rotations of database passwords and certificates, because their author isn’t recorded.`;
+const coverageNoteForPerson = `${notListed} Rotations of database passwords and certificates are also left out, because there is no record of who requested them.`;
 
 export const activity = defineCommand({
   name: 'secret activity',
@@ -36,7 +36,7 @@ export const activity = defineCommand({
   summary: 'List recent changes and incidents',
   details: [
     'Lists new secret versions, removals, open pull requests, freezes and alerts. Changes that were made directly in Vault are listed without an author.',
-    'This list is not a complete audit log. The last line of the output says which kinds of changes are left out.',
+    'This list is not a complete audit log. For example, it doesn’t include syncs or restarts.',
   ],
   guide: 'history.md',
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
@@ -46,7 +46,7 @@ export const activity = defineCommand({
     since: timeArgument().default('24h').meta({
       title: 'Since',
       description:
-        'Only list changes from a recent period, such as 12h or 7d, or since a UTC date, such as 2026-12-01 (default: 24h)',
+        'How far back to look (default: 24h). Specify a duration such as 7d, or a UTC date such as 2026-12-01',
     }),
     by: z
       .string()
@@ -138,9 +138,7 @@ function parsePeriod(since: string, now: number): { readonly from: number; reado
 function unreadableLines(paths: number, why: string | undefined): readonly string[] {
   return paths === 0
     ? []
-    : [
-        `Some changes may be missing, because Chatelaine couldn’t read ${count(paths, 'Vault path')}: ${why}.`,
-      ];
+    : [`Chatelaine couldn’t read ${count(paths, 'Vault path')} (${why}), so some changes may be missing.`];
 }
 
 function coverageLines(

@@ -16,11 +16,11 @@ import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.t
 
 export const adopt = defineCommand({
   name: 'secret adopt',
-  notDone: (target) => `Couldn’t link ${target} to a database`,
+  notDone: (target) => `Couldn’t set up database password rotation for ${target}`,
   summary: 'Set up rotation for an existing database password',
   details: [
     `Opens a pull request that configures CloudNativePG to read a database user’s password from this secret. The password itself doesn’t change. After the pull request is merged, ${commandExample('/secret rotate')} will update the password in both Vault and the database.`,
-    'A password that is managed by the Vault database secrets engine can already be rotated, but the old password stops working immediately. To avoid this downtime, use --overlap. The pull request then sets up the app to alternate between two database users.',
+    'If you use the Vault database secrets engine instead of CloudNativePG, run this command with --overlap. The pull request then adds a second database user, so that the password can be rotated without downtime.',
   ],
   guide: 'databases.md',
   examples: [
@@ -39,18 +39,17 @@ export const adopt = defineCommand({
     }),
     database: z.string().min(1).max(320).optional().meta({
       title: 'Database',
-      description:
-        'Name of the CloudNativePG Cluster. Only needed if the namespace has more than one Cluster',
+      description: 'Name of the CloudNativePG Cluster. Only needed if the namespace has more than one',
       isAskedLater: true,
     }),
     user: PostgresUser.optional().meta({
       title: 'User',
       description:
-        'Name of the database user. Only needed if the user isn’t listed in the Cluster manifest yet',
+        'Name of the database user. Only needed if the CloudNativePG Cluster doesn’t list the user yet',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
-      description: 'Alternate between two database users, so that apps can always log in during a rotation',
+      description: 'Add a second database user, so that passwords can be rotated without downtime',
       isAskedLater: true,
     }),
     mount: mountArgument(),

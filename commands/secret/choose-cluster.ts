@@ -24,7 +24,7 @@ export function mountArgument() {
     .meta({
       title: 'Mount',
       description:
-        'Name of the KV mount in Vault. Only needed if the cluster uses more than one mount. If two Vaults have a mount with the same name, use the form VAULT:MOUNT',
+        'Name of the KV mount in Vault. Only needed if the cluster uses more than one mount. To specify the Vault server too, use the form VAULT:MOUNT',
       isAskedLater: true,
     });
 }
@@ -55,7 +55,7 @@ export function viewForChange(fleet: Fleet, request: ChangeRequest): ViewName {
   if (mount === undefined) return onlyOrMain(fleet, reading) ?? views[0] ?? defaultView(fleet);
   const chosen = namedMount(views, mount);
   if (reading.length > 0 && !reading.includes(chosen))
-    throw mountUnclear(`the secret doesn’t read from the mount ${mount}`, reading);
+    throw mountUnclear(`the secret isn’t stored in the Vault mount “${mount}”`, reading);
   return chosen;
 }
 
@@ -97,7 +97,7 @@ function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | unde
     doing: `choosing a cluster for ${quote(target)}`,
     wrong: whyUnclear(owners, unloaded),
     state: 'Nothing was changed.',
-    next: `Choose the cluster for this pull request: ${candidates.slice(0, 5).join(' or ')}.`,
+    next: `To choose a cluster, run the command again with ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',
   });
@@ -145,7 +145,7 @@ function namedMount(views: readonly ViewName[], typed: string): ViewName {
   const [view, ...more] = views.filter(
     ({ vault, mount }) => typed === mount || typed === `${vault}:${mount}`,
   );
-  if (view === undefined) throw mountUnclear(`the cluster doesn’t use a Vault mount named ${typed}`, views);
+  if (view === undefined) throw mountUnclear(`the cluster doesn’t use a Vault mount named “${typed}”`, views);
   if (more.length > 0) throw mountUnclear(`several Vaults have a mount named ${typed}`, [view, ...more]);
   return view;
 }

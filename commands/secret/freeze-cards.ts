@@ -17,9 +17,9 @@ export function uncheckedCard(done: Card, scope: FreezeScope): Card {
   return {
     ...done,
     state: 'warning',
-    title: `Saved the freeze, but can’t check whether ${scope} matches anything`,
+    title: `Created the freeze, but couldn’t check whether “${scope}” matches any secrets`,
     lines: [
-      'If the scope is misspelled, nothing is frozen. To be safe, freeze everything.',
+      'If you misspelled the scope, the freeze has no effect. To be safe, freeze everything.',
       ...(done.lines ?? []),
     ],
     actions: [freezeEverything, ...(done.actions ?? [])],
@@ -99,9 +99,9 @@ export function alreadyFrozenCard({ clock }: CommandContext, freeze: Freeze): Ca
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'warning',
-    title: 'All secret changes are already frozen: the freeze record can’t be read',
+    title: 'Changes to all secrets are already blocked, because the list of freezes can’t be read',
     lines: [
-      `This freeze was not recorded, because the Lease ${rejected.lease.name} ${rejected.reason}.`,
+      `This freeze was not recorded, because the bot’s record in the Lease “${rejected.lease.name}” ${rejected.reason}.`,
       formatWords(unreadableRemedy(rejected)),
     ],
   };

@@ -54,7 +54,7 @@ export async function coveredBy(scope: FreezeScope, context: CommandContext): Pr
 
 function describeClusters(scope: FreezeScope, { fleet }: CommandContext): string {
   const clusters = fleet?.clusters.filter((cluster) => appliesInCluster(scope, cluster)) ?? [];
-  return `all secrets in ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, including values shared with other clusters`;
+  return `all secrets in ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, including any that are shared with other clusters`;
 }
 
 function secretsIn(scope: FreezeScope, { secretSync }: View): readonly string[] {

@@ -23,7 +23,7 @@ export const freeze = defineCommand({
   notDone: () => 'Nothing was frozen',
   summary: 'Temporarily block changes to secrets',
   details: [
-    `Chatelaine rejects all changes to the frozen secrets until someone lifts the freeze with ${commandExample('/secret thaw')}. Operations that are already running stop before they make their next change. A freeze doesn’t stop the External Secrets Operator from syncing.`,
+    `Chatelaine rejects all changes to the frozen secrets until someone lifts the freeze with ${commandExample('/secret thaw')}. Running operations stop before their next step. A freeze doesn’t stop the External Secrets Operator from syncing.`,
     'By default, a freeze applies to all clusters. To limit it to one cluster, use --cluster.',
   ],
   guide: 'freezes.md',

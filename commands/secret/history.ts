@@ -16,7 +16,7 @@ export const history = defineCommand({
   notDone: (target) => `Couldn’t show the history of ${target}`,
   summary: 'Show who changed a secret, and when',
   details: [
-    'If someone changed the secret directly in Vault, their name is shown only if you use HashiCorp Vault 2.0 or later. OpenBao doesn’t record who made a change.',
+    'For changes that were made directly in Vault, the author is only available with HashiCorp Vault 2.0 or later. Earlier versions and OpenBao don’t record the author.',
   ],
   guide: 'history.md',
   examples: ['secret history media/jellyfin'],
@@ -36,7 +36,7 @@ export const history = defineCommand({
         state: 'info',
         title:
           only !== undefined && all.length === 1
-            ? `v${only.metadata.currentVersion} is the newest version of ${secret.name}`
+            ? `${secret.name} is at version ${only.metadata.currentVersion}`
             : `${secret.name} reads from ${all.length} Vault paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
@@ -83,18 +83,20 @@ function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
   return versions
     .toSorted((a, b) => b.version - a.version)
     .map(({ version, createdTime, createdBy, state }) => [
-      `v${version}: `,
+      `v${version}: written `,
       { time: createdTime },
       ...authorParts(records.get(version), createdBy),
-      ...(state === 'live' ? [] : [`, ${state}`]),
-      ...(version === proven ? [', verified'] : []),
+      ...(state === 'live' ? [] : [`. This version was ${state}.`]),
+      ...(version === proven && state === 'live'
+        ? ['. This is the last version that was verified in the cluster.']
+        : []),
     ]);
 }
 
 function authorParts(record: VersionRecord | undefined, createdBy: string | undefined): readonly Inline[] {
   const vaultUser = createdBy && ` by the Vault user ${quoted(createdBy)}`;
-  if (record === undefined) return [vaultUser ?? ', author unknown'];
+  if (record === undefined) return [vaultUser ?? ' by an unknown author'];
   const { actor, operation } = record;
-  const who = actor === '?' ? [vaultUser ?? ', author uncertain'] : [' by ', ...mentionActor(actor)];
-  return [...who, ` (request ${operation})`];
+  const who = actor === '?' ? [vaultUser ?? ', possibly by Chatelaine'] : [' by ', ...mentionActor(actor)];
+  return [...who, ` (request ID ${operation})`];
 }

@@ -10,11 +10,11 @@ import { previewOrStartBatch } from '../../src/rotation/start-batch.ts';
 /** The old values are deleted as soon as nothing needs them. */
 export const leaked = defineCommand({
   name: 'secret leaked',
-  notDone: () => 'No leaked value was replaced',
+  notDone: () => 'No values were replaced',
   summary: 'Replace leaked values and delete their old versions',
   details: [
     'Use this command if secret values may have been exposed. It first shows a preview of the keys that Chatelaine can rotate and the keys that you must change yourself. After you confirm, it rotates the keys and deletes their old versions from Vault.',
-    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, you can specify the user instead. This selects every secret covered by that user’s grants in Chatelaine.',
+    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, you can specify the Slack user instead. Chatelaine then selects all the secrets that the user has permissions for.',
   ],
   guide: 'leaks.md',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
@@ -34,13 +34,13 @@ export const leaked = defineCommand({
     location: z.enum(['vault-only']).optional().meta({
       title: 'Location',
       description:
-        'Confirm that the values are stored only in Vault. Without this flag, Chatelaine skips keys whose values might also be stored in another system',
+        'Set this to vault-only if none of the values are also stored in another system. By default, values are skipped if they might also be stored elsewhere',
       isAskedLater: true,
     }),
     before: timeArgument().optional().meta({
       title: 'Written before',
       description:
-        'Only replace values that were written before this date or time. To resume an interrupted run, specify the time when that run started',
+        'Only replace values that were written before this date or time. To resume an interrupted run without replacing values twice, specify the time when that run started',
       isAskedLater: true,
     }),
     reason: reasonArgument(),

@@ -37,9 +37,9 @@ export const lease = defineCommand({
   notDone: (target) => `Couldn’t request access to ${target}`,
   summary: 'Request temporary credentials from Vault',
   details: [
-    'Asks for temporary credentials from a Vault role, such as a read-only database login. After a teammate approves the request in Vault, you fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
+    'Asks for temporary credentials from a Vault role, such as a read-only database login. A teammate approves the request by running a Vault command. You then fetch the credentials with your own Vault login. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
     'If several Vaults are configured, you can only request credentials from the main Vault.',
-    'You can run this command during a freeze.',
+    'This command works even while changes are frozen.',
   ],
   guide: 'access.md',
   examples: ['secret lease database/readonly --for 1h --reason "investigate missing invoices"'],
@@ -167,7 +167,7 @@ function noApproverError(): ChatelaineError {
 }
 
 function roleNotSetUpError(role: AccessRole, person: RoleName, vault: string | undefined): ChatelaineError {
-  const scope = vault === undefined ? '' : `This command only uses the main Vault, ${vault}. `;
+  const scope = vault === undefined ? '' : `This command only uses the main Vault (${vault}). `;
   return refusal(
     `the role doesn’t exist, or the Vault user ${person} isn’t allowed to request it`,
     `${scope}Ask a Vault admin to set up ${formatRole(role)} as described in docs/access.md, or to give you permission to request it.`,

@@ -57,7 +57,7 @@ export function intervalLines(every: string | undefined, auto = false): readonly
 export function sharedDatabaseLines(shared: SharedDatabases = new Map()): readonly Text[] {
   return [...shared].map(
     ([key, clusters]) =>
-      `You confirmed that the apps in ${clusters.join(', ')} log in to the database that gets the new value of ${key}. If they use their own database, a rotation will lock them out. To withdraw the confirmation, set the location to shared.`,
+      `You confirmed that the apps in ${clusters.join(', ')} share the database that ${key} belongs to. If they actually have their own database, a rotation will lock them out. To undo this confirmation, run the command again with --location shared.`,
   );
 }
 
@@ -67,7 +67,7 @@ export function locationLines(location: Location | undefined): readonly Text[] {
     return ['Chatelaine will never rotate it, not even in a bulk rotation, after a leak or on a schedule.'];
   return [
     location === 'vault-only'
-      ? 'You can now rotate it with a single command.'
-      : 'Chatelaine won’t rotate this key, because the app would lose access if the value changed only in Vault.',
+      ? 'You can now rotate it without being asked where it is stored.'
+      : 'Chatelaine won’t rotate this key, because changing the value only in Vault would lock the app out.',
   ];
 }

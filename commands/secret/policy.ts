@@ -29,7 +29,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'Where the value is stored',
+      description: 'How the value is stored or used',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
@@ -40,12 +40,12 @@ const args = z
     auto: z.boolean().optional().meta({
       title: 'Automatic rotation',
       description:
-        'Rotate the secret automatically at night when it is due. The rotation runs with your permissions, and skips any keys that require manual steps',
+        'Rotate the secret automatically when it is due. Automatic rotations run overnight, and skip any keys that require manual steps',
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Confirm that a suspected encryption key doesn’t encrypt any stored data. Chatelaine won’t rotate such a key until you confirm this',
+        'Confirm that the value is safe to rotate. Only needed if Chatelaine asks for confirmation, for example because the name suggests an encryption key',
       isAskedLater: true,
     }),
     path: pathArgument(),
@@ -71,7 +71,7 @@ export const policy = defineCommand({
   summary: 'Configure a secret’s rotation policy',
   details: [
     `Use --every to set how often the secret should be rotated, and add --auto to rotate it automatically. To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts that list in the alerts channel once a week.`,
-    'Use --location to record where else a value is stored, such as in an app’s own database. Chatelaine uses this setting to decide whether the key is safe to rotate.',
+    'Use --location to record whether a value is also stored outside Vault, for example in a database. Chatelaine uses this setting to decide whether the value is safe to rotate.',
   ],
   guide: 'scheduled-rotation.md',
   examples: [

@@ -15,7 +15,7 @@ export function previewCard(
   const where = `${path === undefined ? '' : ` --path ${path}`}${mount === undefined ? '' : ` --mount ${mount}`}`;
   return {
     state: 'info',
-    title: `Remove the secret ${proposalSubject(progress)}? Nothing has changed yet`,
+    title: `Remove ${proposalSubject(progress)}? Nothing has changed yet`,
     fields: [
       { label: 'Removes', value: `${progress.kind} ${progress.target}` },
       { label: 'In Git', value: files.map(({ path }) => path).join(', ') },

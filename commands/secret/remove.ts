@@ -37,7 +37,7 @@ export const remove = defineCommand({
     category: z.enum(categories).default('application').meta({
       title: 'Category',
       description:
-        'Type of secret. Choose “certificate” to remove a cert-manager Certificate, or “bootstrap” to remove a SOPS-encrypted file',
+        'Category of the secret. Choose “certificate” to remove a cert-manager Certificate, or “bootstrap” to remove a SOPS-encrypted file',
     }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',

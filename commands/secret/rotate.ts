@@ -39,20 +39,19 @@ const args = z.object({
   restart: z.boolean().optional().meta({
     title: 'Restart',
     description:
-      'By default, only workloads that need it are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
+      'Restart every workload that uses the secret. With --no-restart, nothing is restarted. By default, a workload is restarted only if it can’t pick up the new value while running',
   }),
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
     description:
-      'Rotate a database password without downtime by switching the apps to a second database user. The previous user’s password stays valid until the next rotation',
+      'Rotate a database password without downtime. The apps switch to a second database user, and the old credentials stay valid until the next rotation',
     isAskedLater: true,
   }),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
-    description:
-      'Where the value is stored. Chatelaine asks the first time you rotate a key, and remembers your answer',
+    description: 'How the value is stored or used. Only needed the first time you rotate a key',
     meanings: locationMeanings,
     isAskedLater: true,
   }),
@@ -65,7 +64,7 @@ const args = z.object({
   }),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Skip the preview when rotating several secrets',
+    description: 'Start a bulk rotation immediately, without showing a preview',
     isAskedLater: true,
   }),
 });
@@ -77,7 +76,7 @@ export const rotate = defineCommand({
   notDone: (target) => `${target} was not rotated`,
   summary: 'Rotate a secret and restart its workloads',
   details: [
-    'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. The secret’s other keys are not read or changed.',
+    'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. Other keys in the secret are not changed.',
     'To rotate several secrets at once, list their names or use a pattern such as `media/*`. To renew a certificate, specify the name of its cert-manager Certificate.',
   ],
   guide: 'rotation.md',

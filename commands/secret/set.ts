@@ -55,7 +55,7 @@ export const set = defineCommand({
     restart: z.boolean().optional().meta({
       title: 'Restart',
       description:
-        'By default, only workloads that need it are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
+        'Restart every workload that uses the secret. With --no-restart, nothing is restarted. By default, a workload is restarted only if it can’t pick up the new value while running',
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),

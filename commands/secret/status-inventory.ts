@@ -98,7 +98,7 @@ function readerState(
   { canCompare, doubt }: { readonly canCompare: boolean; readonly doubt: string | undefined },
 ): Finding {
   const pinned = newest.flatMap((each) => pinnedVersion(reader, each) ?? []);
-  if (pinned.length > 0) return { state: 'stale', why: `it pins version ${pinned.join(', ')}` };
+  if (pinned.length > 0) return { state: 'stale', why: `it is pinned to version ${pinned.join(', ')}` };
   if (newest.some((version) => !hasRead(reader, version))) return { state: 'stale' };
   if (!canCompare || reader.ready.status !== 'True') return { state: 'unverifiable' };
   const [why = doubt] = reader.unprovable;
@@ -134,10 +134,10 @@ function workloadState(
 }
 
 const restartedInSameSecond =
-  'it restarted in the same second that the value was written, so it may have the old or the new value';
+  'it restarted in the same second that the value was written, so it may have either the old or the new value';
 
 const notSeenRestarting =
-  'it may still use the old value, because Chatelaine hasn’t detected a restart since the value was written';
+  'it may still be using the old value, because Chatelaine hasn’t seen it restart since the value changed';
 
 /**
  * Lists the database users as unverifiable, unless this version is recorded as verified or is the path's only one. A

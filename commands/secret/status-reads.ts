@@ -194,7 +194,7 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
     record === undefined || record.actor === '?'
       ? (vaultUser ?? ' (author unknown)')
       : ` at the request of ${record.actor}`;
-  return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
+  return mentionActor(record?.actor, `Version ${currentVersion} of ${where}${age}${by}${state}.`);
 }
 
 function describeLocation(location: StoredLocation | undefined): string {

@@ -27,7 +27,7 @@ export const sync = defineCommand({
     restart: z.boolean().optional().meta({
       title: 'Restart',
       description:
-        'By default, only workloads that use an older version are restarted. Use --restart to restart the others too, or --no-restart to skip all restarts',
+        'Restart every workload that uses the secret. With --no-restart, nothing is restarted. By default, only workloads that use an older version are restarted',
     }),
     regenerate: regenerateArgument(),
   }),

@@ -32,9 +32,9 @@ function mayBeEqual([first = '', second = '']: readonly string[]): boolean {
 export function clearedCard(rejected: RejectedRecord): Card {
   return {
     state: 'warning',
-    title: 'All secret changes are allowed again',
+    title: 'Changes to all secrets are allowed again',
     lines: [
-      'The freeze record wasn’t signed, so Chatelaine cleared it. If you still need any of the freezes that it contained, create them again.',
+      'The stored list of freezes had no valid signature, so Chatelaine cleared it. If you still need any of those freezes, create them again.',
       ...unsignedFreezeLines(rejected),
     ],
     details: [
@@ -47,9 +47,9 @@ export function clearedCard(rejected: RejectedRecord): Card {
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
-    title: 'Nothing was thawed: the freeze record can’t be read',
+    title: 'No freeze was lifted, because the list of freezes can’t be read',
     lines: [
-      `The Lease ${rejected.lease.name} ${rejected.reason}, so all secret changes stay frozen.`,
+      `The bot’s record in the Lease “${rejected.lease.name}” ${rejected.reason}, so changes to all secrets are still blocked.`,
       formatWords(unreadableRemedy(rejected)),
     ],
   };
@@ -60,7 +60,7 @@ export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: r
   const lines = [...others.map((each) => freezeLine(each, context.clock.now())), ...hiddenLines];
   return {
     state: 'failure',
-    title: `Nothing was thawed: no freeze has the scope ${describePlace(scope)}`,
+    title: `There is no freeze on ${describePlace(scope)} to lift`,
     lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
     actions: others.map((each) => ({
       label: `Thaw ${describePlace(each.scope)}`,

@@ -10,7 +10,7 @@ import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './thaw-ca
 /** Operations that the freeze stopped don't resume. Their cards say how to run them again. */
 export const thaw = defineCommand({
   name: 'secret thaw',
-  notDone: () => 'Nothing was thawed',
+  notDone: () => 'No freeze was lifted',
   summary: 'Lift a freeze',
   details: [
     'Specify the same scope that was used to create the freeze. Other freezes stay in place.',
@@ -26,7 +26,7 @@ export const thaw = defineCommand({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
       description:
-        'Namespace, secret, Vault path or pattern that was frozen. Omit this argument if the freeze was created without a scope',
+        'Namespace, secret, Vault path or pattern that was frozen. Omit this argument to lift the global freeze',
     }),
     cluster: freezeCluster('Cluster that was frozen. Only needed if the freeze was limited to one cluster'),
   }),

@@ -32,7 +32,7 @@ export const undo = defineCommand({
   summary: 'Roll back a secret to an earlier version',
   details: [
     'Chatelaine can’t read secret values, so it shows a rollback command for you to run with your own Vault login. The rollback restores all keys at the secret’s Vault path. After you run it, Chatelaine syncs the secret and restarts its workloads.',
-    'If the secret alternates between two database users for zero-downtime rotation, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous user for you.',
+    'If you rotated a database password with --overlap, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous database user.',
   ],
   guide: 'history.md',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
@@ -43,13 +43,11 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description:
-        'Version to restore (default: the most recent earlier version that was successfully deployed to all workloads)',
+      description: 'Version to restore (default: the last known good version before the current one)',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
-      description:
-        'Switch the apps back to the previous database user. Only applies to a secret that alternates between two database users',
+      description: 'Roll back the database credentials. Only needed if the secret also contains other values',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
@@ -61,7 +59,8 @@ export const undo = defineCommand({
       .optional()
       .meta({
         title: 'Request to cancel',
-        description: 'Cancel the pending rollback that has this request ID',
+        description:
+          'Request ID of an earlier undo command to cancel. Chatelaine then stops waiting for you to run the rollback',
         isAskedLater: true,
       }),
   }),
@@ -170,7 +169,7 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
       say`Check the secret with ${suggest(`/secret status ${target}`)}.`,
     );
   const lines = [
-    'The progress message will update in a few seconds. If the rollback was already written to Vault, it will still be synced.',
+    'This will take a few seconds. If you have already run the rollback command, its result will still be synced.',
   ];
   return { card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines } };
 }
@@ -234,7 +233,7 @@ function findVersion(
     throw undoError(target, `version ${found.version} of ${where} was ${found.state}`, next);
   }
   if (version !== undefined)
-    throw undoError(target, `version ${version} is not an earlier version of ${where}`, history);
+    throw undoError(target, `${where} has no earlier version numbered ${version}`, history);
   const next = say`Specify the version to restore with ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
   throw undoError(
     target,

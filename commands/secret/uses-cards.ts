@@ -3,7 +3,7 @@
 import type { Card } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
-import { nameOrCount, plural } from '../../src/core/text.ts';
+import { nameOrCount } from '../../src/core/text.ts';
 import type { DatabaseUsage } from '../../src/delivery/database-usage.ts';
 import type {
   ConsumerProgress,
@@ -17,7 +17,7 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
 import { reconcilerOf } from '../../src/ports/workloads.ts';
-import { labelReason } from '../../src/verdict/inventory-cards.ts';
+import { describeHolder } from '../../src/verdict/inventory-cards.ts';
 
 export interface Usage {
   readonly properties: readonly PropertyName[];
@@ -80,7 +80,7 @@ function titleOf(
   consumers: readonly ConsumerProgress[],
 ): string {
   if (consumers.length > 0)
-    return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
+    return `${subject} is used by ${nameOrCount(consumers.map(formatWorkload), 'workload')}`;
   return readers.length === 0
     ? `No ExternalSecret reads ${subject}`
     : `Found no workloads that use ${subject}`;
@@ -107,7 +107,7 @@ function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
 }
 
 function otherLine({ kind, namespace, name, why }: OtherHolder): string {
-  return labelReason(`${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`, why);
+  return describeHolder(`${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`, why);
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
@@ -121,22 +121,22 @@ export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
   return [
     ...say(
       ofApps,
-      (key) => `The app’s init container would update PostgreSQL with the new value of the key ${key}.`,
+      (key) => `When the app restarts, its init container would apply the new “${key}” value to PostgreSQL.`,
     ),
-    ...say(ofServers, (key) => `The database would load the new value of the key ${key} when it restarts.`),
+    ...say(ofServers, (key) => `The database would load the new “${key}” value when it restarts.`),
     ...say(
       byHand,
-      (key) => `You would need to restart the database to load the new value of the key ${key}.`,
+      (key) => `You would need to restart the database yourself to load the new “${key}” value.`,
     ),
     ...say(
       ofSuperuser,
       (key) =>
-        `The key ${key} would not be rotated, because it is the PostgreSQL superuser password. Changing it in Vault wouldn’t change it in the database.`,
+        `The “${key}” key would not be rotated, because it is the PostgreSQL superuser password. Changing it in Vault wouldn’t change it in the database.`,
     ),
     ...say(
       takenOnce,
       (key) =>
-        `The key ${key} would not be rotated, because the database only reads it during initial setup.`,
+        `The “${key}” key would not be rotated, because the database only reads it during initial setup.`,
     ),
   ];
 }
@@ -146,10 +146,10 @@ function consumerLine(consumer: ConsumerProgress): string {
   const then = {
     bot:
       reconciler?.updates === 'on-request'
-        ? `${reconciler.deployer} would be asked to reconcile it`
+        ? `would be reconciled by ${reconciler.deployer}`
         : 'would be restarted',
     reloader: 'would be restarted by Reloader',
-    flux: 'Flux would reconcile it automatically',
+    flux: 'would be reconciled automatically by Flux',
     nobody: consumer.why ?? 'would not be restarted',
   };
   const how = consumer.uses.join(', ') || 'Reloader annotation';

@@ -13,11 +13,11 @@ import { selectVaults, vaultArgument } from './select-vaults.ts';
 /** A confirmation is stored with its author and time, and expires after a fixed period. */
 export const confirm = defineCommand({
   name: 'vault confirm',
-  notDone: () => 'Couldn’t record the check',
+  notDone: () => 'Couldn’t save your confirmation',
   summary: 'Mark a disaster recovery check as done',
   details: [
-    'Some items on the disaster recovery checklist must be checked by a person. Use this command to record that you have completed one of these checks. For example, each person who holds an unseal key uses the `shares` check to confirm that they still have it.',
-    'Never put a key or token in --note. You can run this command during a freeze.',
+    'Some items on the disaster recovery checklist must be checked manually. Use this command to record that you have completed one of them. For example, if you hold an unseal key, confirm the `shares` check to record that you still have your key.',
+    'Never put a key or token in --note. This command works even while changes are frozen.',
   ],
   guide: 'snapshots.md',
   examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored to a test cluster"'],
@@ -66,7 +66,7 @@ export const confirm = defineCommand({
         state: 'success',
         title: `Confirmed: ${title.toLowerCase()}`,
         lines: [`You confirmed that ${claim}.`, ['This confirmation is valid until ', { time: until }, '.']],
-        actions: [{ label: 'Readiness', command: 'vault readiness' }],
+        actions: [{ label: 'Show checklist', command: 'vault readiness' }],
       }),
     };
   },
@@ -75,7 +75,7 @@ export const confirm = defineCommand({
 function noteRefused(problem: string): ChatelaineError {
   return refusal(
     `the note can’t be saved, because ${problem}`,
-    'Try again with a note in plain words. If the note did contain a secret, treat the secret as leaked and delete your message.',
+    'Reword the note and try again. If the note did contain a secret, treat the secret as leaked and delete your message.',
   );
 }
 

@@ -35,14 +35,15 @@ function titleOf(errors: number, warnings: number): string {
  */
 function uncheckedLine(amount: number): readonly Text[] {
   if (amount === 0) return [];
-  const unseen = `Chatelaine couldn’t run ${count(amount, 'check')}. For instructions on checking manually, run `;
+  const unseen = `${count(amount, 'check')} couldn’t be run automatically. For manual instructions, run `;
   return [[unseen, { command: '/vault doctor --all' }]];
 }
 
 function linesOf(finding: Finding): readonly Text[] {
   const { state, what, evidence, fix } = finding;
-  const first = `${marks[state]} ${subjectOf(finding)}${state === 'unknown' ? ' (not checked)' : ''}: ${what} (${evidence})`;
-  return fix === undefined ? [first] : [first, withArrow(fix)];
+  const first = `${marks[state]} ${subjectOf(finding)}${state === 'unknown' ? ' (not checked)' : ''}: ${what}`;
+  if (state === 'ok') return [`${first} (${evidence})`];
+  return [first, `   Details: ${evidence}`, ...(fix === undefined ? [] : [withArrow(fix)])];
 }
 
 /** For example `Kubernetes`, `Kubernetes in staging` or `Vault staging`. */

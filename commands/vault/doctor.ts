@@ -15,8 +15,8 @@ export const doctor = defineCommand({
   notDone: () => 'Couldn’t check the installation',
   summary: 'Check the installation and suggest fixes',
   details: [
-    'Checks the configuration, Slack, Vault, Kubernetes, the External Secrets Operator, database credentials, the Git host, your GitOps controller and cert-manager. The report shows any missing or unnecessary permissions, and lists the checks that you need to run yourself.',
-    'If the bot isn’t running yet, run `chatelaine doctor` in a terminal.',
+    'Checks the configuration, and the bot’s access to Slack, Vault, Kubernetes and the Git host. It also checks the External Secrets Operator, database credentials, your GitOps controller and cert-manager. The report shows any missing or unnecessary permissions, and lists the checks that you need to run manually.',
+    'This command requires a valid configuration. To diagnose a bot that doesn’t start, use `chatelaine doctor` instead.',
   ],
   guide: 'doctor.md',
   examples: ['vault doctor', 'vault doctor --all'],

@@ -21,7 +21,7 @@ export function readinessCard(steps: readonly Step[], docsUrl: string | undefine
     lines: isReady
       ? ['Every prerequisite for a restore has been checked or confirmed.']
       : [
-          'These checks don’t affect running apps, but they show whether Vault could be restored after a disaster. Ask a Vault admin to complete and confirm them.',
+          'Running apps aren’t affected, but you may not be able to restore Vault after a disaster. Ask a Vault admin to complete these checks.',
           ...[...missing, ...doubtful].map(
             ({ text, state }): Text => [`${stepMark(state)} `, ...[text].flat()],
           ),

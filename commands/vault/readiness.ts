@@ -17,7 +17,7 @@ export const readiness = defineCommand({
   summary: 'Show the disaster recovery checklist for Vault',
   details: [
     `Chatelaine checks that a recent snapshot exists and that the Vault nodes are unsealed. The other items on the checklist are manual checks, such as restoring a snapshot to a test cluster. When you complete a manual check, record it with ${commandExample('/vault confirm')}.`,
-    'Repeat most manual checks every 90 days. The root token and audit device checks only need to be repeated every 180 days.',
+    'Repeat the root token and audit device checks every 180 days, and the other manual checks every 90 days.',
   ],
   guide: 'snapshots.md',
   examples: ['vault readiness'],
@@ -33,7 +33,7 @@ export const readiness = defineCommand({
         const isMain = recordName === undefined;
         const unwatched = isMain
           ? 'no snapshot CronJob is configured'
-          : 'Chatelaine only takes and checks snapshots of the main Vault, so back this Vault up separately';
+          : 'Chatelaine only manages snapshots of the main Vault, so you need to back up this one yourself';
         const [replicas, snapshots, confirmations] = await Promise.all([
           view.vault.replicas(call),
           orReason(view.snapshots?.status(call) ?? unwatched),
@@ -62,7 +62,7 @@ export const readiness = defineCommand({
 /** Keeps the card from reporting success if the user's grants hide some of the Vaults that they asked about. */
 function withHiddenVaults(card: Card, hidden: number): Card {
   if (hidden <= 0) return card;
-  const line = `Didn’t check ${count(hidden, 'other Vault')} that your grants don’t cover.`;
+  const line = `Skipped ${count(hidden, 'other Vault')} that you don’t have access to.`;
   return { ...card, state: 'warning', lines: [line, ...(card.lines ?? [])] };
 }
 

@@ -17,7 +17,7 @@ export function vaultArgument(fallback: string) {
     .optional()
     .meta({
       title: 'Vault',
-      description: `Vault to use, if more than one is configured (default: ${fallback})`,
+      description: `Name of the Vault, if more than one is configured (default: ${fallback})`,
       isAskedLater: true,
     });
 }

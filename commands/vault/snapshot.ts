@@ -19,7 +19,7 @@ export const snapshot = defineCommand({
   details: [
     'Creates a Job from the snapshot CronJob and waits for the Job to finish. Chatelaine has no access to the contents of the snapshot.',
     'If several Vaults are configured, the snapshot covers only the main Vault.',
-    'You can run this command during a freeze.',
+    'This command works even while changes are frozen.',
   ],
   guide: 'snapshots.md',
   examples: ['vault snapshot'],

@@ -95,7 +95,7 @@ function titleOf({ replicas, raft, session, stores, staleCacheNotes, unseen = []
   if (problem !== '') return `${problem}, but Vault is still serving secrets`;
   if (session.state !== 'logged-in') return 'Vault is up, but the bot isn’t logged in';
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
-  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is lagging';
+  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is out of sync';
   if (unseen.length > 0) return `Vault is up, but Chatelaine can’t reach ${joinNames(unseen)}`;
   return staleCacheNotes.length > 0 ? 'Vault is up, but Chatelaine can’t check the cluster' : 'Vault is up';
 }
@@ -121,7 +121,7 @@ export function isHealthy({ replicas, raft, session, stores, staleCacheNotes }: 
 
 /** Returns a table row that is narrow enough for a phone. */
 function rowOf({ name, state, unseal }: Replica, raft: RaftView): readonly string[] {
-  const shares = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed}`;
+  const shares = unseal === undefined ? '' : ` (${unseal.given} of ${unseal.needed} keys)`;
   return [name, `${state}${shares}`, describePeer(peerOf(name, raft))];
 }
 
@@ -165,8 +165,8 @@ function raftLines(raft: RaftView, replicas: readonly Replica[]): readonly strin
 
 function laggingLine({ name, entriesBehind: behind, lastContactMs: silentMs }: RaftPeer): string {
   const silent =
-    silentMs === undefined ? '' : `, last contact with the leader ${describeDuration(silentMs)} ago`;
-  return `${name} is lagging in Raft: ${behind} ${behind === 1 ? 'entry' : 'entries'} behind${silent}.`;
+    silentMs === undefined ? '' : ` Its last contact with the leader was ${describeDuration(silentMs)} ago.`;
+  return `${name} is ${behind} Raft ${behind === 1 ? 'entry' : 'entries'} behind the leader.${silent}`;
 }
 
 function describeSession({ state, method, role, expires, why }: VaultSession): Text {
@@ -189,8 +189,8 @@ function describeStore(described: Store, secrets: readonly SyncedSecret[]): stri
       store.name === name &&
       (namespace === undefined ? clusterOf(of) === cluster : of === namespace),
   );
-  const state = ready.status === 'True' ? 'Ready' : `not Ready: ${ready.reason}`;
-  return `${kind} ${storeName(described)} ${state}, used by ${count(readers.length, 'ExternalSecret')}`;
+  const state = ready.status === 'True' ? 'Ready' : `not Ready (${ready.reason})`;
+  return `${kind} ${storeName(described)} is ${state}. It is used by ${count(readers.length, 'ExternalSecret')}`;
 }
 
 function dueLines(secrets: readonly SyncedSecret[], now: number): readonly Text[] {

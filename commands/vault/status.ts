@@ -41,7 +41,7 @@ export const status = defineCommand({
         name: each.name,
         card: cardWithContext(context.fleet?.home, vaultStatusCard(each.status)),
       })),
-      { command: 'vault status', allWell: `All ${all.length} Vaults are up` },
+      { command: 'vault status', allWell: 'All Vault servers are up' },
     );
     const main = all.find(({ recordName }) => recordName === undefined) ?? (all[0] as ReadStatus);
     const unchecked = selected.flatMap(({ views }) =>

@@ -51,7 +51,7 @@ export const unseal = defineCommand({
         typed ?? '',
         selected.flatMap(({ all }) => all),
       );
-    const allWell = `All ${cards.length} Vaults are unsealed`;
+    const allWell = 'All Vault servers are unsealed';
     return { card: combineVaultCards(cards, { command: 'vault unseal', allWell }) };
   },
 });

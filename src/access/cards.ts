@@ -42,12 +42,15 @@ function requestCard(state: AccessState): Card {
   return {
     state: 'waiting',
     title: [{ person: asker }, ` requested ${request}, and may already have logged in`],
-    lines: [`${unknownLogin} If nobody has approved this request yet, it is still open.`, ...howToApprove],
+    lines: [
+      `${unknownLogin} If no one has approved the request yet, it can still be approved.`,
+      ...howToApprove,
+    ],
   };
 }
 
 const unknownLogin =
-  'Someone logged in with this role while the request was open, but Vault doesn’t report who.';
+  'Someone logged in with this role while the request was pending, but Vault doesn’t report who it was.';
 
 type Fields = Card['fields'];
 
@@ -63,7 +66,7 @@ function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly 
   return {
     state: 'warning',
     title: `Can’t track when access to ${name} expires`,
-    lines: [...why, `Vault revokes the access automatically ${describeLength(length)} after the login.`],
+    lines: [...why, `Vault will revoke the access automatically ${describeLength(length)} after the login.`],
   };
 }
 
@@ -71,7 +74,7 @@ export function approvedCard(state: AccessState): Card {
   const { asker, role, fetchUntil = '' } = state;
   return {
     state: 'waiting',
-    title: `${formatRole(role)}: approved, waiting for login`,
+    title: `Access to ${formatRole(role)} was approved`,
     lines: [
       [
         { person: asker },
@@ -89,8 +92,8 @@ function activeCard(state: AccessState, fields: Fields): Card {
   const latest = possibleLogins === undefined ? '' : ' at the latest';
   const until: Text =
     endsAt === undefined
-      ? 'Vault revokes it when it expires.'
-      : ['Vault revokes it at ', { time: endsAt }, `${latest}.`];
+      ? 'Vault will revoke the access when it expires.'
+      : ['Vault will revoke the access ', { time: endsAt }, `${latest}.`];
   const revoke = {
     code: (possibleLogins ?? [login])
       .map((each) => `bao lease revoke auth/lease/${formatRole(role)}/login/${each}`)
@@ -103,7 +106,7 @@ function activeCard(state: AccessState, fields: Fields): Card {
       state: 'warning',
       title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
       lines: [
-        'The access has expired, but Vault hasn’t confirmed that it was revoked. As soon as Vault is unsealed and can reach the database, it revokes the access.',
+        'The access has expired, but Vault hasn’t confirmed that it was revoked. The revocation will go through once Vault is unsealed and can reach the database.',
         ['If that doesn’t happen, a Vault admin can run ', revoke],
         ...shared,
       ],
@@ -166,12 +169,12 @@ export function describeOutcome({ role, login, outcome = 'ended' }: AccessState)
     case 'ended':
       return login === undefined
         ? {
-            title: ` has no active session for ${name} from this request`,
-            line: `The approval is no longer in Vault, and Chatelaine can’t tell whether it was used. It may have expired, been withdrawn, or been used for a session that has already ended. ${again}`,
+            title: `’s approval for ${name} is no longer active`,
+            line: `The approval is no longer valid. Chatelaine can’t tell whether it expired, was withdrawn, or was used for a session that has since ended. ${again}`,
           }
         : {
             title: ` no longer has access to ${name}`,
-            line: 'Vault has revoked the login, and will remove any credentials that were issued to it.',
+            line: 'Vault has revoked the token, and will remove any credentials that were issued with it.',
           };
     case 'not used':
       return {

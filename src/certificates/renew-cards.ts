@@ -39,12 +39,12 @@ function detailsOf(
 }
 
 function stepOf({ progress, revision }: RenewState): Step {
-  const before = `was revision ${revision}`;
+  const before = `replacing revision ${revision}`;
   switch (progress.state) {
     case 'waiting':
-      return { text: 'ask cert-manager to reissue it', state: 'waiting' };
+      return { text: 'ask cert-manager to reissue the certificate', state: 'waiting' };
     case 'requested':
-      return { text: `asked cert-manager to reissue it, ${before}`, state: 'working' };
+      return { text: `asked cert-manager to reissue the certificate, ${before}`, state: 'working' };
     case 'renewed':
       return { text: `cert-manager issued revision ${progress.revision}, ${before}`, state: 'done' };
     case 'failed':

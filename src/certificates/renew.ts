@@ -31,7 +31,7 @@ export async function renewCertificate(
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `renewing certificate ${name}`,
-      wrong: `certificates are issued by cert-manager, so you can’t specify ${notApplicable.join(' or ')}`,
+      wrong: `cert-manager generates this certificate, so you can’t specify ${notApplicable.map((each) => `\`${each}\``).join(' or ')}`,
       state: 'Nothing was changed.',
       next: say`To renew the certificate, run ${suggest(`/secret rotate ${name}`)}`,
     });

@@ -108,5 +108,5 @@ export function describeReadError(error: unknown): string {
     EACCES: 'permission denied',
     EISDIR: 'it is a directory',
   };
-  return reasons[error instanceof Error && 'code' in error ? String(error.code) : ''] ?? 'read error';
+  return reasons[error instanceof Error && 'code' in error ? String(error.code) : ''] ?? 'unknown I/O error';
 }

@@ -65,7 +65,7 @@ function checkGrants({ grants, groups }: Configuration): readonly Finding[] {
       findings.error(
         'no one has any permissions',
         'the configuration has no grants',
-        'Add a grant. manifests/flux/app/helmrelease.yaml has an example.',
+        'Add a grant. For an example, see manifests/flux/app/helmrelease.yaml.',
       ),
     ];
   }
@@ -102,7 +102,7 @@ function checkGrant(
     ...(everybody && wide.length > 0
       ? [
           findings.warning(
-            `${key} gives these permissions to every full member of the Slack workspace: ${wide.join(', ')}`,
+            `${key} gives powerful permissions (${wide.join(', ')}) to every full member of the Slack workspace`,
             `to: ${to.join(', ')}; namespaces: ${namespaces.join(', ') || 'none'}`,
             'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
           ),
@@ -253,10 +253,10 @@ function checkCoverage(
     if (paths !== undefined || foreign.length === 0) return [];
     return [
       findings.warning(
-        `${key} doesn’t list any paths, so some secrets in its namespaces can’t be changed with this grant`,
+        `${key} has no \`paths\` setting, so its users can’t change some of the secrets in their namespaces`,
         listSome(foreign, 5),
         [
-          `${whyNotCovered(deployer)} If the people in this grant should be able to change these secrets anyway, add `,
+          `${whyNotCovered(deployer)} To allow changes to these secrets, add this to the grant: `,
           { code: pathsToPaste([...own, ...foreign]) },
         ],
       ),
@@ -383,11 +383,11 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
 /** Converts the errors of an invalid file to findings. Each error names its key. */
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
   const fix = 'Correct the configuration file. See docs/configuration.md for the available settings.';
-  return faults.map((fault) => findings.error(fault, 'the configuration file', fix));
+  return faults.map((fault) => findings.error(fault, 'found while validating the configuration file', fix));
 }
 
 function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
   return cannotVerifyReview === true
-    ? 'The bot can’t verify that the ExternalSecrets in this cluster match Git, so these secrets may belong to another team.'
-    : 'These secrets may belong to another team, because they are read from another namespace, or by an ExternalSecret that Flux doesn’t deploy from Git.';
+    ? 'In this cluster, the bot can’t use Git to determine which team owns a Vault path, so the grant must list its paths.'
+    : 'Without that setting, a grant excludes secrets that are shared with other namespaces, and secrets that Flux doesn’t deploy from Git.';
 }

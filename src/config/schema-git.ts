@@ -64,7 +64,7 @@ export const Git = z
       )
       .meta({
         description:
-          'How the bot authenticates to the Git host. Use `token` for a dedicated bot account, or `app` for a GitHub App.',
+          'How the bot authenticates to the Git host. Use `token: { file }` for a dedicated bot account, or `app` for a GitHub App.',
       }),
     people: z.record(slackUserId, z.array(GitLogin).min(1)).default({}).meta({
       description:

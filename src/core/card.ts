@@ -193,11 +193,20 @@ function slackPerson(id: string): Inline {
   return { person: { id, name: id, surface: 'slack' } };
 }
 
-/** Returns plain text in which only this actor becomes a mention, and only if the actor is a Slack user ID. */
+const localActors = new Map([
+  ['terminal', 'a CLI user'],
+  ['agent', 'a coding agent'],
+]);
+
+/**
+ * Returns plain text in which the last occurrence of the actor's ID is replaced. A Slack user ID becomes a mention,
+ * and `terminal` and `agent` are spelled out.
+ */
 export function mentionActor(actor: string | undefined, text = actor ?? ''): readonly Inline[] {
-  if (actor === undefined || userId.exec(actor)?.[0] !== actor) return [text];
+  if (actor === undefined) return [text];
+  const name = userId.exec(actor)?.[0] === actor ? slackPerson(actor) : localActors.get(actor);
   const at = text.lastIndexOf(actor);
-  return at < 0 ? [text] : [text.slice(0, at), slackPerson(actor), text.slice(at + actor.length)];
+  return name === undefined || at < 0 ? [text] : [text.slice(0, at), name, text.slice(at + actor.length)];
 }
 
 /**
@@ -213,7 +222,7 @@ export function storedMentions(text: string): readonly string[] {
  * itself notifies nobody.
  */
 export function replyFor(asker: Actor, { state, title, lines = [], actions, links, vault }: Card): Card {
-  const first = lines.slice(0, 1).flatMap((line) => [' ', line].flat());
+  const first = lines.slice(0, 1).flatMap((line) => [': ', line].flat());
   return { state, title, lines: [[{ person: asker }, ...first]], actions, links, ...(vault && { vault }) };
 }
 

@@ -24,7 +24,7 @@ export function ageKeyRefusal(): Card {
     state: 'failure',
     title: 'That looks like an age private key. Chatelaine didn’t use, store or log it',
     lines: [
-      'Treat the key as exposed, and delete it from where you typed it. Anyone who has it can decrypt every file that was ever encrypted to it, including files in Git history.',
+      'Treat the key as exposed, and delete it from where you typed it. Anyone who has this key can decrypt your SOPS files, including old versions in Git history.',
       [
         'Generate a new key (',
         { code: 'age-keygen' },
@@ -142,7 +142,11 @@ export function shareRefusal(): Card {
         { code: 'vault operator rekey' },
         ' for both steps.',
       ],
-      ['Only enter unseal keys at the prompt of the command shown by ', { command: '/vault unseal' }, '.'],
+      [
+        'Only ever enter an unseal key at the Vault CLI’s prompt. For instructions, run ',
+        { command: '/vault unseal' },
+        '.',
+      ],
       'As a precaution, Chatelaine rejects any random-looking text of 43 characters or more, even if it isn’t an unseal key.',
     ],
   };

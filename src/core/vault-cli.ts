@@ -63,5 +63,5 @@ export function splitVaultCommands(words: string): readonly Inline[] {
 
 /** Tells the reader which of several Vaults a command is for. */
 export function vaultHint(vault: string): string {
-  return `Point your Vault CLI at the ${vault} Vault first.`;
+  return `Before you run the command, point your Vault CLI at the ${vault} Vault.`;
 }

@@ -112,6 +112,12 @@ export function isEmptyDocument({ contents, errors }: Document.Parsed): boolean 
   );
 }
 
+/** Describes the problem as a clause that can follow "because". */
+export function describeYamlError({ line, cause }: YamlProblem): string {
+  return `the YAML is invalid on line ${line}: ${cause}`;
+}
+
+/** Describes the problem as an entry in a list of errors, which starts with the line number. */
 export function describeYamlProblem({ line, cause }: YamlProblem): string {
   return `line ${line}: invalid YAML: ${cause}`;
 }

@@ -37,7 +37,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
       : []),
     ...(state.readers.some(({ isHeldBack }) => isHeldBack)
       ? [
-          'Chatelaine didn’t sync or restart anything in the other clusters. They read the same Vault path, so External Secrets may still deliver the new value there at its next refresh.',
+          'The other clusters read the same Vault path, so they may pick up the new value at their next refresh. Chatelaine hasn’t synced or restarted anything there.',
         ]
       : []),
     ...(isFrozen && state.readers.some(isUnfinished)
@@ -56,13 +56,13 @@ function restartAdvice({ readers }: DeliveryState): string {
 
 function whenToSync(state: DeliveryState, isFrozen: boolean): string {
   if (isFrozen) return 'After the freeze is lifted, run ';
+  if (!hasFailure(state) && state.others?.some(({ kind }) => kind === clusterKind) === true)
+    return 'When every cluster is available, run ';
   const isOnlyWaiting =
     !hasFailure(state) &&
     state.readers.some(isUpToDate) &&
     state.readers.some(({ isHeldBack }) => isHeldBack);
-  return isOnlyWaiting
-    ? 'When you are ready to update the other clusters, run '
-    : 'After you fix the problem, run ';
+  return isOnlyWaiting ? 'When you are ready, run ' : 'After you fix the problem, run ';
 }
 
 /** Explains how to update an object that the bot has read-only access to. Returns no lines for other kinds. */
@@ -94,5 +94,5 @@ export function canSync({ readers, databaseUsers, consumers, others = [] }: Deli
 /** Builds the Sync button. Its command drops the cluster from the target's name, so that it syncs every cluster. */
 export function syncAction(target: string, isFrozen = false): Action {
   const command = `secret sync ${withoutCluster(target)}`;
-  return isFrozen ? { label: 'Sync after the thaw', command } : { label: 'Sync', command, style: 'primary' };
+  return isFrozen ? { label: 'Sync once unfrozen', command } : { label: 'Sync', command, style: 'primary' };
 }

@@ -37,7 +37,7 @@ export function assertDatabasesChecked(
   const cluster = unchecked.find((name) => !isDeclared || only === undefined || only === name);
   if (cluster === undefined) return;
   const override = isDeclared
-    ? ' If you are sure that no database there does, put a reachable cluster’s name and a colon in front of the secret’s name.'
+    ? ' If you are sure that this value isn’t a database password, you can rotate it now in a reachable cluster by specifying the secret as CLUSTER:NAME.'
     : '';
   throw new ChatelaineError({
     code: 'not-rotatable',
@@ -73,9 +73,9 @@ export async function assertSetInEveryCluster(context: PlanContext, change: Pass
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
-      wrong: `\`${key}\` is a database password that cluster ${cluster} also reads, but nothing in that cluster would set it in a database`,
+      wrong: `cluster ${cluster} also uses the database password \`${key}\`, but that cluster has no operator to update a database with it`,
       state: `If the apps in ${cluster} use their own database, they would be locked out. Nothing was changed.`,
-      next: `Give cluster ${cluster} its own Vault path, or let an operator there manage the password. If its apps log in to the database that gets the new password, confirm that with ${commandExample(`/secret policy ${target} ${key} --location vault-only --confirm`)}.${scope}`,
+      next: `Give cluster ${cluster} its own Vault path, or manage the password with an operator there. If the clusters share one database, confirm this by running ${commandExample(`/secret policy ${target} ${key} --location vault-only --confirm`)}.${scope}`,
     });
   }
 }

@@ -51,9 +51,9 @@ export function assertNoBlockedStage(
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `Chatelaine can’t sync the secret in cluster ${first}, which must be updated before ${later}${reason}`,
+    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t sync the secret there${reason}`,
     state: 'Nothing was changed.',
-    next: `Fix the problem, then try again. To skip ${first}, prefix the secret’s name with \`${later}:\`.`,
+    next: `Fix the problem, then try again. To update only ${later}, prefix the secret’s name with \`${later}:\`.`,
   });
 }
 
@@ -73,8 +73,8 @@ function assertEarlierClustersLoaded(
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine can’t tell what uses the secret there (${problem})`,
+    wrong: `cluster ${first} must be updated before ${later}, but Chatelaine has no current data from ${first} (${problem})`,
     state: 'Nothing was changed.',
-    next: `Try again when cluster ${first} is available. To skip it, prefix the secret’s name with \`${later}:\`.`,
+    next: `Try again when cluster ${first} is available. To update only ${later}, prefix the secret’s name with \`${later}:\`.`,
   });
 }

@@ -44,7 +44,7 @@ export function assertNotLockedOut(
   if (blockedUser?.updateBlocker !== undefined) {
     const { password, server, updateBlocker } = blockedUser;
     throw refuse(
-      `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
+      `${server} would keep the old ${password.join(', ')}, because ${updateBlocker.why}`,
       updateBlocker.isAdoptable
         ? say`To fix this, ${updateBlocker.fix}. Run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)} to open a pull request with that change, then try the rotation again after it is applied.`
         : `In Git, ${updateBlocker.fix}. Then try the rotation again.`,
@@ -63,8 +63,8 @@ export function assertNotLockedOut(
   const initialOnly = atStart.takenOnce.find((name) => existing.includes(name));
   if (initialOnly !== undefined) {
     throw refuse(
-      `the database server reads \`${initialOnly}\` from its Secret only when the database is first initialized`,
-      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. If it is a root password managed by mariadb-operator 26.6 or later, just enter the new value, and the operator will update the database.`,
+      `the database only reads \`${initialOnly}\` during its initial setup, so it would ignore a new value`,
+      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. For a MariaDB root password, you can skip the first step if you use mariadb-operator 26.6 or later.`,
     );
   }
 }
@@ -151,7 +151,7 @@ export function assertAllGetNewPassword(
     code: 'not-rotatable',
     doing: `${doing} ${target}`,
     // The workload may be the database itself, so its message doesn't say which side rejects the login.
-    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}. ${capitalise(outdatedItem.why ?? 'it can’t be updated')}`,
+    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'so it would lose access to the database'}. ${capitalise(outdatedItem.why ?? 'it can’t be updated')}`,
     state: 'Nothing was changed.',
     next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
   });
@@ -170,9 +170,9 @@ function assertNoUnseenCluster(doing: string, others: DeliveryState['others'] = 
 }
 
 function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
-  if (kind === undefined) return 'Resolve this, then try again.';
+  if (kind === undefined) return 'Fix the problem, then try again.';
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
     ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`
-    : say`If you lack permission to restart the workload, ask someone who has it to run this command. Otherwise, add \`--no-restart\` and restart the workload yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the other workloads.`;
+    : say`To rotate the password anyway, add \`--no-restart\`, and restart this workload yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the others. If you only lack permission, ask an admin to run the rotation instead.`;
 }

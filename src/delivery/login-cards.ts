@@ -27,6 +27,6 @@ export function describeLockOut(state: DeliveryState, isSetByVault = false): str
   const lockedOut = `${names} may now be locked out of the database, because pods that haven’t restarted can’t open new connections.`;
   if (isSetByVault) return lockedOut;
   return isSet
-    ? `${database} accepts only the new password. ${lockedOut}`
+    ? `The old password no longer works in ${database}. ${lockedOut}`
     : `${names} can log in until ${database} gets the new password from the Secret. After that, ${plural(atRisk.length, 'it', 'they')} will be locked out until restarted.`;
 }

@@ -18,12 +18,13 @@ export async function findOtherHolders(
 ): Promise<readonly OtherHolder[]> {
   const {
     problems: [problem],
+    cause,
     unseen,
   } = cluster.health();
   // With a single cluster, a broken watch is reported here. With several (`unseen` is then defined),
   // `workloads.otherHolders` reports each cluster that the bot can't watch.
   if (problem !== undefined && unseen === undefined) {
-    const why = `Chatelaine may have missed something that uses this value, because it can’t watch the cluster right now (${problem}).`;
+    const why = `Chatelaine has no current data from the cluster (${cause ?? problem}), so other workloads may also be using this value.`;
     return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
   }
   const found = await workloads.otherHolders(locations, call);

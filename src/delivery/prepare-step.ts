@@ -56,7 +56,7 @@ export async function recordRolloutBaselines(
         return { ...consumer, state: 'waiting' as const, why: undefined, ticket: toStoredBaseline(ticket) };
       } catch (error) {
         if (!isRecoverable(error, context.call)) throw error;
-        const why = `not watched: ${error.wrong}`;
+        const why = `Chatelaine can’t monitor the restart, because ${error.wrong}`;
         return { ...consumer, state: 'skipped' as const, why, ticket: undefined };
       }
     }),

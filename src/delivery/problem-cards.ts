@@ -61,7 +61,7 @@ function findStepProblem(
   if (outdated.length > 0) {
     const names = nameOrCount(outdated.map(formatObjectName), 'ExternalSecret');
     const title = `${names} still ${plural(outdated.length, 'has', 'have')} the old ${value}`;
-    return { title, why: describeReasons(outdated, formatObjectName, 'ExternalSecret') };
+    return { title, why: describeReasons(outdated, formatObjectName, 'ExternalSecret', 'Couldn’t sync') };
   }
   const unset = databaseUsers.find(({ state }) => state !== 'set' && state !== 'unprovable');
   if (unset !== undefined) return databaseProblem(unset, consumers, value);
@@ -70,18 +70,16 @@ function findStepProblem(
   if (down.length > 0) {
     const names = nameOrCount(down.map(formatWorkload), 'workload');
     const title = `${names} ${plural(down.length, 'is', 'are')} not ready after the restart`;
-    return { title, why: describeReasons(down, formatWorkload, 'workload') };
+    return { title, why: describeReasons(down, formatWorkload, 'workload', 'Couldn’t restart') };
   }
   const old = consumers.filter((each) =>
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
   );
   if (old.length > 0) {
     const areAllReconciled = partitionByAction(old).restarted.length === 0;
-    const has = areAllReconciled
-      ? plural(old.length, 'has', 'have')
-      : `${plural(old.length, 'runs', 'run')} with`;
+    const has = areAllReconciled ? plural(old.length, 'has', 'have') : plural(old.length, 'uses', 'use');
     const title = `${nameWorkloads(old)} still ${has} the old ${value}`;
-    return { title, why: describeReasons(old, formatWorkload, 'workload') };
+    return { title, why: describeReasons(old, formatWorkload, 'workload', 'Couldn’t update') };
   }
   const unverifiedUser = databaseUsers.find(({ state }) => state === 'unprovable');
   if (unverifiedUser !== undefined) {
@@ -95,7 +93,7 @@ function findStepProblem(
   const names = nameOrCount(unverifiedReaders.map(formatObjectName), 'ExternalSecret');
   return {
     title: `Couldn’t verify the new ${value} in ${names}`,
-    why: describeReasons(unverifiedReaders, formatObjectName, 'ExternalSecret'),
+    why: describeReasons(unverifiedReaders, formatObjectName, 'ExternalSecret', 'Couldn’t verify'),
   };
 }
 
@@ -114,15 +112,19 @@ function databaseProblem(
   const isReloaded = consumers.some(({ by }) => by === 'reloader');
   return {
     title: `${server} still has the old ${value}`,
-    why: `${capitalise(why)}. Running pods can log in as ${user}, but new pods can’t until ${server} has the new password.${isReloaded ? ' This includes pods that Reloader has restarted.' : ''}`,
+    why: `${capitalise(why)}. Running pods can still log in as ${user}, but new pods will fail to log in until ${server} has the new password.${isReloaded ? ' This includes pods that Reloader has restarted.' : ''}`,
   };
 }
 
-/** Returns the first two distinct reasons. The card's steps show all of them. */
+/**
+ * Returns the first two distinct reasons. The card's steps show all of them. `failure` introduces a reason that isn't
+ * a sentence about the objects, as in `Couldn’t sync media/sonarr: permission denied`.
+ */
 function describeReasons<T extends { readonly why?: string | undefined }>(
   all: readonly T[],
   nameOf: (each: T) => string,
   noun: string,
+  failure: string,
 ): string {
   const namesByReason = Map.groupBy(
     all.filter(({ why }) => why !== undefined),
@@ -132,23 +134,32 @@ function describeReasons<T extends { readonly why?: string | undefined }>(
     .slice(0, 2)
     .map(([why, group]) => {
       const names = nameOrCount(group.map(nameOf), noun);
-      if (/^not (?:restarted|reconciled)\b/.test(why))
-        return `${names} ${plural(group.length, 'was', 'were')} ${why}.`;
+      const skipped = /^(?:was )?(not (?:restarted|reconciled)\b.*)/.exec(why)?.[1];
+      if (skipped !== undefined) return `${names} ${plural(group.length, 'was', 'were')} ${skipped}.`;
       // If there is only one object, the title already names it.
       if (all.length === 1 && why.startsWith('its ')) return `${why.replace('its', `The ${noun}’s`)}.`;
-      return `${nameInReason(names, why)}.`;
+      if (group.length === 1 && why.startsWith('it ')) return `${names}${why.slice('it'.length)}.`;
+      return `${nameInReason(names, why) ?? `${failure} ${names}: ${why}`}.`;
     })
     .join(' ');
 }
 
-/** Puts the names inside the sentence if the reason is a common one, and otherwise in front of it as a label. */
-function nameInReason(names: string, why: string): string {
+/** Puts the names inside the sentence. Returns undefined unless the reason is one of the common ones. */
+function nameInReason(names: string, why: string): string | undefined {
   const openings = [
     ['no sync was requested', `Chatelaine didn’t sync ${names}`],
     ['External Secrets hasn’t synced it', `External Secrets hasn’t synced ${names}`],
     ['External Secrets is still failing', `External Secrets still can’t sync ${names}`],
+    [
+      'External Secrets may have read the old value',
+      `For ${names}, External Secrets may have read the old value`,
+    ],
+    ['Flux will upgrade it', `Flux will upgrade ${names}`],
+    ['Flux could not apply it', `Flux could not apply ${names}`],
+    ['Flux has not reconciled it', `Flux has not reconciled ${names}`],
     ['in cluster ', `The update of ${names} didn’t finish. In cluster `],
+    ['its ', `For ${names}, the `],
   ] as const;
   const found = openings.find(([opening]) => why.startsWith(opening));
-  return found === undefined ? `${names}: ${why}` : `${found[1]}${why.slice(found[0].length)}`;
+  return found && `${found[1]}${why.slice(found[0].length)}`;
 }

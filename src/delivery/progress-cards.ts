@@ -35,11 +35,11 @@ function readerText(reader: ReaderProgress, version: string): string {
     case 'waiting':
       return `sync ${name}`;
     case 'working':
-      return `${name} waiting for External Secrets`;
+      return `waiting for External Secrets to sync ${name}`;
     case 'live':
-      return `${name} Ready with ${version}${reader.regenerates === undefined ? '' : ' and new generated values'}`;
+      return `${name} has ${version}${reader.regenerates === undefined ? '' : ' and new generated values'}`;
     case 'unprovable':
-      return `${name} Ready, but ${version} can’t be verified${why}`;
+      return `${name} is Ready, but ${version} can’t be verified${why}`;
     case 'late':
       return `${name} timed out${why}`;
     default:
@@ -69,7 +69,7 @@ export function databaseSteps(users: readonly DatabaseUserProgress[]): readonly 
 function databaseText({ state, user, server, operator, why = '' }: DatabaseUserProgress): string {
   switch (state) {
     case 'waiting':
-      return `${operator} sets the password for ${server} user ${user}`;
+      return `wait for ${operator} to set the password for ${server} user ${user}`;
     case 'working':
       return `waiting for ${operator} to set the password for ${server} user ${user}`;
     case 'set':
@@ -111,7 +111,7 @@ function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | un
     case 'waiting':
       return `ask ${deployer} to reconcile ${name}`;
     case 'working':
-      return `${name} waiting for ${deployer}`;
+      return `waiting for ${deployer} to reconcile ${name}`;
     case 'ready':
       return `${deployer} reconciled ${name} with the new value`;
     default:
@@ -127,14 +127,20 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
     case 'waiting':
       return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}${warning}`;
     case 'working':
-      return `${name} ${byReloader ? 'being restarted by Reloader' : `restarting${warning}`}`;
+      return byReloader ? `Reloader is restarting ${name}` : `restarting ${name}${warning}`;
     case 'ready':
-      return `${name} restarted${byReloader ? ' by Reloader' : ''} and ready (${why})`;
+      return `${name} was restarted${byReloader ? ' by Reloader' : ''} and is ready (${why})`;
     case 'skipped':
-      return `${name} ${why}`;
+      return describeSkipped(name, why);
     default:
       return `${name}: ${why}`;
   }
+}
+
+/** Joins a workload's name to the reason why it was skipped, which may or may not have its own subject. */
+function describeSkipped(name: string, why: string): string {
+  if (why.startsWith('not ')) return `${name} was ${why}`;
+  return /^(?:was|doesn’t|reads|keeps) /.test(why) ? `${name} ${why}` : `${name}: ${why}`;
 }
 
 const otherStates: Record<OtherHolder['state'], StepState> = {

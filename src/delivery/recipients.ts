@@ -111,7 +111,7 @@ function secretLocation({ reader, keys }: SecretChange): readonly SecretLocation
 function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined {
   if (effect?.state !== 'pinned') return undefined;
   return {
-    why: `it pins version ${[...new Set(effect.versions)].join(', ')}`,
+    why: `it is pinned to version ${[...new Set(effect.versions)].join(', ')}`,
     fix: 'remove remoteRef.version',
   };
 }

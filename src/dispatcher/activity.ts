@@ -18,7 +18,7 @@ import { changeWords } from './home-tasks.ts';
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
 export function rejectedRecordsNote(amount: number): Text {
   return [
-    `This list may be incomplete, because Chatelaine can’t read ${amount} of its records. For details, run `,
+    `This list may be incomplete, because Chatelaine can’t read ${amount} of the records that it keeps in the cluster. For details, run `,
     { command: '/vault doctor' },
     '.',
   ];
@@ -80,14 +80,14 @@ export function listActivity(
     ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
       by: freeze.by.id,
-      what: `froze ${describeWrites(freeze.scope)}: ${quoted(freeze.reason)}`,
+      what: `froze ${describeWrites(freeze.scope)} (reason: ${quoted(freeze.reason)})`,
     })),
     ...thawed
       .filter(({ freeze }) => maySee(freeze))
       .map(({ at, by, freeze }) => ({
         at,
         by: by.id,
-        what: `lifted the freeze on ${describeWrites(freeze.scope)}`,
+        what: `unfroze ${describeWrites(freeze.scope)}`,
       })),
   ];
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
@@ -105,5 +105,5 @@ function nameOf(value: DatedVersion | DatedRoleRotation): string {
 
 export function activityLine({ at, by, system, what }: ActivityEntry): Text {
   const who = by === undefined ? [system ?? 'someone'] : mentionActor(by);
-  return [{ time: at }, ' ', ...who, ` ${what}`];
+  return [{ time: at }, ': ', ...who, ` ${what}`];
 }

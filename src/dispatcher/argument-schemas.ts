@@ -33,7 +33,7 @@ export function typedName(minLength: number) {
 export function secretProperties() {
   return z.array(PropertyName).max(50).meta({
     title: 'Keys',
-    description: 'Names of keys in the secret, such as api-key',
+    description: 'One or more keys in the secret, such as api-key',
     field: 'property',
   });
 }

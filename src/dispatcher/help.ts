@@ -45,16 +45,16 @@ export function helpParagraphs({ details = [], guide }: Command): readonly strin
   return guide === undefined ? details : [...details, `For more information, see docs/${guide}.`];
 }
 
-/** Returns the usage line: `/secret rotate SECRET [KEYS…] [--length N]`. */
+/** Returns the usage line, without the optional flags: `/secret rotate SECRET [KEYS…] [flags]`. */
 export function usageOf(command: Command): CommandLine {
   const fields = fieldsOf(command);
   const positional = command.positional
     .flatMap((key) => fields.filter((field) => field.key === key))
     .map(placeholder);
-  const flags = fields
-    .filter((field) => !field.isPositional)
-    .map((field) => (field.required ? flagForm(field) : `[${flagForm(field)}]`));
-  return `/${[command.name, ...positional, ...flags].join(' ')}`;
+  const flags = fields.filter((field) => !field.isPositional);
+  const required = flags.filter((field) => field.required).map(flagForm);
+  const optional = flags.length > required.length ? ['[flags]'] : [];
+  return `/${[command.name, ...positional, ...required, ...optional].join(' ')}`;
 }
 
 /** Returns the command line that runs the command with these arguments. */
@@ -76,8 +76,6 @@ function placeholder(field: FormField): string {
 }
 
 function flagForm(field: FormField): string {
-  if (field.kind === 'flag') return `--${field.flag} | --no-${field.flag}`;
-  if (field.kind === 'choice') return `--${field.flag} ${field.choices.join('|')}`;
   return `--${field.flag} ${field.kind === 'number' ? 'N' : 'TEXT'}`;
 }
 
@@ -112,8 +110,10 @@ export function hasExplainedChoices({ choices, meanings }: FormField): boolean {
 function describeConditions(field: FormField, fields: readonly FormField[]): string {
   const conditions = Object.entries(field.onlyWith).map(([key, choices]) => {
     const lead = fields.find((each) => each.key === key);
-    const listed = choices.join(', ').replace(/, ([^,]+)$/, ' or $1');
-    return `if ${lead === undefined ? key : argumentName(lead)} is ${listed}`;
+    const name = lead === undefined ? key : argumentName(lead);
+    const [excluded, another] = (lead?.choices ?? []).filter((each) => !choices.includes(each));
+    if (excluded !== undefined && another === undefined) return `if ${name} is not ${excluded}`;
+    return `if ${name} is ${choices.join(', ').replace(/, ([^,]+)$/, ' or $1')}`;
   });
   return conditions.join(' and ');
 }

@@ -57,7 +57,7 @@ export async function vaultCards(mounts: readonly HomeMount[]): Promise<readonly
     vaults.map(async ({ vaultName, replicas }) => aboutVault(vaultName, vaultCard(await replicas()))),
   );
   if (cards.length < 2 || cards.some(({ state }) => state !== 'success')) return cards;
-  return [{ state: 'success', title: `All ${cards.length} Vaults are healthy`, actions }];
+  return [{ state: 'success', title: 'All Vault servers are healthy', actions }];
 }
 
 const actions = [{ label: 'Vault status', command: 'vault status' }];

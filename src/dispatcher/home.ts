@@ -3,6 +3,7 @@
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
 import { errorCard } from '../core/error-card.ts';
 import { isKnownError } from '../core/errors.ts';
 import { quoted } from '../core/message.ts';
@@ -148,7 +149,7 @@ export class HomePages implements Homes {
     return [
       {
         text: `Enter a value for ${missing.replaceAll(' ', ', ')} in ${target}.`,
-        action: { label: `Enter ${target}`, command: `secret set ${target} ${missing}`, style: 'primary' },
+        action: { label: `Set ${target}`, command: `secret set ${target} ${missing}`, style: 'primary' },
       },
     ];
   }
@@ -223,7 +224,7 @@ export class HomePages implements Homes {
             : `${failing.length} secrets can’t be synced`,
         lines: failing
           .slice(0, maxFailures)
-          .map(({ title, says }) => (failing.length === 1 ? says : `${title}: ${says}`)),
+          .map(({ title, says }) => (failing.length === 1 ? sentence(says) : `${title}: ${says}`)),
         actions:
           failing.length === 1
             ? [{ label: 'Status', command: `secret status ${first.title}` }]
@@ -283,7 +284,7 @@ export class HomePages implements Homes {
       return [
         {
           state: 'warning',
-          title: 'All secret changes are frozen',
+          title: 'Changes to all secrets are frozen',
           lines: [
             'Chatelaine can’t read the stored list of freezes, so it is blocking all changes as a precaution.',
           ],
@@ -293,7 +294,7 @@ export class HomePages implements Homes {
     return frozen.freezes.filter(maySeeFreeze(this.#viewer(actor))).map(({ scope, since, by, reason }) => ({
       state: 'warning',
       title: `${describeWritesFirst(scope)} are frozen`,
-      lines: [['Since ', { time: since }, ' by ', { person: by }, `: ${quoted(reason)}`]],
+      lines: [['Frozen by ', { person: by }, ' since ', { time: since }, `. Reason: ${quoted(reason)}.`]],
     }));
   }
 }

@@ -176,7 +176,7 @@ function usageCard(command: Command, errors: readonly string[]): Card {
     lines: [
       ['Usage: ', { command: usageOf(command) }],
       ...(example === undefined ? [] : [['Example: ', { command: `/${example}` }]]),
-      'Nothing was changed.',
+      ['Nothing was changed. For help, run ', { command: `/${command.name} --help` }],
     ],
   };
 }

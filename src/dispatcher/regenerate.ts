@@ -9,7 +9,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'Continue even if the ExternalSecret gets values from a generator. Syncing regenerates those values, and you can’t recover the old ones',
+      'Required if the ExternalSecret uses a generator, because every sync permanently replaces its generated values',
     isAskedLater: true,
   });
 }

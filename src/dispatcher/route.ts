@@ -166,7 +166,7 @@ function mostHelpful(lookups: readonly Lookup[]): Lookup {
 
 function assertOneName(target: string, names: readonly string[]): void {
   if (haveOneName(names)) return;
-  throw choose(target, `${names.length} secrets have that name: ${names.join(', ')}`, names);
+  throw choose(target, `${names.length} secrets have that name (${names.join(', ')})`, names);
 }
 
 /**
@@ -211,7 +211,7 @@ function choose(target: string, wrong: string, candidates: readonly string[]): C
     doing: `looking for ${quote(target)}`,
     wrong,
     state: 'Nothing was changed.',
-    next: `Specify ${candidates.slice(0, 5).join(' or ')}.`,
+    next: `Run the command again with the full name: ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',
   });

@@ -122,7 +122,7 @@ function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineEr
   return new ChatelaineError({
     code: 'record-rejected',
     doing: lock.what,
-    wrong: `another operation is blocking this request, and ${describeRejected(rejected)}`,
+    wrong: `another operation holds the lock. Chatelaine can’t check on that operation, because ${describeRejected(rejected)}`,
     state: 'Nothing was changed by this request.',
     next: `${wait} ${remedyFor(rejected).replace(/^Upgrade/, 'Otherwise, upgrade')}`,
   });

@@ -90,7 +90,7 @@ export function whyNotResumable(
 ): string | undefined {
   if (kind === requestKind) return undefined;
   const operation = operations.find((each) => each.kind === kind);
-  if (operation === undefined) return 'contains an operation type that this release doesn’t support';
+  if (operation === undefined) return 'describes a type of operation that this release doesn’t support';
   return safeParseStored(operation.state, state).success
     ? undefined
     : 'contains an operation that this release can’t read';
@@ -168,7 +168,7 @@ export function takenOverTooOften(times: number) {
   return {
     code: 'internal',
     doing: 'resuming the operation',
-    wrong: `the operation was interrupted more than ${times} times, because bot pods stopped or lost its Lease`,
+    wrong: `the operation was interrupted more than ${times} times, because the bot pods running it stopped or lost their connection to the cluster`,
     state: 'It will not be resumed. Completed steps were not undone.',
     next: 'Try again. If it fails again, search the bot’s logs for the request ID.',
   } as const;

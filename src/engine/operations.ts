@@ -59,7 +59,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     if (entry.kind === requestKind && options.answer === undefined)
       throw unreadableJournal('this process doesn’t handle requests');
     const reason = whyNotResumable(options.kinds, entry);
-    if (reason !== undefined) throw unreadableJournal(`the operation’s journal ${reason}`);
+    if (reason !== undefined) throw unreadableJournal(`the operation’s saved progress ${reason}`);
   }
 
   /** Lets a shutdown wait until the operation is released. */
@@ -346,7 +346,7 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
     wrong,
     outcomeUnknown: isTransient(error),
     state: isTransient(error)
-      ? 'Your command may have been saved anyway. If so, it will run automatically and post its progress.'
+      ? 'The request may still have been accepted. If so, it will run in the background and post its progress.'
       : 'Nothing was changed.',
     next: adviceOf(error),
   });
@@ -389,7 +389,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'posting the result',
-    wrong: 'the operation has ended, but Slack refused to post the result',
+    wrong: 'the operation has finished, but Slack refused to post the result',
     state: `The result was “${textWithCommands(title)}”.`,
     next: say`Run ${suggest('/secret status')} to check the current state. For details, search the log for request ID ${requestId ?? ''}.`,
     outcomeUnknown: true,

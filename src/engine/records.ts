@@ -293,7 +293,7 @@ function notSignable(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'record-rejected',
     doing: `writing the Lease ${name}`,
-    wrong: 'a terminal key can’t sign a request for another user',
+    wrong: 'the CLI can’t make a request on behalf of another user',
     state: 'Nothing was changed.',
     next: 'Run the command in Slack.',
   });

@@ -22,14 +22,14 @@ export interface RejectedRecord {
 }
 
 export function describeRejected({ lease, reason }: RejectedRecord): string {
-  return `the Lease ${lease.name} ${reason}`;
+  return `the bot’s record in the Lease “${lease.name}” ${reason}`;
 }
 
 /** Tells an admin how to resolve the rejected record. */
 export function remedyFor({ lease, problem }: RejectedRecord): string {
   return problem === 'unsigned'
-    ? `If a signing key was removed, add it again. Otherwise, ask an admin to run \`chatelaine migrate\` and review the Lease ${lease.name}.`
-    : `Upgrade Chatelaine to the release that wrote this Lease. As a last resort, ask an admin to review the Lease ${lease.name} in the bot’s namespace and delete it.`;
+    ? `If a signing key was recently removed, add it back. Otherwise, ask an admin to review the Lease “${lease.name}” with \`chatelaine migrate\`.`
+    : `Upgrade Chatelaine to the release that wrote this record. As a last resort, ask an admin to inspect and delete the Lease “${lease.name}” in the bot’s namespace.`;
 }
 
 export function rejectedError(

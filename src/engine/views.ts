@@ -46,7 +46,7 @@ function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineEr
   if (clusters.length === 0) return error;
   const involved = `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}`;
   return amendError(error, {
-    wrong: `this operation involves ${involved}, but \`clusters\` has been removed from the configuration`,
+    wrong: `the \`clusters\` section was removed from the configuration while this operation was running in ${involved}`,
   });
 }
 

@@ -1,10 +1,11 @@
 /** The cards for a freeze or a thaw. */
 
 import type { Card } from '../core/card.ts';
-import { formatWords } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
+import { describeRejected } from '../engine/rejected-record.ts';
 import { describeWritesFirst, everything } from '../permissions/freeze-scope.ts';
 import { thawCommand, unreadableRemedy } from './frozen-error.ts';
 import { Freeze, Thawed } from './state.ts';
@@ -12,8 +13,8 @@ import { Freeze, Thawed } from './state.ts';
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
-    title: 'All secret changes are frozen: the freeze record can’t be read',
-    lines: [`The Lease ${rejected.lease.name} ${rejected.reason}.`, formatWords(unreadableRemedy(rejected))],
+    title: 'Changes to all secrets are blocked, because the list of freezes can’t be read',
+    lines: [sentence(describeRejected(rejected)), formatWords(unreadableRemedy(rejected))],
     actions: rejected.problem === 'unsigned' ? [{ label: 'Thaw', command: thawCommand(everything) }] : [],
   };
 }
@@ -47,9 +48,9 @@ export function thawedCard(thawed: Thawed | undefined): Card {
     title: `${describeWritesFirst(freeze.scope)} are allowed again`,
     lines: [
       [
-        `They were frozen for ${describeDuration(Date.parse(at) - Date.parse(freeze.since))} by `,
+        `The freeze lasted ${describeDuration(Date.parse(at) - Date.parse(freeze.since))}. It was created by `,
         { person: freeze.by },
-        `: ${quoted(freeze.reason)}.`,
+        ` (reason: ${quoted(freeze.reason)}).`,
       ],
     ],
     askedBy: by,

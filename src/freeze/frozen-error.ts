@@ -17,7 +17,7 @@ export function describeUnreadable(rejected: RejectedRecord): string {
 /** Explains how to lift the global freeze that a rejected record causes. */
 export function unreadableRemedy(rejected: RejectedRecord): string {
   return rejected.problem === 'unsigned'
-    ? `${remedyFor(rejected)} To lift every freeze in it instead, run ${commandExample(`/${thawCommand(everything)}`)}.`
+    ? `${remedyFor(rejected)} Alternatively, you can lift all freezes by running ${commandExample(`/${thawCommand(everything)}`)}.`
     : remedyFor(rejected);
 }
 
@@ -46,9 +46,9 @@ function describeUnseen(clusters: readonly string[] | undefined): string {
   return `Chatelaine can’t reach ${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}, so it can’t check whether a frozen secret there uses this value. `;
 }
 
-/** Returns text like `secret changes in media/** have been frozen since … by @ada (reason: “…”)`. */
+/** Returns text like `changes to secrets in media/** have been frozen by @ada since … (reason: “…”)`. */
 export function describeFreeze({ scope, since, by, reason }: Freeze): string {
-  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name} (reason: ${quoted(reason)})`;
+  return `${describeWrites(scope)} have been frozen by @${by.name} since ${withoutMilliseconds(since)} (reason: ${quoted(reason)})`;
 }
 
 function withoutMilliseconds(iso: string): string {
@@ -59,7 +59,7 @@ function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
     permitted.text === ''
-      ? 'No one has permission to lift it, so an admin would first need to add a grant with the `thaw` permission to the configuration.'
+      ? 'No one has permission to lift it yet, so an admin must first grant the `thaw` permission in the configuration.'
       : say`To lift it, ask ${permitted} to run ${commandExample(`/${command}`)}`;
   return say`Check with @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

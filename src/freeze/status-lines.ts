@@ -1,11 +1,11 @@
 /** Describes the current freezes for status cards. */
 
 import type { Text } from '../core/card.ts';
-import { formatWords } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
 import { isKnownError } from '../core/errors.ts';
 import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
-import { describeWrites } from '../permissions/freeze-scope.ts';
+import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import { describeUnreadable, unreadableRemedy } from './frozen-error.ts';
 import { Freeze } from './state.ts';
 import { Freezes } from './store.ts';
@@ -22,13 +22,15 @@ export async function freezeLines(
     const frozen = await freezes.read();
     if (frozen.unreadable === true)
       return [
-        formatWords(`Frozen: ${describeUnreadable(frozen.rejected)}. ${unreadableRemedy(frozen.rejected)}`),
+        formatWords(`${sentence(describeUnreadable(frozen.rejected))} ${unreadableRemedy(frozen.rejected)}`),
       ];
     const { visible, hiddenLines } = visibleFreezes(frozen.freezes, viewer);
     return [...visible.map((freeze) => freezeLine(freeze, now)), ...hiddenLines];
   } catch (error) {
     if (!isKnownError(error)) throw error;
-    return [`Can’t check for freezes: ${error.wrong}. All changes are blocked until this check works again.`];
+    return [
+      `Chatelaine can’t check whether a freeze is in effect (${error.wrong}), so it is blocking all changes for now.`,
+    ];
   }
 }
 
@@ -37,10 +39,10 @@ const minuteMs = 60_000;
 export function freezeLine({ scope, by, since, reason }: Freeze, now: number): Text {
   const age = describeDuration(now - Date.parse(since));
   return [
-    `Frozen: ${describeWrites(scope)}, since `,
-    { time: since },
-    now - Date.parse(since) < minuteMs ? ' by ' : ` (${age}) by `,
+    `${describeWritesFirst(scope)} have been frozen by `,
     { person: by },
-    `: ${quoted(reason)}.`,
+    ' since ',
+    { time: since },
+    `${now - Date.parse(since) < minuteMs ? '' : ` (${age} ago)`}. Reason: ${quoted(reason)}.`,
   ];
 }

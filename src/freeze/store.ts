@@ -179,7 +179,7 @@ function readError({ code, wrong }: ChatelaineError): ChatelaineError {
     code,
     doing: 'checking for a freeze',
     wrong,
-    state: 'Chatelaine couldn’t check whether a freeze is in effect, so nothing was changed.',
-    next: say`Freezes are stored in Kubernetes. Run ${suggest('/vault doctor')} to check the bot’s access to the API server, then try again.`,
+    state: 'Nothing was changed, because Chatelaine couldn’t check whether a freeze is in effect.',
+    next: say`Run ${suggest('/vault doctor')} to check the bot’s access to the API server, where freezes are stored. Then try again.`,
   });
 }

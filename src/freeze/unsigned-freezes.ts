@@ -25,7 +25,7 @@ const ClaimedFreeze = z.object({
 
 const Claimed = z.object({ freezes: z.array(z.unknown()) });
 
-/** One line for each freeze, marked as unverified. */
+/** One line for each freeze. The lines attribute their claims to the list, because it can't be trusted. */
 export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly string[] {
   const freezes = Claimed.safeParse(readContent()).data?.freezes;
   if (freezes === undefined) return ['The record didn’t contain a list of freezes.'];
@@ -33,8 +33,8 @@ export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly s
   const lines = freezes.slice(0, maxShown).map((each) => {
     const freeze = ClaimedFreeze.safeParse(each).data;
     return freeze === undefined
-      ? 'Unverified: this entry can’t be read.'
-      : `Unverified: ${freeze.by.name} froze ${freeze.scope} at ${freeze.since}: ${quoted(freeze.reason)}.`;
+      ? 'One entry in that list can’t be read.'
+      : `According to that list, ${freeze.by.name} froze ${freeze.scope} at ${freeze.since} (reason: ${quoted(freeze.reason)}).`;
   });
   return freezes.length > maxShown ? [...lines, `And ${freezes.length - maxShown} more.`] : lines;
 }

@@ -30,7 +30,7 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
       title: `Cluster ${cluster} is unavailable`,
       lines: [
         ['Chatelaine has had no data from this cluster since ', { time: since }, ` (${why}).`],
-        'Until the cluster is available again, Chatelaine can’t verify changes or report failing ExternalSecrets there. Scheduled rotations are paused for the Vault mounts that it uses.',
+        'Until the cluster is available again, Chatelaine can’t verify changes or report failing ExternalSecrets there. Scheduled rotations are paused for any Vault mounts that this cluster uses.',
       ],
       actions: [doctorAction],
     };
@@ -41,7 +41,7 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
     title: `Cluster ${cluster} is available again`,
     lines: [
       [
-        `It was unavailable for ${took}. If a secret was changed during that time, finish the change by running `,
+        `It was unavailable for ${took}. If a secret changed during that time, update this cluster by running `,
         { command: '/secret sync NAME' },
       ],
     ],

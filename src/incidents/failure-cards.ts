@@ -64,7 +64,7 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   const [first] = members;
   if (first !== undefined && missing !== undefined) {
     const names = missing.replaceAll(' ', ', ');
-    return `${first.name} needs ${names}, which Vault doesn’t have. Generate a value or enter an existing one.`;
+    return `Vault has no value for ${names}, which ${first.name} needs. Generate a value or enter an existing one.`;
   }
   const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
@@ -112,7 +112,7 @@ function otherCauseCard(incident: FailureIncident): Card {
   const only = total === 1 ? members[0]?.name : undefined;
   return {
     state: 'warning',
-    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, now for a different reason`,
+    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, but the error has changed`,
     lines: [`The earlier error was “${says}”. That problem may still exist.`],
     actions: [only === undefined ? listFailingAction : { label: 'Status', command: `secret status ${only}` }],
     details: [...(only === undefined ? [memberLine(incident)] : []), `Failure ${number}.`],
@@ -127,7 +127,7 @@ function resolvedCard(incident: FailureIncident, calmMs: number): Card {
     state: 'success',
     title: `No longer failing: ${lastNames ?? 'the affected ExternalSecrets'}`,
     lines: [
-      `Failed${endedAt === undefined ? '' : ` for ${took}`} with “${says}”. Each affected ExternalSecret has since synced or been deleted. No action is needed.`,
+      `The error was “${says}”.${endedAt === undefined ? '' : ` It lasted ${took}.`} Every affected ExternalSecret has since synced or been deleted, so no action is needed.`,
     ],
     actions: [listFailingAction],
     details: [

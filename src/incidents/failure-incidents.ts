@@ -255,11 +255,11 @@ function describeFailureChange(
   const moved = [...previous].filter((name) => !current.has(name) && failing.has(name));
   const recovered = [...toSet(before.members)].filter((name) => !failing.has(name));
   const clause = (names: readonly string[], text: (verb: string) => string): readonly string[] =>
-    names.length === 0 ? [] : [`${listNames(names)} ${text(names.length === 1 ? 'fails' : 'fail')}`];
+    names.length === 0 ? [] : [`${listNames(names)} ${text(names.length === 1 ? 'is' : 'are')}`];
   const words = [
-    ...clause(added, (verb) => `${verb} too`),
-    ...clause(moved, (verb) => `now ${verb} for another reason`),
-    ...clause(recovered, (verb) => `no longer ${verb}`),
+    ...clause(added, (verb) => `${verb} also failing`),
+    ...clause(moved, (verb) => `${verb} now failing with a different error`),
+    ...clause(recovered, (verb) => `${verb} no longer failing`),
   ];
   if (words.length === 0) return undefined;
   return {

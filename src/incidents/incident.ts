@@ -85,8 +85,7 @@ export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, 
   if (entry.mention) return addEntry(changed, entry);
   const suppressed = { ...changed, suppressed: incident.suppressed + 1 };
   if (recent.length > maxEntriesPerWindow) return suppressed;
-  const words =
-    'The status keeps changing. Further changes will be counted in the alert instead of posted here';
+  const words = 'The status keeps changing, so Chatelaine will only update the original alert from now on';
   return addEntry(
     { ...suppressed, recent: addRecent(recent, entry.at) },
     { ...entry, words, state: 'warning' },

@@ -186,7 +186,7 @@ function emptyStorageLines(
   if (pod === undefined)
     return [
       [...names, 'Vault’s storage is empty. Initialise it only if this is a new installation.'],
-      `If it held secrets before, reattach its old volumes, ${last}`,
+      `If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes, ${last}`,
     ];
   const initialise = `kubectl exec -n ${pod.namespace} -it ${pod.name} -- bao operator init`;
   return [
@@ -196,9 +196,9 @@ function emptyStorageLines(
       { code: initialise },
     ],
     [
-      'If it held secrets before, reattach its old volumes (',
+      'If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes (',
       { code: `kubectl get pvc -n ${pod.namespace}` },
-      ` shows the age of the current ones), ${last}`,
+      ` lists them), ${last}`,
     ],
   ];
 }
@@ -225,10 +225,11 @@ function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): strin
       : `${left} key holders must each run this command`;
   }
   const held = people === 1 ? 'You hold an unseal key' : 'Each of you holds an unseal key';
-  if (left === 1) return `${held}, and one key is required. Run this command`;
+  if (left === 1) return `${held}. Unsealing requires one key. Run this command`;
   const missing = left - people;
-  const call = missing > 0 ? `, so contact ${missing} more key ${plural(missing, 'holder', 'holders')}` : '';
-  return `${held}, and ${left} keys are required${call}. Each key holder must run this command`;
+  const call =
+    missing > 0 ? `, so you need to contact ${missing} more key ${plural(missing, 'holder', 'holders')}` : '';
+  return `${held}. Unsealing requires ${left} keys${call}. Each key holder must run this command`;
 }
 
 type BrokenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'unsealKey'>;
@@ -242,7 +243,7 @@ function nextToFail(due: SecretsDue | undefined): readonly Inline[] {
   return next === undefined
     ? []
     : [
-        ` The next ExternalSecret to fail will be ${next.name}, which is due to refresh `,
+        ` ExternalSecrets will fail as they refresh. The next refresh is for ${next.name}, `,
         { time: next.at },
         '.',
       ];
@@ -293,7 +294,7 @@ function describeRecovery({ worst, since, calmSince = since, endedAt }: SealInci
   const impact =
     worst === 'emergency'
       ? 'Vault was temporarily unable to serve secrets'
-      : 'Vault kept serving secrets, except possibly during a brief leader election';
+      : 'Vault stayed available, although a leader election may have caused a brief interruption';
   if (endedAt === undefined) return `${impact}.`;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
   return `${impact}. Recovery took ${took}.`;

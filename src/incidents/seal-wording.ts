@@ -94,7 +94,7 @@ export function describeOutage(replicas: ReplicaStates['replicas']): string | un
 export function describeImpact(replicas: ReplicaStates['replicas']): string {
   const apps = 'Running apps keep their current secrets.';
   return mayBeActive(replicas)
-    ? `If External Secrets can’t reach it either, nothing can sync. ${apps}`
+    ? `If External Secrets can’t reach Vault either, no secrets can be synced. ${apps}`
     : apps;
 }
 
@@ -113,7 +113,7 @@ function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState):
 export function describeReplica({ name, state, unseal, why }: SeenReplica): string {
   if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: it ${why}`}`;
   const progress = describeShares({ state, unseal });
-  return `${name} is ${state === 'uninitialised' ? 'not initialised' : state}${progress && `: ${progress}`}`;
+  return `${name} is ${state.replace('uninitialised', 'not initialised').replace('standby', 'a standby')}${progress && `: ${progress}`}`;
 }
 
 type SeenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'why'>;

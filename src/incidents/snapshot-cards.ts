@@ -21,7 +21,7 @@ export function snapshotCard(
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
 }
 
-const readinessAction: Action = { label: 'Readiness', command: 'vault readiness' };
+const readinessAction: Action = { label: 'Show checklist', command: 'vault readiness' };
 
 const snapshotAction: Action = { label: 'Take a snapshot', command: 'vault snapshot' };
 

@@ -182,7 +182,9 @@ function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError
   return new ChatelaineError({
     code: 'config-invalid',
     doing: 'looking for a place for the bot in this repository',
-    wrong: reasons || 'every directory that Flux applies belongs to another app',
+    wrong:
+      reasons ||
+      'init couldn’t find a place for the bot’s manifests, because every directory that Flux deploys belongs to another app',
     state: 'Nothing was written.',
     next: 'Create a new directory, and add a Flux Kustomization named apps that points to it. Don’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
   });

@@ -1,6 +1,7 @@
 /** Runs `chatelaine init cluster`, which prepares a remote cluster for the bot. */
 
 import { normalize } from 'node:path/posix';
+import { capitalise } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import type { Checkout } from './checkout.ts';
@@ -86,7 +87,7 @@ async function chooseDirectory(
   }
   const checked = readDirectory(cluster.directory);
   if ('answer' in checked) return checked.answer;
-  throw invalid('--directory is not valid', `To fix it, ${checked.wrong}.`);
+  throw invalid('--directory is not valid', `${capitalise(checked.wrong)}.`);
 }
 
 function readDirectory(typed: string): Checked<string> {

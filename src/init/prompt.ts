@@ -231,7 +231,7 @@ class LineReader {
     this.#ended ??= new ChatelaineError({
       code: 'stopping',
       doing: 'waiting for an answer',
-      wrong: 'init was interrupted',
+      wrong: 'the init command was interrupted',
       state: 'Nothing was written.',
       next: 'Run init again to start over.',
     });

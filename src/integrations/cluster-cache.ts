@@ -150,18 +150,16 @@ export class ClusterCache {
     const states = this.#states();
     const unsupported = this.#support.unsupported();
     const mayBeMissing = unsupported === undefined ? extraKinds : [...extraKinds, ...secretKinds];
-    const problems = states.flatMap(({ kind, problem, permanent }) =>
-      problem === undefined || (permanent && mayBeMissing.includes(kind))
-        ? []
-        : [`${resources[kind].plural}: ${problem}`],
+    const failing = states.filter(
+      ({ kind, problem, permanent }) => problem !== undefined && !(permanent && mayBeMissing.includes(kind)),
     );
+    const problems = failing.map(({ kind, problem }) => `${resources[kind].plural}: ${problem}`);
     const ready = states.every(
       (state) => isUsable(state) || (extraKinds.includes(state.kind) && !state.isStarting),
     );
     const isUnreachable = states.every((state) => !state.listed && state.gotNoResponse) || undefined;
-    const isDown = states.every(({ problem, isStarting }) => problem !== undefined && !isStarting);
-    const outage = isDown && unsupported === undefined ? states[0]?.problem : undefined;
-    return { ready, problems, outage, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
+    const cause = failing[0]?.problem;
+    return { ready, problems, cause, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
   }
 
   /** Resolves once everything has been listed. Rejects with the signal's reason, or if the cluster is disabled. */

@@ -46,7 +46,7 @@ export class DuplicateClusters {
     this.#byUid.set(uid, kept);
     if (kept === duplicate) return;
     duplicate.usability.disable({
-      wrong: `the entries for ${duplicate.name} and ${kept.name} point to the same cluster, so ${duplicate.name} is ignored`,
+      wrong: `the configuration for ${duplicate.name} points to the same cluster as ${kept.name}`,
       next: `Correct or remove the entry for ${duplicate.name} in \`clusters\`, then restart the bot.`,
     });
   }

@@ -36,7 +36,7 @@ export function cacheLimitOf({ maxObjects }: RemoteCluster, usability: ClusterUs
     maxObjects,
     onExceeded: (kind) =>
       usability.disable({
-        wrong: `the number of ${resources[kind].plural} exceeds this cluster’s cache limit of ${maxObjects}`,
+        wrong: `this cluster has more ${resources[kind].plural} than the bot is configured to cache (${maxObjects})`,
         next: 'Increase `maxObjects` for this cluster in `clusters`, raise the bot’s memory limit, then restart the bot.',
       }),
   };

@@ -107,7 +107,10 @@ async function signProposal(
   for (const name of [proposal.id, `${proposal.id}a`].map(journalName)) {
     const journal = await store.leases.get(name, call);
     if (journal !== undefined && isOldFormat(journal))
-      throw refused(`its old journal ${name} still exists`, 'Delete that record first.');
+      throw refused(
+        `an unfinished operation for this record (${name}) still exists`,
+        'Delete that operation’s record first.',
+      );
   }
   const lease = without(old, 'chatelaine.dev/proposal');
   const saved = await proposalRecords(store).change({ lease, record: undefined }, proposal, call);

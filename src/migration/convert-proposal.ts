@@ -155,7 +155,7 @@ function progressOf(old: OldProposal, mount: string): ProposalProgress {
   const where = `${mount}/${old.path}`;
   if (change === 'remove') return { ...progress, where };
   if (change === 'add') return { ...progress, where, written: plannedWrite(sourcesOf(old), where) };
-  const note = `An older release wrote the values before approval. They stay in ${where} even if the pull request is closed.`;
+  const note = `An older Chatelaine release has already written the values to ${where}. They will remain there even if the pull request is closed.`;
   return {
     ...progress,
     where,

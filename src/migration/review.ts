@@ -63,7 +63,9 @@ async function reviewLease(
 function warnings({ lease, records, hasSignedFreezes }: OldLease): readonly string[] {
   if (lease.name !== 'freeze') return [];
   return [
-    ...(hasSignedFreezes ? [] : ['All secret changes stay frozen until this Lease is signed or deleted.']),
+    ...(hasSignedFreezes
+      ? []
+      : ['Changes to all secrets stay frozen until this Lease is signed or deleted.']),
     ...(records.length > 1 ? ['If you skip any freeze, none of the old freezes are migrated.'] : []),
   ];
 }

@@ -6,7 +6,7 @@ import { joinMessages } from '../core/message.ts';
 import type { Actor, ObjectName, VaultPath } from '../core/names.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
-import { appliesInCluster, describeWrites, grantCovers } from './freeze-scope.ts';
+import { appliesInCluster, describePlace, everything, grantCovers } from './freeze-scope.ts';
 import type { ClusterCoverage, GrantPlace } from './grant-clusters.ts';
 import { clusterCoverage, clustersOfScope, coversClusters } from './grant-clusters.ts';
 import { compilePattern } from './patterns.ts';
@@ -72,7 +72,8 @@ export function permissionsFrom(
       const near = grantsInAnyCluster(permission, scope).find((grant) => appliesTo(grant, actor));
       const needed = place?.layout.clusters.filter((cluster) => appliesInCluster(scope, cluster)) ?? [];
       const explanation = near && place && explainClusters(near, place.layout, needed);
-      throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving, explanation);
+      const where = scope === everything ? ' everywhere' : ` in ${describePlace(scope)}`;
+      throw notPermittedError(permission, where, giving, explanation);
     },
     whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ' or '),
   };
@@ -220,7 +221,7 @@ function whyNotExclusive(
       .some((source) => !inNamespaces(namespaces, source));
   if (readers.length > 0 && readers.every(isApproved)) return undefined;
   return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are deployed from Git. In this cluster, Chatelaine can’t verify how secrets are deployed'
+    ? 'secrets that are deployed from Git, which Chatelaine can’t verify in this cluster'
     : 'secrets that Flux deploys from Git';
 }
 

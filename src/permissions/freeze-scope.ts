@@ -108,14 +108,14 @@ export function grantCovers(
   return named && (isNamespace || (grant.paths ?? []).some((each) => coversPattern(each, scope)));
 }
 
-/** Describes a scope: `all secret changes`, `secret changes in media/**`. */
+/** Describes a scope: `changes to all secrets`, `changes to secrets in media/**`. */
 export function describeWrites(scope: FreezeScope): string {
-  return scope === everything ? 'all secret changes' : `secret changes in ${describePlace(scope)}`;
+  return scope === everything ? 'changes to all secrets' : `changes to secrets in ${describePlace(scope)}`;
 }
 
 /** Like `describeWrites`, for the start of a sentence. */
 export function describeWritesFirst(scope: FreezeScope): string {
-  return scope === everything ? 'All secret changes' : `Secret changes in ${describePlace(scope)}`;
+  return scope === everything ? 'Changes to all secrets' : `Changes to secrets in ${describePlace(scope)}`;
 }
 
 /** Names a scope in a sentence: `everything`, `cluster production` or `media/**`. */

@@ -9,15 +9,15 @@ import type { Grant, Permission, Scope } from './permissions.ts';
 const verbs: Record<Permission, string> = {
   read: 'view secrets',
   rotate: 'rotate secrets',
-  set: 'enter values',
+  set: 'set secret values',
   sync: 'sync secrets',
-  policy: 'change policies',
+  policy: 'change rotation policies',
   inspect: 'check the installation',
-  freeze: 'freeze',
-  thaw: 'unfreeze',
+  freeze: 'freeze secrets',
+  thaw: 'unfreeze secrets',
   snapshot: 'take snapshots',
   confirm: 'confirm recovery checks',
-  propose: 'open pull requests for secrets',
+  propose: 'add or edit secrets',
   remove: 'remove secrets',
   lease: 'request temporary access',
 };
@@ -35,7 +35,7 @@ export function notPermittedError(
   grants: readonly Grant[],
   {
     reason = '',
-    remedy = `No one has the \`${permission}\` permission here. Ask an admin to add a grant to the configuration.`,
+    remedy = `No one has been granted the \`${permission}\` permission for this. Ask an admin to add a grant to the configuration.`,
   }: Partial<Explanation> = {},
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
@@ -76,7 +76,7 @@ export function describeScope({ namespace, path, role }: Scope): string {
   return [
     ...(namespace === undefined ? [] : [` in ${namespace}`]),
     ...(role === undefined ? [] : [` (Vault role ${role.name})`]),
-    ...(path === undefined ? [] : [` (path ${path})`]),
+    ...(path === undefined ? [] : [` (Vault path ${path})`]),
   ].join('');
 }
 
@@ -96,7 +96,7 @@ export function explainClusters(
   const shared = why === 'shared' ? `This value may also be used in ${named.join(', ')}. ` : '';
   return {
     reason: `${shared}Your grant (${grant.key}) ${describeCoverage(grant, layout)}. To extend it, an admin can set ${clustersSetting(all)}.`,
-    remedy: 'There is no other user who could run this command for you.',
+    remedy: 'No other user has this permission either.',
   };
 }
 
@@ -123,6 +123,6 @@ export function unknownReadersError(grant: Grant, cause: ChatelaineError): Chate
     doing: 'checking your permissions',
     wrong: cause.wrong,
     state: 'Nothing was read or changed.',
-    next: `Your grant (${grant.key}) must cover every secret that uses this value, and Chatelaine can’t list those secrets right now. Try again when every cluster is available, or ask someone whose grant covers this path in all clusters.`,
+    next: `Until every cluster is available, Chatelaine can’t check that your grant (${grant.key}) covers all the secrets that share this value. Try again later, or ask someone who has access to this path in all clusters.`,
   });
 }

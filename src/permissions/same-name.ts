@@ -40,7 +40,7 @@ export function differentPerCluster(candidates: readonly string[]): ChatelaineEr
   return new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `looking for ${name}`,
-    wrong: `${name} has different values in different clusters: ${candidates.join(', ')}`,
+    wrong: `each cluster has its own value for ${name} (${candidates.join(', ')})`,
     state: 'Nothing was changed.',
     next: 'Choose a cluster.',
     candidates,

@@ -245,7 +245,7 @@ function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret |
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `looking for ${quote(target)}`,
-    wrong: `${candidates.length} secrets have that name: ${candidates.join(', ')}`,
+    wrong: `${candidates.length} secrets have that name (${candidates.join(', ')})`,
     state: 'Nothing was changed.',
     next: 'Specify the namespace too.',
     candidates,
@@ -360,9 +360,9 @@ function choosePaths(
     throw new ChatelaineError({
       code: 'no-such-secret',
       doing: `looking for ${formatObjectName(secret)}`,
-      wrong: `the ExternalSecret doesn’t refer to any path in ${mount}`,
+      wrong: `the ExternalSecret doesn’t refer to any path in the Vault mount “${mount}”`,
       state: 'Nothing was changed.',
-      next: 'It either uses `find` or reads from another store. Choose a secret that reads a specific path.',
+      next: 'This ExternalSecret either uses `dataFrom.find` or reads from another store. Choose one that refers to a specific Vault path.',
     });
   }
   if (properties.length === 0 || paths.length === 1) return paths;
@@ -426,7 +426,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     throw new ChatelaineError({
       code: 'bad-argument',
       doing: `looking for ${secret.name}`,
-      wrong: `${secret.staticRoles.length > 0 ? 'Vault manages this database password' : 'Vault generates these credentials'}, so there is no value to change in ${mount}`,
+      wrong: `${secret.staticRoles.length > 0 ? 'Vault manages this database password' : 'Vault generates these credentials'}, so there is no stored value to change`,
       state: 'Nothing was changed.',
       next: say`To get ${secret.staticRoles.length > 0 ? 'a new password' : 'new credentials'}, run ${suggest(`/secret rotate ${secret.name}`)}`,
     });
@@ -442,7 +442,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     doing: `looking for ${secret.name}`,
     wrong: `this secret reads from ${secret.paths.length} Vault paths: ${described.join(', ')}`,
     state: 'Nothing was changed.',
-    next: 'Specify a key, so that Chatelaine can tell which path you mean.',
+    next: 'Specify which key you want to change.',
     candidates: [secret.name],
   });
 }

@@ -6,7 +6,6 @@
 import type { Call } from '../core/call.ts';
 import { namespaceFlags } from '../core/cluster-names.ts';
 import type { ClusterName, Namespace } from '../core/names.ts';
-import { count } from '../core/text.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { StoreName } from './secret-sync.ts';
 import type { WorkloadKind } from './workloads.ts';
@@ -34,11 +33,8 @@ export interface ClusterHealth {
   readonly ready: boolean;
   /** Kinds whose cache is not filled or whose watch is broken, with the reason. */
   readonly problems: readonly string[];
-  /**
-   * Set if the watches of all kinds are broken. It is the reason of the first entry in `problems`, without the name
-   * of that entry's kind, which doesn't matter when all kinds fail.
-   */
-  readonly outage?: string | undefined;
+  /** The first entry of `problems`, without the resource type in front. Messages for users show this. */
+  readonly cause?: string | undefined;
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;
@@ -87,22 +83,20 @@ export function resumeCommand(
 
 /** A warning to show with answers that come from a cache that is stale or can't be filled. Empty if all is well. */
 export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly string[] {
-  const { problems, outage, unsupported, unseen = [] } = cluster.health();
+  const { problems, cause, problemByCluster, unsupported, unseen = [] } = cluster.health();
   if (unsupported !== undefined)
     return [`${unsupported.wrong}: ${unsupported.evidence}. ${unsupported.next}`];
-  const [first, ...more] = problems;
+  const [first] = problems;
   if (first === undefined) return [];
-  // With several clusters, each problem starts with its cluster's name. If only one cluster is affected, remove that
-  // prefix, because the message below already names the cluster.
-  const reason = unseen.length === 1 ? first.replace(`${unseen[0]}: `, '') : first;
-  if (unseen.length > 0)
+  const [firstUnseen, secondUnseen] = unseen;
+  if (firstUnseen === undefined)
     return [
-      `Chatelaine has no current data from cluster ${unseen.join(' or ')}, so this information may be incomplete or out of date (${reason}).`,
+      `Chatelaine can’t reach the cluster right now (${cause ?? first}), so this information may be out of date.`,
     ];
-  const others = more.length === 0 ? '' : `; ${count(more.length, 'other resource type')} also affected`;
-  const details = outage ?? `${first}${others}`;
+  // If several clusters are affected, the problem keeps its prefix, which says which cluster it is about.
+  const reason = (secondUnseen === undefined && problemByCluster?.get(firstUnseen)) || first;
   return [
-    `Chatelaine can’t reach the cluster right now, so this information may be out of date (${details}).`,
+    `Chatelaine has no current data from cluster ${unseen.join(' or ')} (${reason}), so this information may be incomplete or out of date.`,
   ];
 }
 

@@ -74,7 +74,7 @@ export function findingsFor(area: Area): Findings {
     warning: make('warning'),
     error: make('error'),
     unknown: make('unknown'),
-    fromError: (state, { wrong, doing, next }) => make(state)(wrong, `while ${doing}`, next),
+    fromError: (state, { wrong, doing, next }) => make(state)(wrong, `this happened while ${doing}`, next),
   };
 }
 

@@ -207,9 +207,7 @@ export function describeMaxVersions({
 }: Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>): string {
   const versions = count(maxVersions, 'version');
   if (maxVersionsIs === 'exact') return versions;
-  return maxVersionsIs === 'minimum'
-    ? `at least ${versions}`
-    : `${versions} unless the mount sets a different limit`;
+  return maxVersionsIs === 'minimum' ? `at least ${versions}` : `${versions} by default`;
 }
 
 /**

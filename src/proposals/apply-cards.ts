@@ -64,12 +64,12 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
   });
 }
 
-/** `media/jellyseerr is merged, but not in effect yet`, or for a removal `… has not been removed yet`. */
+/** `The change to media/jellyseerr is merged, but hasn’t taken effect yet`, or for a removal `… has not been removed yet`. */
 function unfinishedTitle(progress: ProposalProgress): string {
   const subject = changedSubject(progress);
   return progress.change === 'remove'
     ? `${subject} ${verbFor(progress, 'has', 'have')} not been removed yet`
-    : `${subject} ${verbFor(progress, 'is', 'are')} merged, but not in effect yet`;
+    : `The change to ${subject} is merged, but hasn’t taken effect yet`;
 }
 
 /** Lists the values that Vault is missing, with the command that provides them. */
@@ -80,7 +80,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
     ...(generated.length === 0
       ? []
       : [
-          `The ${plural(generated.length, 'key', 'keys')} ${listInProse(generated)} may not have been written to ${progress.where} yet. Once the problem is fixed, run ${commandExample('/secret new')} again for ${plural(generated.length, 'that key', 'those keys')}. You won’t need a new pull request.`,
+          `Chatelaine may not have written ${listInProse(generated)} to ${progress.where} yet. Once the problem is fixed, run the same ${commandExample('/secret new')} command again. You won’t need a new pull request.`,
         ]),
     ...(missing.length === 0
       ? []
@@ -108,15 +108,12 @@ function actionsOf({ change, kind, target, properties, live }: ProposalProgress)
 }
 
 const outcomes: Readonly<Record<ProposalProgress['change'], readonly [one: string, several: string]>> = {
-  new: ['has been applied', 'have been applied'],
-  add: ['has been applied', 'have been applied'],
-  adopt: ['is ready to rotate', 'are ready to rotate'],
-  overlap: [
-    'is ready to alternate between two database users',
-    'are ready to alternate between two database users',
-  ],
+  new: ['has been created', 'have been created'],
+  add: ['has been added', 'have been added'],
+  adopt: ['can now be rotated', 'can now be rotated'],
+  overlap: ['now has two database users', 'now have two database users'],
   remove: ['has been removed', 'have been removed'],
-  edit: ['has been applied', 'have been applied'],
+  edit: ['has been updated', 'have been updated'],
 };
 
 function liveCard(state: ApplyState): Card {
@@ -188,7 +185,10 @@ function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
   const first = isUnused
     ? 'No app uses it yet. To use it, add this to your app’s env: '
     : `To use ${plural(properties.length, 'it', 'them')}, add this to your app’s env: `;
-  return snippets.map((code, index) => [index === 0 ? first : `For ${properties[index]}, add: `, { code }]);
+  return snippets.map((code, index) => [
+    index === 0 ? first : `For the “${properties[index]}” key, add: `,
+    { code },
+  ]);
 }
 
 function notLiveCard(state: ApplyState): Card {

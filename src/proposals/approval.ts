@@ -214,6 +214,6 @@ function pendingReason(attributed: readonly AttributedReview[], head: CommitId):
       : `needs a new approval, because ${by} approved an earlier commit. The latest commit is ${head.slice(0, 8)}`;
   }
   if (refused !== undefined)
-    return `needs approval from someone other than the requester: ${refused.account.reason}`;
+    return `still needs an approval. The existing review doesn’t count, because ${refused.account.reason}`;
   return 'needs two approvals because it was requested from a terminal';
 }

@@ -37,9 +37,9 @@ export function describeProposed(progress: ProposalProgress): string {
     case 'add':
       return `Add ${names} to ${target}`;
     case 'adopt':
-      return `Use ${names} in ${target} as the database password`;
+      return `Enable rotation of ${names} in ${target}`;
     case 'overlap':
-      return `Switch ${target} to two alternating database users`;
+      return `Add a second database user to ${target}`;
     case 'remove':
       return names === '' ? `Remove ${target}` : `Remove ${names} from ${target}`;
     case 'edit':
@@ -62,7 +62,7 @@ export function verbFor({ change, properties }: ProposalProgress, one: string, s
 const participles = {
   new: 'added',
   add: 'added',
-  adopt: 'adopted',
+  adopt: 'linked to the database',
   overlap: 'changed',
   remove: 'removed',
   edit: 'changed',
@@ -77,7 +77,7 @@ export function describeUndone(progress: ProposalProgress): string {
 function publicKeyFields({ keys = [] }: ProposalProgress): readonly Field[] {
   return keys.map(({ name, text, usage }) => ({
     label: `Public key (${name})`,
-    value: [{ code: text }, ...(usage === undefined ? [] : [` (this key ${usage})`])],
+    value: [{ code: text }, ...(usage === undefined ? [] : [`. This key ${usage}.`])],
   }));
 }
 
@@ -116,9 +116,9 @@ function stepsAfterApproval(progress: ProposalProgress): readonly (StepProgress 
   const { change, closed, written, merged, applied, live, deleted, target } = progress;
   if (closed === true) return [];
   return [
-    merged ?? waitingStep('merge'),
+    merged ?? waitingStep('merge the pull request'),
     written,
-    applied ?? waitingStep('apply to the cluster'),
+    applied ?? waitingStep('deploy to the cluster'),
     live ?? waitingStep(change === 'remove' ? 'verify the removal' : `verify ${target} in the cluster`),
     ...(progress.otherClusters ?? []),
     deleted,
@@ -138,7 +138,9 @@ export function pullRequestLinks({ proposal }: ProposalProgress): readonly Link[
 export function approverLines({ approvers, approval }: ProposalProgress): readonly Text[] {
   if (approval?.state === 'skipped') return ['Merging the pull request counts as approval.'];
   if (Array.isArray(approvers) && approvers.length === 0)
-    return ['No one else can approve it, because git.people in the configuration doesn’t list anyone else.'];
+    return [
+      'No one can approve this pull request, because you are the only person listed under git.people in the configuration.',
+    ];
   return [[...namePeople(approvers), ' must approve the pull request. After that, anyone can merge it.']];
 }
 

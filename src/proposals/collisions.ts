@@ -73,7 +73,7 @@ function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
     doing: 'planning a new secret',
     wrong: 'Talos secrets are not Kubernetes Secrets, and must be generated with talhelper',
     state: 'Nothing was changed.',
-    next: `Create the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. After it is merged, you can request changes to it here.`,
+    next: `Create the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. Once the file is in Git, you can use Chatelaine to request changes to it.`,
   });
 }
 
@@ -114,7 +114,7 @@ export async function assertNameIsFree(
   const applied = await snapshot.appliedBy(appliedObject(name));
   if (applied !== undefined)
     throw alreadyExists(
-      `the ${applied.kind} ${formatObjectName(applied)} already applies the ${label}`,
+      `the ${label} is already deployed by ${applied.kind} ${formatObjectName(applied)}`,
       name,
     );
 }

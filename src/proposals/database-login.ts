@@ -132,11 +132,11 @@ function loginNotes(
   isInUse: boolean,
 ): readonly string[] {
   const { operator, server } = database;
-  const taken = `${operator} will read the password for database user ${user} from the Secret ${secret}, and update it in ${formatObjectName(database)} whenever the Secret changes.`;
+  const taken = `Whenever the Secret ${secret} changes, ${operator} will update the password of the user “${user}” in the database ${formatObjectName(database)}.`;
   if (isDeclared) return [taken];
   const role = isInUse
-    ? `The operator will then manage all attributes of ${user}. Declare any other privileges (such as createdb or inRoles) in the user’s role definition, or the operator will remove them.`
-    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, use the \`secret adopt\` command to keep the existing password.`;
+    ? `The operator will also remove any privileges that aren’t declared in Git. If “${user}” needs privileges such as createdb, add them to its role definition.`
+    : `If ${server} already has a user named “${user}”, that user’s password will be replaced. To keep the existing password, use the \`secret adopt\` command instead.`;
   return [taken, role];
 }
 

@@ -88,12 +88,12 @@ async function awaitObject(
   const arrival = await waitForArrival(context, context.within(timeoutMs));
   if (arrival === 'seen') return { state: 'done', words: `the change from ${short} has reached the cluster` };
   return arrival === 'invisible'
-    ? { state: 'skipped', words: `can’t confirm that ${short} was applied: ${why}` }
+    ? { state: 'skipped', words: `can’t confirm that commit ${short} was applied, because ${why}` }
     : { state: 'unsure', words: `stopped waiting for ${short} to be applied: ${why}` };
 }
 
 export function describeManualApply(why: string, { path }: ApplyState['object'], commit: CommitId): string {
-  return `${why}. Unless something else deploys ${path}, apply commit ${commit.slice(0, 7)} yourself`;
+  return `${why}. If no other tool deploys ${path}, you need to apply commit ${commit.slice(0, 7)} yourself`;
 }
 
 /**
@@ -142,7 +142,7 @@ function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {
     case 'suspended':
       return { state: 'unsure', words: `${deployer} isn’t applying changes right now: ${outcome.what}` };
     case 'failed':
-      return { state: 'failed', words: `${deployer} failed: ${outcome.what}: ${outcome.message}` };
+      return { state: 'failed', words: `${deployer} couldn’t apply ${outcome.what}: ${outcome.message}` };
     case 'late':
       return { state: 'unsure', words: `${deployer} has not applied it yet: ${outcome.what}` };
     case 'gone':

@@ -22,7 +22,7 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
   const { progress, edit } = record;
   const card = proposalCard(progress, {
     state: problem === undefined ? 'waiting' : 'warning',
-    title: `${describeProposed(progress)}: ${isPushed ? 'open the pull request' : 'edit it with sops'}`,
+    title: `${describeProposed(progress)}: ${isPushed ? 'open the pull request' : 'waiting for someone to edit the file'}`,
     lines: [
       ...(problem === undefined ? [] : [problem]),
       'Someone who can decrypt the file must make this change:',

@@ -32,9 +32,9 @@ export function assertNothingLeaks(
   throw new ChatelaineError({
     code: 'value-leaks',
     doing: 'checking the pull request for plaintext values',
-    wrong: `the value appears in the ${places.join(', in the ')}`,
+    wrong: `the secret value appears in the ${places.join(', in the ')}`,
     state: 'Nothing was sent to the Git host.',
-    next: 'Make sure that the value isn’t part of the reason or of any name that you entered, then try again. If you didn’t put the value there, please report this as a bug in Chatelaine.',
+    next: 'Check that you didn’t include the value in a name or in --reason, then try again. If you didn’t, please report this as a bug in Chatelaine.',
   });
 }
 
@@ -50,7 +50,7 @@ export function assertNotPublished(
   throw new ChatelaineError({
     code: 'value-leaks',
     doing: 'checking the merged change for plaintext values',
-    wrong: `the value appears in the ${places.join(', in the ')}, where others can read it`,
+    wrong: `the secret value appears in the ${places.join(', in the ')}, where others can read it`,
     state: 'Nothing was written to Vault.',
     next: 'Treat the value as leaked. Get a new one and enter that instead.',
   });

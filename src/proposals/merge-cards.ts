@@ -42,7 +42,10 @@ export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeP
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
-    lines: [next, [`${nothingInVault(progress)} until then. This request expires `, { time: until }, '.']],
+    lines: [
+      next,
+      [`${nothingInVault(progress)} in the meantime. This request expires `, { time: until }, '.'],
+    ],
   });
 }
 
@@ -121,7 +124,7 @@ export function awaitingValuesCard(
     { ...progress, written },
     {
       state: 'waiting',
-      title: `${nameOrCount(missing, 'value')} in ${progress.target} ${plural(missing.length, 'needs a value', 'need values')}`,
+      title: `${progress.target} needs ${plural(missing.length, 'a value', 'values')} for ${nameOrCount(missing, 'key')}`,
       lines: [
         [
           `Enter ${plural(missing.length, 'it', 'them')} with `,
@@ -153,12 +156,12 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
 export function valuesNeededCard(progress: ProposalProgress, missing: readonly PropertyName[]): Card {
   return {
     state: 'waiting',
-    title: `Now enter ${nameOrCount(missing, 'value')} for ${progress.target}`,
+    title: `Enter the ${plural(missing.length, 'value', 'values')} for ${nameOrCount(missing, 'key')} in ${progress.target}`,
     lines: [
       [
         'The pull request was merged. Run ',
         { command: setValuesCommand(progress, missing) },
-        ` to find out where to enter the ${plural(missing.length, 'value', 'values')}. Never type a secret value in Slack.`,
+        ' and follow the instructions. Never type a secret value in Slack.',
       ],
     ],
     actions: [setValuesAction(progress, missing)],

@@ -132,7 +132,7 @@ function earlierCardPending(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: 'posting the outcome of a pull request',
-    wrong: 'an earlier message about this pull request has to be posted first',
+    wrong: 'Chatelaine is still trying to post an earlier update about this pull request',
     state: 'The request is still being tracked.',
     next: 'Chatelaine will post the outcome the next time it checks the pull request.',
   });

@@ -133,7 +133,7 @@ export async function findPushedFileProblem(
       return `${path} is missing from the branch. Restore the file, or close the pull request.`;
     const problem = manifests.encryptionProblem(text, { kind, target });
     if (problem === undefined) return undefined;
-    return `${path} on the branch failed validation: ${problem}. If a value was pushed in plaintext, treat it as leaked. Replace it, encrypt the file with sops, and push again.`;
+    return `The pushed version of ${path} is invalid, because ${problem}. If a value was pushed in plaintext, treat it as leaked. Replace it, encrypt the file with sops, and push again.`;
   } catch (error) {
     if (!isKnownError(error, 'forge-unexpected')) throw error;
     return `Can’t read ${path} on the branch: ${error.wrong}.`;

@@ -56,7 +56,7 @@ function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {
     state: 'warning',
     title: titleOf(record),
     lines: [
-      `Nothing was changed in Vault. To continue, add ${describeView(record)} back to the configuration.`,
+      `Nothing was changed in Vault. To continue, restore the configuration for ${describeView(record)}.`,
       [
         `Otherwise, ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
         { time: record.expiresAt },
@@ -80,6 +80,6 @@ function titleOf({ progress, view }: ProposalRecord): string {
 }
 
 function describeView({ view }: ProposalRecord): string {
-  const mount = `mount ${view?.mount} (Vault server “${view?.vault}”)`;
+  const mount = `the “${view?.mount}” mount (on the Vault named “${view?.vault}”)`;
   return view?.focus === undefined ? mount : `cluster ${view.focus} and ${mount}`;
 }

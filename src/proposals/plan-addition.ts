@@ -133,9 +133,9 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
   throw new ChatelaineError({
     code: 'path-unclear',
     doing: `choosing a Vault path for ${formatObjectName(secret)}`,
-    wrong: `the secret reads ${paths.join(', ')}, but not ${path}`,
+    wrong: `the secret doesn’t read the Vault path ${path}. It only reads ${paths.join(', ')}`,
     state: 'Nothing was changed.',
-    next: `Choose one: \`--path ${only}\``,
+    next: `Specify one of those paths, such as \`--path ${only}\`.`,
     candidates: paths,
   });
 }
@@ -193,7 +193,7 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
   return new ChatelaineError({
     code: 'bad-argument',
     doing: `planning a new key for ${target}`,
-    wrong: `the pull request for ${listInProse(names)} has already been merged, and only the ${plural(names.length, 'value is', 'values are')} missing`,
+    wrong: `a pull request that adds ${listInProse(names)} has already been merged. Only the ${plural(names.length, 'value is', 'values are')} still missing`,
     state: 'Nothing was changed.',
     next: say`Enter ${plural(names.length, 'it', 'them')} with ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
   });
@@ -203,7 +203,7 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
 function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
     wrong: [
-      'Chatelaine only adds keys through pull requests, and it can’t open one because there is nothing to change in Git.',
+      'Chatelaine can’t add this key, because new keys require a pull request, and there is nothing to change in Git.',
       ...notes,
     ]
       .join(' ')
@@ -221,7 +221,7 @@ function readsWholePath({ path, how, property }: SecretRead, vaultPath: VaultPat
 function wholePathNotes(readers: readonly ObjectName[], where: string): readonly string[] {
   if (readers.length === 0) return [];
   return [
-    `${listInProse(readers.map(formatObjectName))} ${plural(readers.length, 'syncs', 'sync')} every key in ${where}, so ${plural(readers.length, 'it', 'they')} will also receive the new keys.`,
+    `${listInProse(readers.map(formatObjectName))} ${plural(readers.length, 'syncs', 'sync')} every key in ${where}, so ${plural(readers.length, 'it', 'they')} will pick up the new keys automatically.`,
   ];
 }
 

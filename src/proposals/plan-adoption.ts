@@ -112,7 +112,7 @@ async function findLogin(
   const database = await findCluster(context, secret.target, request.database);
   if (user !== undefined) return { reader: secret.target, database, user, isDeclared: false };
   throw loginRefused(secret.name, {
-    wrong: `Chatelaine can’t tell which user the app logs in as, because none of the users declared in ${formatObjectName(database)} has this password`,
+    wrong: `Chatelaine can’t tell which user of the database ${formatObjectName(database)} this password belongs to`,
     next: 'Specify the app’s database user with `--user NAME`.',
     argument: 'user',
   });

@@ -187,7 +187,7 @@ function pathForNewSecret(
 }
 
 const otherClusterAdvice =
-  ' If the path belongs to another cluster and you want to share its values, copy that cluster’s ExternalSecret in your own pull request. To keep the values separate, set a different `gitops.secretPath` for this cluster.';
+  ' If another cluster uses this path, you can share its values by copying its ExternalSecret in your own pull request. To use separate values, set a different `gitops.secretPath` for this cluster.';
 
 async function assertPathIsFree({ vault, call, view }: PlanningContext, path: VaultPath): Promise<void> {
   const where = `${vault.mount}/${path}`;

@@ -221,12 +221,12 @@ function vaultNotes(
 ): readonly string[] {
   if (readingClusters.length > 0)
     return [
-      `The values stay in Vault, because they are also used in ${plural(readingClusters.length, 'cluster', 'clusters')} ${listInProse(readingClusters)}.`,
+      `The values will not be deleted from Vault, because they are also used in ${plural(readingClusters.length, 'cluster', 'clusters')} ${listInProse(readingClusters)}.`,
     ];
   if (kindByCategory[category] !== 'ExternalSecret') return [];
   if (properties.length > 0)
     return [
-      `The value stays in Vault at ${ownPath ?? 'its path'}. To delete it, ask someone with write access to that path.`,
+      `The value will not be deleted from Vault. To delete it, ask someone with write access to ${ownPath ?? 'its path'}.`,
     ];
   return ownPath === undefined
     ? [

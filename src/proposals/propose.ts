@@ -103,7 +103,7 @@ function unlessTakenOverTooOften(
 const statesAfterUndo = {
   merged:
     'The pull request was merged in the meantime, but nothing was written to Vault. Run the same command again to write the value.',
-  undone: 'Nothing was left behind in Git or Vault.',
+  undone: 'Nothing was changed in Git or Vault.',
   unsure:
     'Nothing was written to Vault. If the branch or pull request still exists on the Git host, delete or close it.',
 };

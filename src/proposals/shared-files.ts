@@ -105,7 +105,7 @@ export async function withSharingClusters(
     });
   const sharedWith = sharing.map(({ name }) => name);
   const clusters = `${plural(sharing.length, 'cluster', 'clusters')} ${sharedWith.join(', ')}`;
-  const note = `This change also affects ${clusters}, where the same file is applied.`.slice(0, 500);
+  const note = `This change also affects ${clusters}, where the same file is deployed.`.slice(0, 500);
   return {
     ...state,
     progress: { ...progress, sharedWith, notes: [note, ...progress.notes].slice(0, 10) },

@@ -56,7 +56,7 @@ export async function softDelete(
 }
 
 function keptProgress(where: string, reason: string): StepProgress {
-  return { state: 'unsure', words: `kept ${where} in Vault, because ${reason}`.slice(0, 500) };
+  return { state: 'unsure', words: `didn’t delete ${where} from Vault, because ${reason}`.slice(0, 500) };
 }
 
 async function findUseInCluster(

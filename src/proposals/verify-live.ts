@@ -253,9 +253,10 @@ function readsWholePath({ reads }: SyncedSecret, { path }: ApplyState): boolean 
 
 function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {
   const version = progress.version === undefined ? '' : ` with v${progress.version}`;
+  const synced = progress.version === undefined ? 'is Ready' : `has v${progress.version}`;
   const label = formatObjectName(object);
   const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
-  if (reader?.state === 'live') return { state: 'done', words: `${label} Ready${version}` };
+  if (reader?.state === 'live') return { state: 'done', words: `${label} ${synced}` };
   return reader?.state === 'unprovable'
     ? {
         state: 'unsure',

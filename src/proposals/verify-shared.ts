@@ -35,7 +35,10 @@ export async function verifyInOtherClusters(
 }
 
 function unverified(cluster: ClusterName, why: string): StepProgress {
-  return { state: 'unsure', words: `not verified in cluster ${cluster}: ${why}`.slice(0, 500) };
+  return {
+    state: 'unsure',
+    words: `couldn’t verify the change in cluster ${cluster}, because ${why}`.slice(0, 500),
+  };
 }
 
 async function verifyIn(
@@ -44,20 +47,22 @@ async function verifyIn(
 ): Promise<StepProgress> {
   const { object, progress, sources } = context.state;
   if (applies === 'unknown')
-    return unverified(name, `the cluster is unreachable, and it may also deploy ${object.path}`);
+    return unverified(name, `that cluster is unreachable. It may also deploy ${object.path}`);
   const target = inCluster(name, withoutCluster(progress.target));
   const isSameMount = usesMount(context, name);
   if (!isSameMount && sources.length > 0) {
     const command = commandExample(`/secret new ${target} ${progress.properties.join(' ')}`);
     return unverified(
       name,
-      `it deploys the same file, but uses a different Vault. To create the values in that Vault, run ${command}`,
+      `that cluster deploys the same file but uses a different Vault. To create the values in that Vault, run ${command}`,
     );
   }
   // Verifying forces a sync, so only do it in clusters that were found during planning. The requester's permissions
   // and the freezes weren't checked for any others.
   const canCheck = isSameMount && progress.sharedWith?.includes(name) === true && isCheckable(context.state);
-  return canCheck ? checkExternalSecret(context, name) : unverified(name, `it also applies ${object.path}`);
+  return canCheck
+    ? checkExternalSecret(context, name)
+    : unverified(name, `Chatelaine didn’t check that cluster, which also deploys ${object.path}`);
 }
 
 function usesMount({ fleet, view }: StepContext<ApplyState>, cluster: ClusterName): boolean {
@@ -84,7 +89,7 @@ async function checkExternalSecret(
   const there = { ...context, state: { ...state, object: { ...state.object, ...name } } };
   const next = `Once that cluster has applied the commit, check the result with ${commandExample(`/secret status ${label}`)}`;
   const arrival = await waitForArrival(there, context.within(state.syncMs));
-  if (arrival === 'late') return unverified(cluster, `the change hasn’t appeared there yet. ${next}`);
+  if (arrival === 'late') return unverified(cluster, `it hasn’t been deployed there yet. ${next}`);
   if (arrival === 'invisible')
     return unverified(cluster, `${label} doesn’t show whether it has the change. ${next}`);
   if (state.progress.change === 'remove') return { state: 'done', words: `the removal has reached ${label}` };

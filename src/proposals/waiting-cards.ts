@@ -25,7 +25,7 @@ export interface OpenStatus {
 export function waitingCard(progress: ProposalProgress, status: OpenStatus): Card {
   const { expires, isExpiring = false, problem, conflicts = false } = status;
   const expiry =
-    expires === undefined ? [] : [' If it isn’t merged, it will be closed ', { time: expires }, '.'];
+    expires === undefined ? [] : [' If it isn’t merged by ', { time: expires }, ', it will be closed.'];
   const { step, lines } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
@@ -84,17 +84,17 @@ export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingF
 function freezeLines(freeze: BlockingFreeze): readonly Text[] {
   if ('rejected' in freeze) {
     return [
-      'The Lease that stores freezes can’t be read, so everything is treated as frozen.',
+      'Chatelaine can’t read the stored list of freezes, so it is blocking all changes as a precaution.',
       formatWords(unreadableRemedy(freeze.rejected)),
     ];
   }
   const { scope } = freeze;
   const why: Text = [
-    `${describeWritesFirst(scope)} have been frozen since `,
-    { time: freeze.since },
-    ' by ',
+    `${describeWritesFirst(scope)} have been frozen by `,
     { person: freeze.by },
-    `: ${quoted(freeze.reason)}.`,
+    ' since ',
+    { time: freeze.since },
+    `. Reason: ${quoted(freeze.reason)}.`,
   ];
   return [why, ['Chatelaine will continue after someone runs ', { command: `/${thawCommand(scope)}` }, '.']];
 }
@@ -120,7 +120,7 @@ export function closedCard(progress: ProposalProgress, expired: string | undefin
 function closedLines({ change, category }: ProposalProgress): readonly string[] {
   if (change === 'edit') return ['The branch was not deleted.'];
   return change === 'new' && category === 'bootstrap'
-    ? ['The encrypted value remains in the pull request’s history on the Git host.']
+    ? ['The encrypted file is still visible in the closed pull request.']
     : [];
 }
 

@@ -24,7 +24,7 @@ import type { ApplyState, ProposalProgress, StepProgress } from './proposal.ts';
 /** Describes the write that follows the merge, as a step for the card. */
 export function plannedWrite(sources: readonly ValueSource[], where: string): StepProgress {
   const entered = userProvidedNames(sources);
-  const askFirst = entered.length === 0 ? '' : `ask for ${entered.join(', ')}, then `;
+  const askFirst = entered.length === 0 ? '' : `ask you to enter ${entered.join(', ')}, then `;
   const words = `${askFirst}write ${propertyNames(sources).join(', ')} to ${where}`;
   return { state: 'waiting', words: words.slice(0, 500) };
 }
@@ -65,7 +65,7 @@ async function reportEntered(context: StepContext<ApplyState>, path: VaultPath):
   const { currentVersion: version } = await retryWhileUnavailable(clock, call, () =>
     vault.metadata(path, call),
   );
-  const words = `${names.join(', ')} ${plural(names.length, 'was', 'were')} entered: ${progress.where ?? path} is v${version}`;
+  const words = `${names.join(', ')} ${plural(names.length, 'was', 'were')} entered, and ${progress.where ?? path} is now at v${version}`;
   const written = { state: 'done' as const, words: words.slice(0, 500) };
   const isAll = generatedSources(sources).length === 0;
   await context.save({
@@ -136,10 +136,10 @@ async function writeGenerated(
       const { progress, missing } = context.state;
       const written =
         state === 'written'
-          ? { state: 'done' as const, words: `Vault wrote v${version} of ${where}` }
+          ? { state: 'done' as const, words: `wrote v${version} of ${where} to Vault` }
           : {
               state: 'unsure' as const,
-              words: `${where} is v${version}, but someone else may have written it`,
+              words: `${where} is at v${version}, but someone else may have written it`,
             };
       return { progress: { ...progress, version, written: withMissing(written, missing) } };
     },

@@ -71,17 +71,17 @@ interface ConfirmationText {
 export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> = {
   'restore-drill': {
     title: 'Restore drill',
-    claim: 'a snapshot was restored into an empty cluster and its data was readable',
+    claim: 'a snapshot can be restored and read in an empty cluster',
     validDays: 90,
   },
   shares: {
     title: 'Unseal keys',
-    claim: 'the holder’s unseal key is available outside the cluster',
+    claim: 'the unseal key is stored safely outside the cluster',
     validDays: 90,
   },
   'age-key': {
     title: 'Age key',
-    claim: 'a copy of the key stored outside the cluster can decrypt the secrets in Git',
+    claim: 'an off-cluster backup of the age key can decrypt the secrets in Git',
     validDays: 90,
   },
   'root-token': { title: 'Root token', claim: 'the root token was revoked', validDays: 180 },
@@ -113,7 +113,7 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
   if (newest === undefined) {
     return {
       text: [
-        `${title}: no one has confirmed that ${confirmationTexts[item].claim}. To confirm, run `,
+        `${title}: not confirmed yet. Check that ${confirmationTexts[item].claim}, then run `,
         confirmCommand(item, facts),
       ],
       state: 'failed',
@@ -128,7 +128,11 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
       ', ',
       { time: at },
       ...(note === undefined ? [] : [` (${quoted(note)})`]),
-      ...(expired ? [`, now expired (valid for ${confirmationTexts[item].validDays} days)`] : []),
+      ...(expired
+        ? [
+            `. Repeat this check, because confirmations expire after ${confirmationTexts[item].validDays} days`,
+          ]
+        : []),
     ],
     state: expired ? 'unsure' : 'done',
   };
@@ -152,7 +156,7 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
   return {
     text: [
       `${titleOf('shares', facts)}: confirmed by ${confirmed.length} of ${count(shareHolders.length, 'key holder')}`,
-      ...(oldest === undefined ? [] : [' since ', { time: oldest.at }]),
+      ...(oldest === undefined ? [] : [' (oldest confirmation: ', { time: oldest.at }, ')']),
       ...names,
       ...(missing.length === 0
         ? []

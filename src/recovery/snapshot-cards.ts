@@ -12,7 +12,7 @@ const outcomeStepStates = { good: 'done', failed: 'failed', late: 'unsure', gone
 export function takeSnapshotCard(state: TakeSnapshotState, status: OperationStatus): Card {
   const card = progressCard(state, status);
   if (state.vault === undefined) return card;
-  const scope = `Snapshots cover only the main Vault, ${state.vault}. Chatelaine doesn’t back up the other Vaults.`;
+  const scope = `Snapshots cover only the main Vault (${state.vault}). Chatelaine doesn’t back up the other Vaults.`;
   return { ...card, title: [`[${state.vault}] `, card.title].flat(), lines: [...(card.lines ?? []), scope] };
 }
 
@@ -29,7 +29,7 @@ function progressCard(state: TakeSnapshotState, status: OperationStatus): Card {
   if (status.phase === 'working') return { state: 'working', title: 'Taking a Vault snapshot', steps };
   return {
     ...resultOf(state),
-    actions: [{ label: 'Readiness', command: 'vault readiness' }],
+    actions: [{ label: 'Show checklist', command: 'vault readiness' }],
     steps,
     details: [
       `Snapshots are taken by CronJob ${state.cronJob}, which logs in to Vault with its own identity.`,
@@ -42,11 +42,14 @@ function stepsOf({ job, outcome }: TakeSnapshotState, { phase }: OperationStatus
   const createState = phase === 'working' ? 'working' : 'failed';
   return [
     {
-      text: job === undefined ? 'Job created' : `Job ${job.job} created`,
+      text: job === undefined ? 'create the snapshot Job' : `created Job ${job.job}`,
       state: job === undefined ? createState : 'done',
     },
     {
-      text: 'Snapshot taken and verified',
+      text:
+        outcome !== undefined && outcomeStepStates[outcome.state] === 'done'
+          ? 'took and verified the snapshot'
+          : 'take and verify the snapshot',
       state:
         outcome === undefined
           ? waiting(job !== undefined && phase === 'working')
@@ -94,7 +97,7 @@ function resultOf({
         state: 'warning',
         title: 'The Vault snapshot hasn’t finished yet',
         lines: [
-          `The Job is still running after ${describeDuration(waitMs)}. To see the result later, press Readiness.`,
+          `The Job is still running after ${describeDuration(waitMs)}. To check the result later, press “Show checklist”.`,
           ['To see the Job’s log, run ', log],
         ],
       };

@@ -8,7 +8,7 @@ import { count, listInProse, plural } from '../core/text.ts';
 import { textForVault } from '../core/vault-cli.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import { labelReason } from '../verdict/inventory-cards.ts';
+import { describeHolder, labelReason } from '../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
 import { batchInventory } from './batch-inventory.ts';
 import { finalItems, findStoppedItem, visibleBatch } from './batch-progress.ts';
@@ -39,7 +39,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   const confirmUnknown: Action[] = hasUnknownLocation
     ? [
         {
-          label: 'Mark the rest as stored only in Vault',
+          label: 'Confirm that the rest are only in Vault',
           command: commandFor({ ...state, location: 'vault-only' }, ...limit),
         },
       ]
@@ -49,14 +49,14 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   if (values === 0) {
     return {
       state: 'info',
-      title: `Nothing in ${scope} can be rotated automatically`,
-      lines: open.length === 0 ? ['No value in this scope needs rotating.'] : open,
+      title: `Nothing to rotate ${open.length === 0 ? '' : 'automatically '}in ${scope}`,
+      lines: open.length === 0 ? ['There are no values that need to be rotated.'] : open,
       actions: confirmUnknown,
     };
   }
   return {
     state: 'info',
-    title: `Rotate ${count(values, 'value')} in ${scope}?`,
+    title: `Rotate ${count(values, 'value')} in ${listInProse(scope.split(', '))}?`,
     lines: [
       `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', 'these secrets, one at a time: ')}${listSome(names)}.`,
       isLeak
@@ -97,7 +97,7 @@ export function describeItem(rotation: ItemRotation): string {
 }
 
 export function leakCoverage({ spansClusters }: BatchState): string {
-  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.`;
+  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.`;
 }
 
 const maxListedLines = 8;
@@ -110,7 +110,7 @@ export function openGroups(
   const unfixable = others.map((each) => ({ what: otherHolder(each).name, next: each.why }));
   return [
     { heading: 'Needs manual action', items: manual },
-    { heading: 'Chatelaine can’t fix or verify the following', items: unfixable },
+    { heading: 'Chatelaine can’t update or verify these', items: unfixable },
   ].filter(({ items }) => items.length > 0);
 }
 
@@ -133,7 +133,8 @@ function bulletLines(items: readonly ManualStep[]): readonly Text[] {
 /** Formats a list item. The label is left out if the text already names the same object. */
 export function formatBullet(what: string, text: string): string {
   if (text.startsWith(`${what} `)) return `• ${text}`;
-  return `• ${labelReason(what, text).replace(/^the /, 'The ')}`;
+  const item = text.startsWith('It ') ? describeHolder(what, text) : labelReason(what, text);
+  return `• ${item.replace(/^the /, 'The ')}`;
 }
 
 function leakTitle(scope: string, rotated: number, open: number): string {
@@ -149,8 +150,10 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
     countValues(items.filter((each) => each.state === wanted));
   const [unverified, all] = [valuesIn('unproven'), countValues(items) + state.left.length];
   const written = valuesIn('rotated') + unverified;
-  const values = isScheduled(state) ? count(all, 'due value') : `${count(all, 'value')} in ${state.scope}`;
-  if (unverified > 0) return `Rotated ${written} of ${values}, but couldn’t verify ${unverified}`;
+  const values = isScheduled(state)
+    ? count(all, 'scheduled value')
+    : `${count(all, 'value')} in ${listInProse(state.scope.split(', '))}`;
+  if (unverified > 0) return `Rotated ${written} of ${values}, but ${unverified} couldn’t be verified`;
   return written === all ? `Rotated ${values}` : `Rotated ${written} of ${values}`;
 }
 
@@ -161,7 +164,7 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
 export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
   if (!isLeak || !rotations.some((each) => each.state === 'rotated' && !isRoleItem(each))) return [];
   return [
-    'Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.',
+    'The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.',
   ];
 }
 
@@ -191,7 +194,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
   });
   const done = rotations.filter((each) => each.state === 'rotated');
   if (phase === 'working') {
-    const title = `Rotating ${isScheduled(state) ? 'due secrets' : scope}: ${done.length} of ${count(rotations.length, 'secret')} done`;
+    const title = `Rotating secrets ${isScheduled(state) ? 'that are due' : `in ${scope}`} (${done.length} of ${rotations.length} done)`;
     return { state: 'working', title, steps };
   }
   const verdict = verdictOf(batchInventory(fullState));
@@ -224,11 +227,11 @@ function stopLines(state: BatchState, fault: OperationStatus['fault']): readonly
   const rest =
     waiting === 0
       ? '.'
-      : `. Rotation was not started for ${count(waiting, 'secret')}.${consequenceOfStop(state)}`;
+      : `. ${count(waiting, 'secret')} still ${plural(waiting, 'needs', 'need')} to be rotated.${consequenceOfStop(state)}`;
   if (fault !== undefined)
     return [formatWords(`${capitalise(fault.wrong)}${rest} ${fault.next}`, storedMentions(fault.next))];
   if (stopped === undefined || waiting === 0) return [];
-  return [`Stopped at ${stopped.target} to keep the failure from affecting other apps${rest}`];
+  return [`Stopped after a problem with ${stopped.target}, to avoid affecting other apps${rest}`];
 }
 
 function consequenceOfStop(state: BatchState): string {

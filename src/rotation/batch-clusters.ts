@@ -25,7 +25,7 @@ export async function requireLoadedClusters(context: StepContext<BatchState>): P
   if (missing === undefined) return;
   throw clusterNotLoaded(
     missing,
-    `Continue when cluster ${missing.name} is available. If a secret is urgent, rotate it separately.`,
+    `Press Continue when cluster ${missing.name} is available again. If a rotation can’t wait, run it separately.`,
   );
 }
 

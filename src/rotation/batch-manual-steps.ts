@@ -67,7 +67,7 @@ export function stepsForDroppedKeys(
       }));
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
-  const next = `The newest version of ${where} has no key that Chatelaine can rotate. Replace its values and delete its old versions in Vault.`;
+  const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
   return [{ what: target, next }];
 }
 
@@ -111,13 +111,13 @@ export function adviceForLocation(
 ): string {
   switch (location) {
     case 'shared':
-      return `Change it in the database or API first, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
+      return `Another system also stores this value. Change it there first, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'external':
-      return `Get a new value from its issuer, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
+      return `A third party issued this value. Get a new one from them, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'vault-only':
       return 'It is part of a key pair. Create a new pair under another name, then update everything that uses either key.';
     default:
-      return `If this value is stored only in Vault, allow its rotation with ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
+      return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
   }
 }
 

@@ -69,7 +69,10 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   const scope = scopes.join(', ');
   const size = selections.reduce((sum, { paths, roles }) => sum + paths.size + roles.length, 0);
   if (size > maxPaths)
-    throw scopeTooLarge(scope, `the scope has ${size} paths, and a batch can have at most ${maxPaths}`);
+    throw scopeTooLarge(
+      scope,
+      `this scope contains ${size} Vault paths, but you can only rotate ${maxPaths} at a time`,
+    );
   const plans = await planItems(selections, request);
   const selected = selections.flatMap((each) => each.selected);
   const state = {
@@ -91,7 +94,8 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
   };
-  if (!hasRoomToGrow(state)) throw scopeTooLarge(scope, 'the plan for this scope is too large to store');
+  if (!hasRoomToGrow(state))
+    throw scopeTooLarge(scope, 'this scope contains too many secrets to rotate in one request');
   const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
   return { state, hasUnknownLocation };
 }
@@ -217,13 +221,13 @@ const maxOthers = 300;
 /** Limits the list to a size that fits in a journal, and adds the number of objects that the actor may not see. */
 function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHolder[] {
   const counted = (amount: number, why: string): readonly OtherHolder[] =>
-    amount > 0 ? [{ kind: '', name: count(amount, 'more object'), state: 'unverifiable', why }] : [];
+    amount > 0 ? [{ kind: '', name: count(amount, 'other resource'), state: 'unverifiable', why }] : [];
   return [
     ...unmanaged.others.slice(0, maxOthers),
     ...counted(unmanaged.others.length - maxOthers, 'Use a smaller scope to see the full list.'),
     ...counted(
       unmanaged.hidden + hiddenSecrets,
-      'Your grants don’t cover the whole scope. Ask an admin to run the same command.',
+      'You don’t have access to everything in this scope. Ask an admin to run the same command.',
     ),
   ];
 }
@@ -297,7 +301,7 @@ async function planPath(
     );
     if (unnamed > 0) {
       const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
-      left.push({ what: `${count(unnamed, 'unnamed key')} in ${target}`, next });
+      left.push({ what: `${count(unnamed, 'unsupported key')} in ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
     if (

@@ -95,13 +95,13 @@ function describeKept(where: string, kept: Retention['kept'], canSee: Visibility
     const names = group.slice(-maxVersionsNamed).map(({ version }) => `v${version}`);
     const more = group.length - names.length;
     const versions = `${names.join(', ')}${more > 0 ? ` and ${count(more, 'older version')}` : ''}`;
-    return `Kept ${versions} of ${where}, which ${plural(group.length, 'is', 'are')} still readable. ${capitalise(reason)}`;
+    return `Didn’t delete ${versions} of ${where}, so ${plural(group.length, 'it is', 'they are')} still readable. ${capitalise(reason)}`;
   });
   const others = groups.slice(maxReasons).flatMap(([, group]) => group).length;
   return [
     ...named,
     ...(others > 0
-      ? [`Kept ${others} more ${plural(others, 'version', 'versions')} for other reasons.`]
+      ? [`Didn’t delete ${others} more ${plural(others, 'version', 'versions')} for other reasons.`]
       : []),
   ].join(' ');
 }
@@ -111,7 +111,8 @@ const reasonsWithoutReader = {
     'Chatelaine has no current data from the cluster, so it can’t tell whether the secret’s old values are still in use.',
   'no-readers': 'nothing in this cluster reads the secret, so it may be in use somewhere else.',
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
-  'keys-unknown': 'Vault didn’t list the keys, so Chatelaine can’t tell whether they are in use.',
+  'keys-unknown':
+    'Vault didn’t report which keys the old versions contain, so Chatelaine can’t tell whether they are still needed.',
   'not-deleted': 'Vault accepted the request, but didn’t delete the version. Delete it in Vault yourself.',
 } as const;
 
@@ -127,7 +128,7 @@ function describeReason(reason: KeepReason, canSee: Visibility): string {
 }
 
 const hiddenReason =
-  'something in a namespace that you can’t access may still need it. Ask an admin to check.';
+  'the old value may still be in use in a namespace that you can’t access. Ask an admin to check.';
 
 function describeReaderReason(reason: Extract<KeepReason, { readonly reader: string }>): string {
   switch (reason.code) {
@@ -136,7 +137,7 @@ function describeReaderReason(reason: Extract<KeepReason, { readonly reader: str
     case 'other-store':
       return `${reason.reader} may read it through another store.`;
     case 'pinned':
-      return `${reason.reader} pins that version. Remove \`remoteRef.version\` in Git.`;
+      return `${reason.reader} is pinned to that version. Remove \`remoteRef.version\` in Git.`;
     case 'pin-unknown':
       return `${reason.reader} has a \`remoteRef.version\` that is not a version number.`;
     case 'not-synced':

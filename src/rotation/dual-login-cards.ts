@@ -4,7 +4,7 @@ import type { Action, Card, Step } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameOrCount } from '../core/text.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { describeRestarts } from '../delivery/workload-cards.ts';
@@ -29,7 +29,8 @@ export function dualLoginCard(fullState: DualLoginState, status: OperationStatus
     isUnchanged: !isSwitching && state.rotation.state === 'waiting',
     failure: isSwitching ? undefined : status.fault && notSwitched(state, status.fault),
     incomplete: {
-      explain: (reason) => `No app is locked out: ${old.user} and ${user} can both log in. ${reason}`,
+      explain: (reason) =>
+        `Both database users (${old.user} and ${user}) can log in, so no app is locked out. ${reason}`,
       stoppedTitle: `Some apps that use ${target} may not have the new login`,
       actions: undoActions(state),
     },
@@ -47,14 +48,14 @@ function workingWording({
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
   const switchClause =
     restarted.length === 0
-      ? `apps switch to ${user}`
-      : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
+      ? `apps will switch to ${user}`
+      : `${nameOrCount(restarted, 'workload')} will restart and log in as ${user}`;
   return {
     title: isUndo
       ? `Switching ${target} back to its previous database login`
       : `Rotating the database password for ${target}`,
     lines: [
-      `${isUndo ? 'Next,' : `Vault sets a new password for ${user}, then`} ${switchClause}. ${old.user} can still log in during the switch.`,
+      `${isUndo ? 'Next,' : `Vault will set a new password for ${user}, and then`} ${switchClause}. The current user, ${old.user}, will keep working during the switch.`,
     ],
   };
 }

@@ -4,7 +4,7 @@ import type { Card, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameOrCount } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
@@ -20,8 +20,8 @@ import { DynamicRoleState } from './dynamic-role.ts';
  */
 export function describeExpiry(longestMs: number | undefined): string {
   const latest =
-    longestMs === undefined ? '' : `. The user’s maximum lifetime is ${describeDuration(longestMs)}`;
-  return `will expire when the Vault token that requested it expires${latest}`;
+    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after the user was created`;
+  return `will expire together with its Vault token${latest}`;
 }
 
 export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {
@@ -47,13 +47,10 @@ export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationSt
 
 function workingWording({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
-  const then =
-    restarted.length === 0
-      ? ''
-      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
+  const then = restarted.length === 0 ? '' : `, and then ${nameOrCount(restarted, 'workload')} will restart`;
   return {
     title: `Rotating the database user for ${target}`,
-    lines: [`Vault creates a new user${then}. The old user keeps working in the meantime.`],
+    lines: [`Vault will create a new user${then}. The old user will keep working in the meantime.`],
   };
 }
 

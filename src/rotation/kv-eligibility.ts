@@ -48,8 +48,9 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   const shared = findByLocation('shared');
   if (shared !== undefined) {
     throw notRotatable(target, shared, {
-      reason: 'It must also be changed in another system, or the app will be locked out.',
-      next: say`Change it in the database or API first, then enter the new value: ${suggest(`/secret set ${target} ${shared}`)}.`,
+      reason:
+        'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
+      next: say`Change it in the other system first, then enter the new value: ${suggest(`/secret set ${target} ${shared}`)}.`,
     });
   }
   const external = findByLocation('external');
@@ -81,7 +82,7 @@ function notRotatable(
     doing: `rotating ${target}`,
     wrong: `\`${property}\` can’t be rotated automatically`,
     state: `${reason} Nothing was changed.`,
-    next: say`${next} If you are sure that no other system checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then try again.`,
+    next: say`${next} If this value is actually stored only in Vault, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then try again.`,
   });
 }
 

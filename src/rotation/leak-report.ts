@@ -41,7 +41,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
         const at = formatUtc(each.at ?? since);
         const result = isRoleItem(each)
           ? `Replaced at ${at}. The old password no longer works.`
-          : `Replaced by v${each.version}. Old versions deleted as of ${at}.`;
+          : `Replaced with a new value (v${each.version}). The old versions were confirmed deleted at ${at}.`;
         return formatBullet(describeItem(each), [result, each.why].filter(Boolean).join(' '));
       }),
     ...deletionLines(state),

@@ -198,10 +198,10 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     doing: `rotating ${target}`,
     wrong:
       unusable.length === 0
-        ? 'that is not a valid pattern or list of secrets'
+        ? 'the argument is not a valid pattern or list of secrets'
         : `you can’t specify ${unusable.map((each) => `\`${each}\``).join(', ')} in a bulk rotation`,
     state: 'Nothing was changed.',
-    next: 'Specify only a pattern or a list of secrets, such as `media/*` or `media/sonarr,media/radarr`. A bulk rotation keeps the current format of each value.',
+    next: 'To rotate several secrets, specify a pattern such as `media/*`, or a list such as `media/sonarr,media/radarr`. Don’t specify keys or a format, because each value keeps its current format.',
   });
 }
 

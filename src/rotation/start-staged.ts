@@ -88,5 +88,5 @@ function withoutRepeats(
  */
 function inStage(error: ChatelaineError, { target }: Stage): ChatelaineError {
   if (error.wrong.includes(target)) return error;
-  return amendError(error, { wrong: `for ${target}, ${error.wrong}` });
+  return amendError(error, { wrong: `can’t update ${target}, because ${error.wrong}` });
 }

@@ -3,7 +3,7 @@
 import type { Card, Step } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameOrCount } from '../core/text.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { describeDelivered, partitionByAction } from '../delivery/workload-cards.ts';
@@ -22,7 +22,7 @@ export function staticRoleCard(fullState: StaticRoleState, status: OperationStat
     isUnchanged: rotation.state === 'waiting',
     failure: rotation.state === 'done' ? undefined : status.fault && notRotated(state, status.fault),
     incomplete: {
-      explain: (reason) => `The database accepts only the new password. ${reason}`,
+      explain: (reason) => `The old database password no longer works. ${reason}`,
       stoppedTitle: `Couldn’t finish delivering the new database password for ${target}`,
       isPasswordSetByVault: true,
     },
@@ -36,10 +36,10 @@ function workingWording({ target, user, consumers }: StaticRoleState): DeliveryW
   const then =
     restarted.length === 0
       ? ''
-      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between`;
+      : `, and then ${nameOrCount(restarted, 'workload')} will restart. New database connections may fail for a few seconds`;
   return {
     title: `Rotating the database password for ${target}`,
-    lines: [`Vault sets a new password for ${user}${then}.`],
+    lines: [`Vault will set a new password for ${user}${then}.`],
   };
 }
 
@@ -74,7 +74,9 @@ function rotatedConclusion(state: StaticRoleState, verdict: Verdict): Omit<Concl
   if (readers.length === 0) {
     return {
       title: `Revoked the old database password for ${target}`,
-      lines: [`Vault set a new password for ${user}, which no app currently uses. No restart was needed.`],
+      lines: [
+        `Vault set a new password for ${user}. No app currently logs in as that user, so nothing was restarted.`,
+      ],
     };
   }
   return {
@@ -86,7 +88,7 @@ function rotatedConclusion(state: StaticRoleState, verdict: Verdict): Omit<Concl
 export function rotationStep({ rotation, user }: Pick<StaticRoleState, 'rotation' | 'user'>): Step {
   switch (rotation.state) {
     case 'waiting':
-      return { state: 'waiting', text: `Vault sets a new password for ${user}` };
+      return { state: 'waiting', text: `set a new password for ${user}` };
     case 'intended':
       return { state: 'working', text: `waiting for Vault to set a new password for ${user}` };
     case 'done':

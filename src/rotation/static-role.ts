@@ -183,7 +183,7 @@ function rotationTimedOut({ target, user, role, path }: StaticRoleState): Chatel
     state: 'Vault will keep retrying, and the old password will work until it succeeds.',
     next:
       path === undefined
-        ? say`Once the password changes, apps that log in as ${user} will be locked out until you rotate it again. Check that the database is up, then run ${suggest(`/secret rotate ${target}`)}.`
+        ? say`When Vault succeeds, apps that log in as ${user} will be locked out, because they will still have the old password. To fix that, check that the database is up, then run ${suggest(`/secret rotate ${target}`)}.`
         : say`Check that the database is up, then revoke the password again: ${suggest(`/secret rotate ${target} ${role.name}`)}.`,
   });
 }

@@ -80,7 +80,7 @@ export async function requireActiveLogin(
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw dualLoginError(name, {
-      wrong: `the ExternalSecret reads two database passwords, but its template doesn’t choose between them based only on the \`${activeLogin}\` setting`,
+      wrong: `the ExternalSecret reads two database passwords, but its template doesn’t use the \`${activeLogin}\` setting to select one of them in a supported way`,
       next: 'Update the template to match the example in docs/databases.md.',
     });
   }
@@ -115,7 +115,7 @@ function assertAllReadersAgree(
     .find((each) => dualLoginSignature(each.dualLogin) !== dualLoginSignature(dualLogin));
   if (other === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(other)} uses the same database users or the same \`${activeLogin}\` setting as this secret. It is configured differently, so its app could be locked out`,
+    wrong: `switching users could lock out ${formatObjectName(other)}. That secret shares its database users or its \`${activeLogin}\` setting with this one, but is configured differently`,
     next: `Configure it the same way as ${target}, or give it its own users and path.`,
   });
 }
@@ -157,7 +157,7 @@ export async function assertStillIdle(
   const record = readLoginRecord(custom);
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
   throw dualLoginError(target, {
-    wrong: `an app may have switched to ${user} since the command was run`,
+    wrong: `an app may have started logging in as ${user} since you ran the command`,
     next: say`To check which user the apps log in as, run ${suggest(`/secret status ${target}`)}.`,
   });
 }
@@ -185,7 +185,7 @@ export async function findDualLoginOfIdleRole(
   const login = await requireActiveLogin(context, { name, target });
   if (credentialsPath(login.active.role) === credentialsPath(role)) {
     throw dualLoginError(name, {
-      wrong: `apps are currently logging in with ${role.name}`,
+      wrong: `the password for ${role.name} can’t be revoked, because apps are currently using it`,
       next: say`First switch them to a new password with ${suggest(`/secret rotate ${name} --overlap`)}. Then you can revoke the old password.`,
     });
   }

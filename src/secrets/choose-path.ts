@@ -113,7 +113,7 @@ function undecided(
   return pathQuestion(
     secret,
     choices,
-    `${properties.join(', ')} could come from ${listPaths(choices, mount)}${note}`,
+    `the value of ${properties.join(', ')} could come from ${listPaths(choices, mount)}${note}`,
   );
 }
 

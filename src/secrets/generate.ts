@@ -149,8 +149,8 @@ function unusableOption(
     return { wrong: 'a UUID has a fixed length', next: 'Omit the length and try again.' };
   if (recipe.kind !== 'password' && options.alphabet !== undefined)
     return {
-      wrong: `an alphabet only applies to passwords, not to ${recipe.kind} values`,
-      next: 'Omit the alphabet, or generate a password instead.',
+      wrong: `you can only choose an alphabet for passwords, not for ${recipe.kind} values`,
+      next: 'Omit --alphabet, or use --kind password.',
       argument: 'alphabet',
     };
   return undefined;

@@ -9,16 +9,16 @@ import { type Location, locations, locationWords } from './locations.ts';
 export function locationQuestion(target: string, unknown: readonly string[], rotate: string): Card {
   return {
     state: 'info',
-    title: `Before rotating ${target}: where else is ${unknown.join(', ')} stored?`,
+    title: `Is ${unknown.join(', ')} in ${target} also stored outside Vault?`,
     lines: [
-      'Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system, such as a database, also stores the value, changing it only in Vault would lock the app out.',
-      'If the app encrypts stored data with this value or only reads it during setup, don’t rotate it, because the data could become unreadable. Choose the last option instead.',
+      'It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.',
+      'Choose the last option if the app encrypts data with this value, or saves its own copy during setup. Rotating such a value could make the data unreadable.',
       'Nothing has changed yet. Your answer will be saved with the secret.',
     ],
     actions: locations.map((location) =>
       location === 'vault-only'
         ? {
-            label: `${capitalise(locationWords[location])}: rotate`,
+            label: 'Stored only in Vault, rotate now',
             command: `${rotate} --location ${location}`,
             style: 'primary' as const,
           }

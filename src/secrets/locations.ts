@@ -29,10 +29,10 @@ export type StoredLocation = Location | 'unreadable';
 
 /** As shown in messages. */
 export const locationWords: Readonly<Record<StoredLocation, string>> = {
-  'vault-only': 'only in Vault and its Secrets',
+  'vault-only': 'stored only in Vault',
   shared: 'also stored in another system',
   external: 'issued by a vendor',
-  'encryption-key': 'used to encrypt data, or stored by the app',
+  'encryption-key': 'an encryption key or setup value',
   unreadable: 'the stored location is not recognised',
 };
 
@@ -170,8 +170,8 @@ export function locationsPatch(
 
 /** Explains each location in the help and in forms. */
 export const locationMeanings: Readonly<Record<Location, string>> = {
-  'vault-only': 'apps get the value only from Vault, so it is safe to rotate',
+  'vault-only': 'the value is stored only in Vault, so it is safe to rotate',
   shared: 'another system, such as a database, also stores the value',
   external: 'a third party issued the value',
-  'encryption-key': 'never rotated, because an app encrypts data with it or saves it at setup',
+  'encryption-key': 'an app encrypts data with the value, so it must never be rotated',
 };

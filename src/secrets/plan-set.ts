@@ -143,7 +143,7 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
   return new ChatelaineError({
     code: 'bad-argument',
     doing: `setting ${target}`,
-    wrong: `${target} now reads ${path}, but the value was entered for ${shown}`,
+    wrong: `the Vault path of ${target} changed from ${shown} to ${path} after you started entering the value`,
     state: 'Nothing was written.',
     next: say`Check who changed the ExternalSecret, then try again with ${suggest(`/secret set ${target}`)}`,
   });
@@ -185,12 +185,12 @@ function locationWarnings(
     ...(shared.length === 0
       ? []
       : [
-          `${shared.join(', ')} is also stored in a database or an API. Change it there first, or the app will be locked out.`,
+          `The value of ${shared.join(', ')} is also stored in another system. Change it there first, or the app will be locked out.`,
         ]),
     ...(unknown.length === 0
       ? []
       : [
-          `Chatelaine doesn’t know where else ${unknown.join(', ')} is stored. If a database or an API also uses it, change it there first. To record where it is stored, use ${commandExample(`/secret policy ${target}`)}.`,
+          `If the value of ${unknown.join(', ')} is also stored in a database or another system, change it there first. To record where the value is stored, run ${commandExample(`/secret policy ${target}`)}.`,
         ]),
   ];
 }

@@ -209,7 +209,7 @@ function assertNotManagedElsewhere({
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
-    wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where}, according to the path’s \`managed-by\` metadata`,
+    wrong: `${where} is managed by ${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))}, according to its \`managed-by\` metadata`,
     state: 'Any value that Chatelaine writes would be overwritten. Nothing was changed.',
     next: isPushed
       ? `Change the value in the Secret that the PushSecret copies. If the PushSecret no longer exists, remove \`managed-by\` from the metadata.`

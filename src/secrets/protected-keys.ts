@@ -72,7 +72,7 @@ export function unreadableLocation(target: string, name: PropertyName): Protecti
   return {
     code: 'not-rotatable',
     wrong: `Chatelaine doesn’t recognise the location recorded for \`${name}\``,
-    next: say`It may have been set by a newer release or edited by hand. Check the path’s custom metadata, then set the location again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)}. Valid locations are ${locations.join(', ')}.`,
+    next: say`The location may have been set by a newer release or edited by hand. Check the path’s custom metadata, then set the location again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)}. Valid locations are ${locations.join(', ')}.`,
   };
 }
 

@@ -120,7 +120,7 @@ function noneNamed(
 ): MissingChoice {
   if (all.length === 0) {
     return {
-      wrong: `${where} has no keys, and no ExternalSecret refers to a key by name`,
+      wrong: `${where} doesn’t have any keys yet`,
       next: say`To add the first key, run ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
     };
   }

@@ -105,7 +105,7 @@ function changedMeanwhile({ mount, path, target }: SetByHandState, version: numb
   return new ChatelaineError({
     code: 'vault-conflict',
     doing: `rolling back ${target}`,
-    wrong: `another operation wrote v${version} of ${mount}/${path} in the meantime, and a rollback would undo that too`,
+    wrong: `another operation has since written v${version} of ${mount}/${path}, and a rollback would also undo that change`,
     state: 'Nothing was restored.',
     next: say`Check what changed with ${suggest(`/secret history ${target}`)}, then run ${suggest(`/secret undo ${target}`)} again.`,
   });

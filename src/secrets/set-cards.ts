@@ -46,7 +46,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           [
             'Chatelaine will wait for the new version until ',
             { time: state.until },
-            '. The secret isn’t locked in the meantime.',
+            '. Other people can still change the secret while Chatelaine is waiting.',
           ],
           ...state.warnings,
         ]

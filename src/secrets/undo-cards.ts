@@ -33,7 +33,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     return { ...card, title, actions: [{ label: 'Show history', command: `secret history ${target}` }] };
   }
   return card.state === 'success'
-    ? { ...card, title: `Delivered v${write.version} of ${target} (intended as a rollback to v${restores})` }
+    ? { ...card, title: `Synced v${write.version} of ${target}, which should be a copy of v${restores}` }
     : card;
 }
 
@@ -43,7 +43,7 @@ function cancelledCard({ target }: SetByHandState): Card {
     title: `Cancelled the rollback of ${target}`,
     lines: [
       [
-        'Nothing was changed. If you run the rollback command anyway, sync the result with ',
+        'Nothing was changed. If you still run the Vault rollback command, follow it with ',
         { command: `/secret sync ${target}` },
         '.',
       ],
@@ -66,7 +66,7 @@ function rollbackLines(state: SetByHandState, restores: number, { phase }: Opera
 function instructions({ mount, path, command, until }: SetByHandState, restores: number): readonly Text[] {
   return [
     ['Run this command with your own Vault login: ', { code: command }],
-    `It restores every key of ${mount}/${path} to its value in v${restores}.`,
+    `This command restores all keys in ${mount}/${path} to their values from v${restores}.`,
     ['Chatelaine will wait for the new version until ', { time: until }, '.'],
   ];
 }
@@ -74,6 +74,6 @@ function instructions({ mount, path, command, until }: SetByHandState, restores:
 function limits(state: SetByHandState, restores: number): readonly Text[] {
   if (isOtherVersion(state)) return [];
   return [
-    `Chatelaine can’t read values, so it can’t confirm that v${state.write.version} matches v${restores}. The Vault audit log shows who wrote it.`,
+    `Chatelaine can’t read values, so it can’t confirm that v${state.write.version} matches v${restores}. To see who wrote the new version, check the Vault audit log.`,
   ];
 }

@@ -11,7 +11,7 @@ export function valueLinkCard(subject: ValueSubject, { id, url, expires, check }
     fields: [{ label: 'Written to', value: subject.where }, ...subject.fields],
     lines: [
       [
-        'Enter the value on the one-time page. Don’t share the link. It can only be used once, and expires ',
+        'Open the link below to enter the value. Don’t share the link. It can only be used once, and expires ',
         { time: expires },
         '.',
       ],

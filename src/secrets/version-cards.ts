@@ -91,28 +91,29 @@ function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Te
   const [first] = databaseUsers;
   if (first === undefined) return [];
   const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
-  if (restarted.length === 0) return [`${first.operator} sets the password in ${first.server}.`];
+  if (restarted.length === 0) return [`${first.operator} will set the new password in ${first.server}.`];
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
   return [
-    `${first.operator} sets the password in ${first.server}, then ${names} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between.`,
+    `${first.operator} will set the new password in ${first.server}, and then ${names} will restart. New database connections may fail for a few seconds.`,
   ];
 }
 
 function writeStep(state: VersionState): Step {
   const { write, before, mount, path } = state;
   const took = write.tookMs === undefined ? {} : { tookMs: write.tookMs };
-  const [now, was] = before === 0 ? ['a new path', ''] : [`currently v${before}`, `, was v${before}`];
+  const what = `${before === 0 ? 'the first' : 'a new'} version to ${mount}/${path}`;
+  const was = before === 0 ? '' : `, replacing v${before}`;
   switch (write.state) {
     case 'waiting':
-      return { state: 'waiting', text: `write ${mount}/${path}, ${now}` };
+      return { state: 'waiting', text: `write ${what}` };
     case 'intended':
-      return { state: 'working', text: `writing ${mount}/${path}, ${now}` };
+      return { state: 'working', text: `writing ${what}` };
     case 'written':
-      return { state: 'done', text: `Vault wrote ${versionName(state)}${was}`, ...took };
+      return { state: 'done', text: `wrote ${versionName(state)} to Vault${was}`, ...took };
     case 'unknown':
       return {
         state: 'unsure',
-        text: `Vault has ${versionName(state)}${was}: someone else may have written it`,
+        text: `Vault has ${versionName(state)}, but someone else may have written it`,
         ...took,
       };
   }
@@ -165,7 +166,9 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
 function missingDelivery({ readers, consumers }: VersionState): string {
   const updated = readers.filter(isUpToDate).length;
   if (updated < readers.length)
-    return updated === 0 ? 'the change was not delivered' : 'the change was not delivered everywhere';
+    return updated === 0
+      ? 'the new value hasn’t reached the cluster'
+      : 'the new value hasn’t reached every app';
   const isRestarted = consumers.every(({ by, state }) => by === 'nobody' || state === 'ready');
   return isRestarted ? 'couldn’t verify the result' : 'not every app was restarted';
 }
@@ -206,7 +209,7 @@ function databaseWords({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>):
     databaseUsers.map(({ user }) => user),
     'user',
   );
-  return `${first.server} accepts the new password for ${users}. `;
+  return `The ${first.server} password for ${users} was updated. `;
 }
 
 function unsavedMetadataLines(state: VersionState): readonly Text[] {
@@ -220,6 +223,6 @@ function unsavedMetadataLines(state: VersionState): readonly Text[] {
 function unknownWriterLines(state: VersionState, words: VersionWords): readonly Text[] {
   if (state.write.state !== 'unknown' || words.isWriterKnown === true) return [];
   return [
-    `A response from Vault was lost, so Chatelaine can’t confirm that it wrote ${versionName(state)}. If no one else wrote to this path, no action is needed. Otherwise, ${words.retryVerb} it again.`,
+    `Vault’s response was lost, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If someone else may have changed the secret at the same time, ${words.retryVerb} it again. Otherwise, no action is needed.`,
   ];
 }

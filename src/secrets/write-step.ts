@@ -202,8 +202,8 @@ async function assertKeysAreNew(
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: `someone else wrote ${conflicts} in the meantime`,
-    state: `${conflicts} was not overwritten.`,
+    wrong: `someone else has already written a value for ${conflicts}`,
+    state: `Their value was not overwritten.`,
     next: say`To see who wrote it, run ${suggest(`/secret history ${target}`)}.`,
   });
 }
@@ -217,7 +217,7 @@ async function valuesLost(
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: 'the bot pod that held the value stopped before writing it to Vault',
+    wrong: 'the bot pod stopped before it could write the value to Vault',
     state: `${newest === 0 ? 'The path is still empty in Vault' : `Vault still has v${newest}`}. The value you entered wasn’t saved anywhere.`,
     next: say`To enter it again, run ${suggest(`/secret set ${target}`)}`,
   });

@@ -44,7 +44,7 @@ function lateCard(request: LateRequest, sentAt: string): Card {
     title: 'Your message arrived too late to run automatically',
     lines: [
       [
-        'You sent it ',
+        'You sent this message ',
         { time: sentAt },
         '. If you haven’t had a reply and still want to run this command, press the button below.',
       ],

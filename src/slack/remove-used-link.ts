@@ -19,7 +19,7 @@ const replacements: Readonly<Record<Exclude<LinkState, 'open'>, Card>> = {
     state: 'info',
     title: 'This one-time link has been used',
     lines: [
-      'The result was shown on the one-time page. If you didn’t submit a value, someone else used the link, and you should set the value again.',
+      'If you didn’t submit a value yourself, someone else used the link. In that case, set the value again.',
     ],
   },
   expired: {

@@ -111,7 +111,7 @@ function openQuote(quote: string): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'reading the command',
-    wrong: `the opening quote (${quote}) has no closing quote`,
+    wrong: `the command has an unmatched quote (${quote})`,
     state: 'Nothing was run.',
     next: 'Add the closing quote, as in `--reason "requested by the owner"`, or remove the opening quote.',
   });

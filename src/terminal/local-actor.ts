@@ -10,7 +10,7 @@ import type { Actor } from '../core/names.ts';
  */
 export function localActor(id: 'terminal' | 'agent'): Actor {
   const user = safeUserName();
-  return { id, name: id === 'agent' ? `agent of ${user}` : user, surface: 'terminal' };
+  return { id, name: id === 'agent' ? `${user} (agent)` : user, surface: 'terminal' };
 }
 
 function safeUserName(): string {

@@ -8,7 +8,7 @@ export const playgroundSpec: CommandSpec = {
   summary: 'Try the bot against simulated servers',
   details: [
     'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page where you can chat with the bot as you would in Slack. No data leaves your machine. Requires Git 2.38 or later.',
-    'If you pass --say or --git, the playground prints the conversation instead of serving the web page. In this mode, the exit code is 1 if any step fails, is refused or can’t be verified.',
+    'If you pass --say or --git, the playground prints the conversation instead of serving the web page. In this mode, the exit code is 1 unless every command succeeds.',
   ],
   flags: [
     { name: 'port', value: 'N', description: 'Port of the web page (default: 4400)' },
@@ -18,37 +18,35 @@ export const playgroundSpec: CommandSpec = {
       value: 'ACTION',
       choices: ['show', 'approve', 'push', 'merge', 'close'],
       description:
-        "Action to perform on a pull request: show, approve, push, merge or close. Can be repeated. By default, the action is performed on the newest pull request by the user ada. To choose another pull request or user, use the form 'merge #2 as sam'",
+        "Action to perform on the newest pull request: show, approve, push, merge or close. Can be repeated. To specify the pull request and the simulated user, use the form 'merge #2 as sam'",
     },
     {
       name: 'as',
       value: 'NAME',
       choices: ['robin', 'ada', 'sam'],
       description:
-        'User who sends the messages: robin (can rotate and add secrets in the media and home namespaces), ada (admin) or sam (read-only). Default: robin',
+        'Simulated user who sends the messages: robin (a developer), ada (an admin) or sam (read-only). Default: robin',
     },
     {
       name: 'clusters',
       value: 'N',
-      description:
-        'Number of clusters, up to 10 (default: 1). If you specify 2, the clusters are named staging and production, and both use the secret media/jellyfin',
+      description: 'Number of clusters to simulate, up to 10 (default: 1)',
     },
     {
       name: 'alone',
       description:
-        'Simulate a homelab where the user robin is the only admin, and can merge pull requests without anyone else’s approval',
+        'Simulate a single-admin homelab, where pull requests don’t need a second person’s approval',
     },
     {
       name: 'deployer',
       value: 'NAME',
       choices: ['flux', 'argocd'],
-      description:
-        'GitOps controller to simulate. Only the Flux setup uses SOPS. Values: flux, argocd. Default: flux',
+      description: 'GitOps controller to simulate. Values: flux, argocd. Default: flux',
     },
     {
       name: 'real',
       description:
-        'Use real servers for everything except Slack. Requires Go and a clone of the Chatelaine repository',
+        'Start real Vault, Kubernetes and Git servers locally instead of simulating them. Requires Go and a clone of the Chatelaine repository',
     },
     {
       name: 'transcript',
@@ -93,7 +91,7 @@ export const initSpec: CommandSpec = {
   summary: 'Generate the manifests that install the bot',
   details: [
     'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm.',
-    'Run this command in a clone of the repository that Flux or Argo CD deploys from. Afterwards, run `chatelaine init vault` to set up Vault. The exit code is 1 if the installation is incomplete.',
+    'Run this command in a clone of the repository that Flux or Argo CD deploys from. The exit code is 1 if a problem would prevent the bot from working. As a next step, run `chatelaine init vault` to set up Vault.',
   ],
   flags: initFlags,
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
@@ -118,7 +116,7 @@ export const initVaultSpec: CommandSpec = {
 
 export const initClusterSpec: CommandSpec = {
   name: 'init cluster',
-  summary: 'Generate the manifest that adds a remote cluster',
+  summary: 'Generate the manifest for an additional cluster',
   details: [
     'Writes a HelmRelease or an Argo CD Application that gives the bot access to another cluster, and then prints the remaining setup steps. The manifest creates a ServiceAccount, RBAC rules and an admission policy in that cluster.',
     'This command doesn’t connect to any cluster or write any credentials. For more information, see docs/clusters.md.',
@@ -167,7 +165,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'migrate',
     summary: 'Migrate data stored by an older release',
     details: [
-      'Chatelaine stores records, such as freezes, in the cluster. It now requires these records to be signed, but older releases didn’t sign them. This command shows each unsigned record and asks whether to sign or delete it. No changes are made until you confirm at the end.',
+      'Chatelaine stores its state, such as active freezes, as signed records in the cluster. Older releases didn’t sign their records. This command shows each unsigned record and asks whether to sign or delete it. No changes are made until you confirm at the end.',
       'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/migrating-records.md.',
     ],
     flags: [

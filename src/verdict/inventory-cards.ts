@@ -18,8 +18,8 @@ export function hiddenHolderLines(inventory: Inventory, canSee: Visibility): rea
   const hidden = inventory.filter((each) => each.state !== 'unaffected' && !isVisible(each, canSee));
   if (hidden.length === 0) return [];
   const open = verdictOf(hidden).open.length;
-  const users = `${count(hidden.length, 'more object')} ${plural(hidden.length, 'uses this value in a namespace', 'use this value in namespaces')} that you can’t see.`;
-  const unverified = plural(hidden.length, 'it', `${open} of them`);
+  const users = `This value is also used by ${count(hidden.length, 'resource')} in ${plural(hidden.length, 'a namespace', 'namespaces')} that you don’t have access to.`;
+  const unverified = plural(hidden.length, 'that resource', `${open} of them`);
   return [
     open === 0 ? users : `${users} Chatelaine couldn’t verify ${unverified}, so ask an admin to check.`,
   ];
@@ -36,11 +36,16 @@ export function reasonsOf(holders: Inventory): readonly string[] {
     ...groups.slice(0, maxReasons).map(([why, group]) => {
       const names = nameHolders(group);
       if (why === '') return `Couldn’t verify ${names}.`;
-      if (group.length === 1 && why.startsWith('It ')) return `${names}${sentence(why).slice('It'.length)}`;
-      return labelReason(names, sentence(why));
+      return group.length === 1 ? describeHolder(names, why) : labelReason(names, sentence(why));
     }),
     ...(rest.length === 0 ? [] : [`And ${rest.length} more.`]),
   ];
+}
+
+/** Returns a sentence about one object. If the reason starts with "it", the object's name replaces that word. */
+export function describeHolder(name: string, why: string): string {
+  const text = sentence(why);
+  return text.startsWith('It ') ? `${name.trim()}${text.slice('It'.length)}` : labelReason(name, text);
 }
 
 /**
@@ -85,7 +90,7 @@ export function noWorkloadLines(inventory: Inventory): readonly string[] {
   if (!inventory.some(({ type }) => type === 'external-secret')) return [];
   return inventory.some(({ state }) => state === 'no-restart-needed')
     ? [
-        'No running workload is confirmed to have the new value yet. Mounted files will update within a few minutes, and new pods will get the value when they start.',
+        'The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.',
       ]
     : ['Chatelaine found no running workload that uses this secret.'];
 }

@@ -43,7 +43,7 @@ ${subject.warnings.map(
 ${fields.map((name, index) => renderField(name, index, problems.get(name)))}
 <button type="submit">${isFile ? 'Encrypt and open pull request' : 'Write to Vault'}</button>
 <p id="sending" class="hint" role="status" aria-live="polite"></p>
-<p class="hint">Nothing is written until you submit this form. The value is stored only in ${isFile ? 'the encrypted file' : 'Vault'}. It is never sent to Slack or logged.</p>
+<p class="hint">Nothing is written until you submit this form. Chatelaine saves the value only to ${isFile ? 'the encrypted file' : 'Vault'}, and never logs it or sends it to Slack.</p>
 </form>`,
   );
 }

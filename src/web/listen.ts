@@ -28,7 +28,7 @@ export function listen(
         new ChatelaineError({
           code: 'config-invalid',
           doing: `serving ${what} on port ${port}`,
-          wrong: 'the port can’t be used',
+          wrong: 'the bot can’t listen on the configured port',
           state: 'Chatelaine did not start.',
           next: `Set ${key} to a free port.`,
         }),

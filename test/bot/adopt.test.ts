@@ -50,11 +50,9 @@ test('offers a button that adds the missing label when rotate refuses', async ()
   const refused = await ask(world, '/secret rotate home/paperless db-password');
   expect(refused.text).toContain('PostgreSQL would keep the old db-password');
   const proposed = await pressAndSee(world, refused.entry, 'Open a pull request');
-  expect(proposed.text).toContain(
-    'Use db-password in home/paperless as the database password: waiting for approval',
-  );
+  expect(proposed.text).toContain('Enable rotation of db-password in home/paperless: waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ db-password in home/paperless is ready to rotate');
+  await until('✅ db-password in home/paperless can now be rotated');
   expect(await read(file)).toBe(
     lacking.replace(
       '{{ .PAPERLESS_SECRET_KEY }}"\n',
@@ -67,7 +65,7 @@ test('offers a button that adds the missing label when rotate refuses', async ()
   );
 
   const rotated = await ask(world, '/secret rotate home/paperless db-password', { about: 'Rotated ' });
-  expect(rotated.text).toContain('PostgreSQL accepts the new password for paperless');
+  expect(rotated.text).toContain('The PostgreSQL password for paperless was updated');
   expect(canLogIn()).toBe(true);
 });
 
@@ -83,14 +81,14 @@ test('declares a missing database user in the same pull request', async () => {
   const cluster = 'kubernetes/apps/home/paperless/app/cluster.yaml';
   const before = await read(cluster);
   await approveAndMerge(proposed.text);
-  await until('✅ recorder-key in home/home-assistant is ready to rotate');
+  await until('✅ recorder-key in home/home-assistant can now be rotated');
   expect(await read(cluster)).toBe(
     `${before}      - name: hass\n        login: true\n        passwordSecret:\n          name: home-assistant-secret\n`,
   );
   const rotated = await ask(world, '/secret rotate home/home-assistant recorder-key', {
     about: 'Rotated recorder-key in home/home-assistant',
   });
-  expect(rotated.text).toContain('PostgreSQL accepts the new password for hass');
+  expect(rotated.text).toContain('The PostgreSQL password for hass was updated');
   const password = world.kubernetes.secretValue('home', 'home-assistant-secret', 'HASS_RECORDER_KEY');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'hass', password)).toBe(true);
 });
@@ -100,7 +98,7 @@ test('declares the database user together with a new password', async () => {
   const proposed = await ask(world, line, { about: 'home/miniflux' });
   expect(proposed.text).toContain('New secret home/miniflux: waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ home/miniflux has been applied');
+  await until('✅ home/miniflux has been created');
   const password = world.kubernetes.secretValue('home', 'miniflux-secret', 'db-password');
   expect(password).toBe(world.vault.read('home/miniflux')?.data['db-password']);
   expect(world.kubernetes.canLogIn('home/paperless-db', 'miniflux', password)).toBe(true);
@@ -111,12 +109,12 @@ test('shares the password of an app in another namespace through a Secret next t
   const proposed = await ask(world, line, { about: 'media/jellyseerr' });
   expect(proposed.text).toContain('waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ media/jellyseerr has been applied');
+  await until('✅ media/jellyseerr has been created');
   const password = world.kubernetes.secretValue('media', 'jellyseerr-secret', 'db-password');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'jellyseerr', password)).toBe(true);
 
   const rotated = await ask(world, '/secret rotate media/jellyseerr', { about: 'Rotated ' });
-  expect(rotated.text).toContain('PostgreSQL accepts the new password for jellyseerr');
+  expect(rotated.text).toContain('The PostgreSQL password for jellyseerr was updated');
 });
 
 test('shows a snippet to paste if a file can’t be edited safely', async () => {

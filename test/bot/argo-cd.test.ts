@@ -56,9 +56,7 @@ describe('with Argo CD', () => {
     expect(await message(/not applied yet/)).toContain('argocd app sync argocd/paperless');
     await world.restart();
     sync('paperless');
-    expect(await message(/^✅ webhook-token in home\/paperless has been applied/)).toContain(
-      'Argo CD applied',
-    );
+    expect(await message(/^✅ webhook-token in home\/paperless has been added/)).toContain('Argo CD applied');
     const notices = world.slack.history.filter(({ versions }) => {
       const [first] = versions;
       return first?.text.includes('not applied yet');
@@ -68,7 +66,7 @@ describe('with Argo CD', () => {
 
   test('a value is requested once an ApplicationSet has deployed the new directory', async () => {
     await proposeAndMerge('/secret new media/ombi token --kind typed --category application');
-    await message(/Now enter token for media\/ombi/);
+    await message(/Enter the value for token in media\/ombi/);
     expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
   });
 
@@ -79,9 +77,11 @@ describe('with Argo CD', () => {
 
   test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
     const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
-    expect(text).toContain('In this cluster, Chatelaine can’t verify how secrets are deployed');
+    expect(text).toContain('which Chatelaine can’t verify in this cluster');
     const doctor = await ask(world, '/vault doctor --all', { about: 'grants[1]' });
-    expect(doctor.text).toMatch(/grants\[1\] doesn’t list any paths.*can’t verify that the ExternalSecrets/s);
+    expect(doctor.text).toMatch(
+      /grants\[1\] has no ˋpathsˋ setting.*can’t use Git to determine which team owns a Vault path/s,
+    );
     expect(doctor.text).toContain('Argo CD is deploying to this cluster');
   });
 
@@ -107,6 +107,6 @@ describe('with no deployer', () => {
     const { files } = await world.gitHost.tree('main');
     const manifest = parse(files.get('apps/media/jellyseerr/externalsecret.yaml') ?? '');
     world.kubernetes.put({ ...manifest, metadata: { ...manifest.metadata, namespace: 'media' } });
-    await message(/^✅ media\/jellyseerr has been applied/);
+    await message(/^✅ media\/jellyseerr has been created/);
   });
 });

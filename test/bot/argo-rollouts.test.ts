@@ -38,7 +38,7 @@ test('a rotation warns about a single replica, restarts the Rollout and is verif
     world,
     '/secret rotate media/shop',
     'success',
-    'Rollout media/shop restarted and ready (1 replica)',
+    'Rollout media/shop was restarted and is ready (1 replica)',
   );
   expect(world.transcript.some(({ body }) => body.includes('it has one replica'))).toBe(true);
   const first = restartAt('shop');

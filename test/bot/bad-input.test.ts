@@ -48,7 +48,7 @@ async function refused(line: string, as?: string): Promise<string> {
   const fresh = cardsOf(world, as).filter(({ ts }) => !before.has(ts));
   expect(fresh).toHaveLength(1);
   expect(card.text).toMatch(
-    /was not|can’t be|Can’t (?:show|list)|Couldn’t |Unknown command|closing quote|the limit is|the most|Only full members|don’t have permission/,
+    /was not|can’t be|Can’t (?:show|list)|Couldn’t |Unknown command|unmatched quote|the limit is|the most|Only full members|don’t have permission/,
   );
   expect(card.state, card.text).toBe(
     /Only full members|You don’t have permission/.test(card.text) ? 'failure' : 'info',
@@ -68,14 +68,13 @@ const usage: Readonly<Record<string, string>> = {
   'secret get': '/secret get SECRET',
   'secret uses': '/secret uses SECRET [KEYS…]',
   'secret sync': '/secret sync SECRET',
-  'secret policy':
-    '/secret policy SECRET [KEYS…] [--location vault-only|shared|external|encryption-key] [--every TEXT] [--auto | --no-auto] [--confirm | --no-confirm]',
+  'secret policy': '/secret policy SECRET [KEYS…] [flags]',
   'secret history': '/secret history SECRET',
   'secret set': '/secret set SECRET [KEYS…]',
-  'secret new': '/secret new NAME [KEYS…] [--category bootstrap|infrastructure|application|certificate]',
+  'secret new': '/secret new NAME [KEYS…] [flags]',
   'secret adopt': '/secret adopt SECRET KEY',
   'secret remove': '/secret remove NAME [KEYS…]',
-  'secret lease': '/secret lease ROLE [--for TEXT] --reason TEXT',
+  'secret lease': '/secret lease ROLE --reason TEXT [flags]',
   'secret freeze': '/secret freeze [SCOPE] --reason TEXT',
   'secret thaw': '/secret thaw [SCOPE]',
   'vault status': '/vault status',
@@ -110,6 +109,18 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     expect(card.state).toBe('info');
     expect(card.text).toContain(form);
   });
+});
+
+test.each([
+  [
+    'secret policy',
+    [/--location\b.*vault-only, shared, external, encryption-key/, /--every\b/, /--auto\b/, /--confirm\b/],
+  ],
+  ['secret new', [/--category\b.*bootstrap, infrastructure, application, certificate/]],
+  ['secret lease', [/--for\b/]],
+])('/%s --help lists the flags that the usage line leaves out', async (name, flags) => {
+  const { text } = await ask(world, `/${name} --help`);
+  for (const flag of flags) expect(text).toMatch(flag);
 });
 
 /** The commands that take the name of an existing secret. */
@@ -152,7 +163,7 @@ describe('a hostile target', () => {
         { 'secret policy': ' api-key --location external', 'secret adopt': ' api-key' }[name] ?? '';
       const text = await refused(`/${name} ${target}${more}`);
       expect(text).toMatch(
-        /is not a valid name|There is no secret with that name|That is not a valid pattern|is longer than 320 characters|was not run/,
+        /is not a valid name|There is no secret with that name|The argument is not a valid pattern|is longer than 320 characters|was not run/,
       );
       expect(text).toMatch(/Nothing was changed\.|Nothing was read or changed\./);
       expect(text.length).toBeLessThan(900);
@@ -208,7 +219,7 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin --target home/plex', 'unknown flag “--target”'],
     [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'KEYS can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'too many arguments (the limit is 200)'],
-    ['/secret rotate media/jellyfin --reason "open', 'The opening quote (") has no closing quote'],
+    ['/secret rotate media/jellyfin --reason "open', 'The command has an unmatched quote (")'],
     ['/secret list media home', 'unexpected argument “home”'],
     ['/secret list --failing=no', '--failing doesn’t take a value'],
     ['/secret status media/jellyfin api-key', 'unexpected argument “api-key”'],
@@ -218,7 +229,7 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin --kind uuid --length 36', 'A UUID has a fixed length'],
     [
       '/secret rotate media/jellyfin --kind hex --alphabet symbols',
-      'An alphabet only applies to passwords, not to hex values',
+      'You can only choose an alphabet for passwords, not for hex values',
     ],
     [
       '/secret rotate media/jellyfin --length 4',
@@ -265,7 +276,7 @@ describe('a missing argument', () => {
     ['/secret policy media/jellyfin', 'Required: Rotation interval.'],
     ['/secret new', 'Required: Name, Keys.'],
     ['/secret remove', 'Required: Name.'],
-    ['/secret sync plex', '2 secrets have that name: home/plex, media/plex'],
+    ['/secret sync plex', '2 secrets have that name (home/plex, media/plex)'],
   ])('%s opens the form', async (line, why) => {
     expect(formText(world, await askForForm(world, line))).toContain(why);
     world.slack.closeView(people.admin);

@@ -78,7 +78,7 @@ test('a password that an init container sets reaches production although staging
   await restart(world, { limits: { rolloutSeconds: 2, syncSeconds: 2 } });
   await untilShown(world, '/secret uses media/wiki', 'Deployment staging:media/wiki');
   const rotation = await ask(world, '/secret rotate media/wiki api-key');
-  expect(rotation.text).not.toContain('didn’t sync or restart anything');
+  expect(rotation.text).not.toContain('hasn’t synced or restarted anything');
 
   world.production.kubernetes.faults.frozenExternalSecrets.clear();
   await ask(world, '/secret sync media/wiki');
@@ -168,13 +168,13 @@ test('a database password isn’t rotated if another cluster reads it without se
   const line = '/secret rotate home/paperless db-password';
   await readInStaging('db-password');
   for (const flags of ['', ' --location vault-only'])
-    expect((await ask(world, line + flags)).text).toContain('that cluster staging also reads');
+    expect((await ask(world, line + flags)).text).toContain('luster staging also uses the database password');
   expect(world.vault.read('home/paperless')?.version).toBe(4);
 
   await readInStaging('secret-key');
   await expect
     .poll(async () => (await ask(world, line)).text, { timeout: 30_000 })
-    .not.toContain('also reads');
+    .not.toContain('also uses the database password');
   expect(world.vault.read('home/paperless')?.version).toBe(5);
 
   await readInStaging('db-password');
@@ -290,7 +290,7 @@ test('a leak response keeps the old versions and continues if a cluster disappea
   faults.frozenExternalSecrets.clear();
   const leak = await result('the result of the batch');
   expect(leak.text).toContain('media/prowlarr: Couldn’t verify the new value in cluster staging');
-  expect(leak.text).toMatch(/Kept .* of kv\/media\/jellyfin/);
+  expect(leak.text).toMatch(/Didn’t delete .* of kv\/media\/jellyfin/);
   expect(world.transcript.filter(({ url }) => url.includes('/kv/delete/'))).toEqual([]);
 });
 

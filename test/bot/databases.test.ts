@@ -105,10 +105,10 @@ test('is changed on both sides before the app restarts', async () => {
 
   const card = await ask(world, '/secret rotate home/paperless db-password');
   expect(card.text).toContain(
-    '✅ Rotated db-password in home/paperless\n  PostgreSQL accepts the new password for paperless. Version 5 is live in home/paperless. Restarted the workload.',
+    '✅ Rotated db-password in home/paperless\n  The PostgreSQL password for paperless was updated. Version 5 is live in home/paperless. Restarted the workload.',
   );
   expect(card.text).toMatch(
-    /✓ CloudNativePG set the password for PostgreSQL user paperless.*\n.*restarted and ready/,
+    /✓ CloudNativePG set the password for PostgreSQL user paperless.*\n.*was restarted and is ready/,
   );
   expect(newestPassword()).not.toBe(old);
   expect(canLogIn()).toBe(true);
@@ -210,7 +210,7 @@ test('is rotated if the app’s init container sets it on every start, unless it
   );
   const card = await ask(world, `/secret rotate home/${name} password`);
   expect(card.text).toContain('✅ Rotated password in home/gatus');
-  expect(card.text).toContain('Deployment home/gatus restarted and ready');
+  expect(card.text).toContain('Deployment home/gatus was restarted and is ready');
   expect((await ask(world, `/secret rotate home/${name} super`)).text).toContain(
     'PostgreSQL superuser password',
   );
@@ -269,9 +269,9 @@ test('is rotated with a hint on what to check if the operator reports no status'
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
-    '🟠 Can’t tell whether MariaDB has the new password\n  Version 2 is in Vault. The status doesn’t show whether mariadb-operator has set the password. Check that the app can log in. If it can’t, check that mariadb-operator is running.',
+    '🟠 Can’t tell whether MariaDB has the new password\n  Version 2 is in Vault. mariadb-operator doesn’t report whether it has set the password. Check that the app can log in. If it can’t, check that mariadb-operator is running.',
   );
-  expect(card.text).toContain('Deployment home/photoprism restarted and ready');
+  expect(card.text).toContain('Deployment home/photoprism was restarted and is ready');
 });
 
 test('is not rotated if its operator is already failing to set it, to avoid a lockout', async () => {
@@ -297,18 +297,20 @@ test('is written only after someone agrees to restart a server that needs a manu
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
   );
   expect(refused.text).toContain(
-    'Otherwise, add --no-restart and restart the workload yourself. Then immediately run /secret sync home/immich --restart to restart the other workloads.',
+    'To rotate the password anyway, add --no-restart, and restart this workload yourself. Then immediately run /secret sync home/immich --restart to restart the others.',
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
   expect(written.text).toContain('Version 2 is in Vault');
   expect(world.kubernetes.secretValue('home', 'immich-secret', 'password')).not.toBe('one');
   const synced = await ask(world, '/secret sync home/immich --restart');
-  expect(synced.text).toContain('Deployment home/immich restarted and ready');
+  expect(synced.text).toContain('Deployment home/immich was restarted and is ready');
   // The user has restarted the server by now, but the bot can't detect that.
   expect(synced.text).toContain('Synced home/immich, but StatefulSet home/dragonfly may need a restart');
   expect(synced.text).not.toContain('[Restart]');
-  expect((await ask(world, '/secret status home/immich')).text).toContain('StatefulSet home/dragonfly: ');
+  expect((await ask(world, '/secret status home/immich')).text).toContain(
+    'StatefulSet home/dragonfly may still be using the old value',
+  );
 });
 
 test('is refused if the server only read it at creation', async () => {
@@ -352,7 +354,7 @@ test('is not assumed to be set everywhere once another namespace also reads it',
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/gatus')).text;
   await vi.waitFor(async () => expect(await uses()).toContain('media/borrowed'), 10_000);
   expect((await ask(world, '/secret rotate home/gatus password')).text).toContain(
-    'Before rotating home/gatus',
+    'Is password in home/gatus also stored outside Vault?',
   );
   world.kubernetes.remove('ExternalSecret', 'media', name);
 });
@@ -381,7 +383,7 @@ describe('that Vault manages', () => {
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('warning');
     expect(card.text).toContain(
-      'Once the password changes, apps that log in as linkding_app will be locked out until you rotate it again. Check that the database is up, then run /secret rotate home/linkding',
+      'When Vault succeeds, apps that log in as linkding_app will be locked out, because they will still have the old password. To fix that, check that the database is up, then run /secret rotate home/linkding',
     );
     expect(linkdingLogsIn(old)).toBe(true);
     expect(world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.metadata.annotations).toEqual(
@@ -417,7 +419,7 @@ describe('that Vault manages', () => {
     const uses = async (): Promise<string> => (await ask(world, '/secret uses home/linkding')).text;
     await vi.waitFor(async () => expect(await uses()).toContain('CreatedOnce'), 10_000);
     expect((await ask(world, '/secret rotate home/linkding')).text).toContain(
-      'home/linkding-once would keep the old password, which the database would reject',
+      'home/linkding-once would keep the old password, so it would lose access to the database',
     );
     expect(linkdingPassword()).toBe(old);
     world.kubernetes.remove('ExternalSecret', 'home', 'linkding-once');
@@ -520,7 +522,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
   test('is listed with its workloads and what revokes it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created a user for this secret .* ago. It will expire when the Vault token .* maximum lifetime is 2 h/,
+      /Vault created a user for this secret .* ago. It will expire together with its Vault token, at most 2 h after the user was created/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
@@ -532,7 +534,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire when the Vault token',
+      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire together with its Vault token',
     );
     expect(card.text).toContain(
       'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',

@@ -137,8 +137,13 @@ describe('two entries that are the same cluster', () => {
     await untilSucceeds(world, '/secret uses staging:media/jellyfin');
     const status = async (): Promise<string> =>
       (await ask(world, '/secret status preview:media/jellyfin')).text;
-    await expect.poll(status, patiently).toContain('preview and staging point to the same cluster');
-    expectProblem(await ask(world, rotate), 'preview and staging point to the same cluster');
+    await expect
+      .poll(status, patiently)
+      .toContain('configuration for preview points to the same cluster as staging');
+    expectProblem(
+      await ask(world, rotate),
+      'configuration for preview points to the same cluster as staging',
+    );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
     await ask(world, '/secret rotate staging:media/jellyfin api-key');
     expect(appState(world.staging)).toMatchObject(delivered);
@@ -201,7 +206,7 @@ describe('a cluster that is removed from the configuration during a rotation', (
     await restart(world, { clusters: world.clusterEntries.slice(1), vaults: [] });
     expectProblem(
       await result('the resumed rotation'),
-      /involves clusters? staging.*has been removed from the configuration/,
+      /section was removed from the configuration while this operation was running in clusters? staging/,
     );
     const locks = (): readonly string[] =>
       world.kubernetes

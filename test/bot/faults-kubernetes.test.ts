@@ -69,7 +69,7 @@ describe('Kubernetes', () => {
       world,
       'unread',
       'Can’t tell whether /secret rotate succeeded',
-      'Your command may have been saved anyway',
+      'The request may still have been accepted',
       'Check that the API server is up',
     );
     await expectCard(
@@ -90,7 +90,7 @@ describe('Kubernetes', () => {
       '/vault status',
       'warning',
       'Vault is up, but Chatelaine can’t check the cluster',
-      'the watch was interrupted',
+      'the connection to the API server was lost',
     );
   });
 
@@ -100,7 +100,7 @@ describe('Kubernetes', () => {
       world,
       'unread',
       'media/unread was not rotated',
-      'The bot’s ServiceAccount doesn’t have permission to create leases in chatelaine. Nothing was changed.',
+      'The bot’s ServiceAccount doesn’t have permission to create leases in the chatelaine namespace. Nothing was changed.',
     );
   });
 
@@ -111,7 +111,7 @@ describe('Kubernetes', () => {
       'unread',
       'Can’t tell whether /secret rotate succeeded',
       '(HTTP 500)',
-      'Your command may have been saved anyway',
+      'The request may still have been accepted',
     );
   });
 
@@ -138,7 +138,7 @@ describe('Kubernetes', () => {
       'media/frozen still has the old api-key',
       'Version 2 is in Vault. External Secrets hasn’t synced media/frozen yet.',
       '✗ media/frozen timed out: External Secrets hasn’t synced it yet',
-      '– Deployment media/frozen not restarted because its Secret has not synced the new version',
+      '– Deployment media/frozen was not restarted because its Secret has not synced the new version',
       '/secret sync media/frozen',
       'The previous version is v1.',
     );
@@ -156,7 +156,7 @@ describe('Kubernetes', () => {
       'warning',
       'media/late still has the old api-key',
       'Version 2 is in Vault.',
-      'media/late: permission denied. Ask a Vault admin to let the External Secrets role read kv/data/media/late.',
+      'media/late: permission denied. Ask a Vault admin to give the External Secrets role read access to kv/data/media/late.',
       '/secret sync media/late',
     );
   });
@@ -206,7 +206,7 @@ describe('Kubernetes', () => {
       '/secret rotate media/stuck',
       'warning',
       'Deployment media/stuck is not ready after the restart',
-      '✓ media/stuck Ready with v2',
+      '✓ media/stuck has v2',
       '✗ Deployment media/stuck: ',
       'Some pods may still be using the old value. Check the workload’s pods and events.',
     );
@@ -231,7 +231,7 @@ test('reports that the cluster hasn’t loaded yet, and changes nothing', async 
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
       expect(card.text).toContain(`Can’t tell whether /secret ${command.split(' ')[0]} succeeded`);
-      expect(card.text).toContain('it will run automatically and post its progress');
+      expect(card.text).toContain('it will run in the background and post its progress');
       assertReadable(card);
     }
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {
@@ -268,7 +268,7 @@ describe('explains why a result can’t be verified', () => {
 
 test.each([
   ['media/immutable', 'its Secret is immutable', 'remove spec.target.immutable'],
-  ['media/tautulli', 'it pins version 2', 'remove remoteRef.version'],
+  ['media/tautulli', 'it is pinned to version 2', 'remove remoteRef.version'],
   [
     'security/oauth2-proxy cookie-secret',
     'its refreshPolicy is CreatedOnce',
@@ -296,9 +296,9 @@ describe('without the admission policy', () => {
       for (const words of [
         'home/loose and media/loose still have the old api-key',
         'Version 2 is in Vault. Chatelaine didn’t sync home/loose and media/loose',
-        'because the admission policy annotations-only is not enforced for ExternalSecret',
-        'External Secrets will sync it within 1h.',
-        'Deployment media/loose not restarted because the admission policy annotations-only is not enforced',
+        'because the admission policy that restricts the bot (annotations-only) is not enforced for ExternalSecret',
+        'External Secrets will pick up the new value on its own within 1h.',
+        'Deployment media/loose was not restarted because the admission policy that restricts the bot (annotations-only) is not enforced',
       ]) {
         expect(card.text).toContain(words);
       }

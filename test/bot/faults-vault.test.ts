@@ -60,7 +60,7 @@ describe('Vault', () => {
       'Vault is sealed and can’t serve secrets',
       'Running apps keep their current secrets.',
       '3 key holders must each run this command to unseal vault-0, then repeat it for the other nodes:',
-      'sealed, 0 of 3',
+      'sealed (0 of 3 keys)',
     );
     await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing was changed');
     await expectCard(
@@ -140,7 +140,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/deleted',
       'failure',
-      'The latest version (v1) of kv/media/deleted was deleted',
+      'The latest version of kv/media/deleted (v1) was deleted',
       'Nothing was changed.',
       'bao kv undelete',
     );
@@ -155,8 +155,8 @@ describe('Vault', () => {
       'failure',
       'api-key in media/first was not rotated',
       'Someone else wrote v2 (20',
-      'but this request was based on v1. Nothing was changed.',
-      'Check who wrote it, then try again if the change is still needed.',
+      'while this request was in progress. Nothing was changed.',
+      'Check what changed, then try again if you still need to.',
     );
     expect(card.entry.ephemeral).toBe(false);
     expect(world.vault.versions('media/first').map(({ who }) => who)[0]).toBe('somebody else');
@@ -170,10 +170,10 @@ describe('Vault', () => {
       world,
       '/secret rotate media/lost',
       'warning',
-      '▲ Vault has v2, was v1: someone else may have written it',
+      '▲ Vault has v2, but someone else may have written it',
       'api-key in media/lost has a new value, but someone else may have written it',
       'Version 2 is live in media/lost. Restarted the workload.',
-      'If no one else wrote to this path, no action is needed. Otherwise, rotate it again.',
+      'If someone else may have changed the secret at the same time, rotate it again. Otherwise, no action is needed.',
     );
     expect(world.vault.read('media/lost')?.version).toBe(2);
     expect(world.vault.custom('media/lost')['chatelaine-versions']).toMatch(/^v2=\?\|/);

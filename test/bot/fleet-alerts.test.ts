@@ -48,7 +48,7 @@ async function homeOf(world: FleetWorld): Promise<string> {
 describe('with a Vault for each cluster', () => {
   test('one sealed Vault is named in its alert and in the vault commands', async () => {
     const { world, messages, alerting } = await start('vault-per-cluster');
-    expect((await world.say('/vault status')).text).toContain('All 2 Vaults are up');
+    expect((await world.say('/vault status')).text).toContain('All Vault servers are up');
     sealVault(world.staging.vault);
     await alerting('[staging] Vault is sealed');
     const status = await world.say('/vault status');
@@ -97,7 +97,7 @@ describe('with one Vault', () => {
     expect(shared.text).toContain('cluster production have been frozen');
     expect(appState(world.staging)).toEqual(before);
     expect((await world.say('/secret sync staging:media/jellyfin')).text).toContain(
-      'staging:media/jellyfin Ready',
+      'staging:media/jellyfin has the current value',
     );
     expect((await world.say('/secret rotate staging:media/preview api-key')).text).toContain('Rotated');
     expect((await world.say('/secret thaw production:')).good).toBe(true);

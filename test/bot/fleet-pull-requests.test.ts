@@ -49,7 +49,7 @@ test.each(['shared-vault', 'vault-per-cluster', 'mount-per-cluster'] as const)(
     const number = await propose('/secret new staging:media/ombi token');
     expect(world.gitHost.pulls()[0]).toMatchObject({ title: 'Add the secret staging:media/ombi' });
     await approveAndMerge(number);
-    expect(await shown(/staging:media\/ombi has been applied/)).toContain('secret status staging:media/ombi');
+    expect(await shown(/staging:media\/ombi has been created/)).toContain('secret status staging:media/ombi');
     const value = stored(staging, 'media/ombi')?.data['token'];
     expect(value).toBeDefined();
     expect(staging.kubernetes.secretValue('media', 'ombi-secret', 'token')).toBe(value);
@@ -68,9 +68,7 @@ test('without a cluster, asks for one unless only one cluster has the secret', a
   expect((await ask(world, '/secret remove media/jellyfin')).text).toContain(
     'exists in more than one cluster (staging, production)',
   );
-  expect((await ask(world, '/secret remove media/preview')).text).toContain(
-    'Remove the secret staging:media/preview?',
-  );
+  expect((await ask(world, '/secret remove media/preview')).text).toContain('Remove staging:media/preview?');
   expect((await ask(world, '/secret new stagin:media/ombi token')).text).toContain('Did you mean staging?');
   expect((await ask(world, '/secret new staging:media/ombi token --mount nope')).text).toContain(
     '--mount vault:kv',
@@ -89,13 +87,13 @@ test('writes nothing for a cluster that was removed from the configuration', asy
   await shown(/cluster staging or its mount is no longer configured/);
   expect(stored(world.production, 'media/ombi')).toBeUndefined();
   await world.restart({ clusters: world.clusterEntries });
-  await shown(/staging:media\/ombi has been applied/);
+  await shown(/staging:media\/ombi has been created/);
 });
 
 test('a typed value goes to the Vault of its cluster, and other commands name that cluster', async () => {
   await open({ shape: 'vault-per-cluster' });
   await approveAndMerge(await propose('/secret new staging:media/ombi token --kind typed'));
-  expect(await shown(/Now enter token for staging:media\/ombi/)).toContain(
+  expect(await shown(/Enter the value for token in staging:media\/ombi/)).toContain(
     'secret set staging:media/ombi token',
   );
   expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
@@ -103,7 +101,7 @@ test('a typed value goes to the Vault of its cluster, and other commands name th
     'opened a pull request to create token in staging:media/ombi',
   );
   world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');
-  await shown(/staging:media\/ombi has been applied\./);
+  await shown(/staging:media\/ombi has been created\./);
 });
 
 test('never overwrites values that another cluster reads', async () => {
@@ -116,9 +114,9 @@ test('never overwrites values that another cluster reads', async () => {
     await propose('/secret new production:media/ombi token'),
   ];
   await approveAndMerge(first);
-  await shown(/staging:media\/ombi has been applied/);
+  await shown(/staging:media\/ombi has been created/);
   await approveAndMerge(second);
-  await shown(/production:media\/ombi is merged, but not in effect/);
+  await shown(/production:media\/ombi is merged, but hasn’t taken effect/);
   expect(stored(world.production, 'media/ombi')?.version).toBe(1);
 });
 
@@ -140,7 +138,7 @@ describe('a removal', () => {
     world.staging.link.cut('refused');
     await approveAndMerge(number);
     expect(await shown(/production:media\/tautulli has been removed, but/)).toMatch(
-      /kept kv\/media\/tautulli in Vault, because [^"]*staging/i,
+      /didn’t delete kv\/media\/tautulli from Vault, because [^"]*staging/i,
     );
     expect(stored(world.production, 'media/tautulli')?.data).toBeDefined();
   });
@@ -190,16 +188,16 @@ describe('a directory that both clusters apply', () => {
     await shown(/now applying/);
     await expect.poll(() => stored(world.production, 'media/plex')?.data).toHaveProperty('EXTRA_KEY');
     fetchInStaging();
-    await shown(/production:media\/plex has been applied\./);
+    await shown(/production:media\/plex has been added\./);
   });
 
   test.each([
-    ['shared-vault', 'hasn’t appeared there yet'],
+    ['shared-vault', 'hasn’t been deployed there yet'],
     ['vault-per-cluster', 'secret new staging:media/plex EXTRA_KEY'],
   ] as const)('is reported as not verified in the other cluster (%s)', async (shape, advice) => {
     await open({ shape, remoteObjects, limits: { syncSeconds: 3 } });
     await approveAndMerge(await propose(command));
-    expect(await shown(/has been applied, but some clusters couldn’t be verified/)).toContain(advice);
+    expect(await shown(/has been added, but some clusters couldn’t be verified/)).toContain(advice);
   });
 
   test('needs the permission in both, and stops at a freeze in either', async () => {
@@ -218,9 +216,9 @@ test('follows Argo CD in one cluster, while Flux deploys the other', async () =>
   const configuration = { gitops: argoCdConfiguration.gitops };
   await open({ deployer: 'argocd', configuration });
   await approveAndMerge(await propose('/secret new production:media/ombi token'));
-  await shown(/^✅ production:media\/ombi has been applied/);
+  await shown(/^✅ production:media\/ombi has been created/);
   expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
   await approveAndMerge(await propose('/secret new staging:media/wizarr token'));
-  await shown(/^✅ staging:media\/wizarr has been applied/);
+  await shown(/^✅ staging:media\/wizarr has been created/);
   expect(world.staging.kubernetes.object('ExternalSecret', 'media', 'wizarr')).toBeDefined();
 });

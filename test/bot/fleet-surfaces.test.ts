@@ -167,7 +167,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     const adopt = async () => (await ask(world, '/secret adopt home/paperless db-password')).text;
     await expect
       .poll(adopt, { timeout: 30_000 })
-      .toContain('production:home/paperless as the database password: waiting for approval');
+      .toContain('Enable rotation of db-password in production:home/paperless: waiting for approval');
     expect(world.gitHost.pulls()).toHaveLength(1);
   });
 });
@@ -179,6 +179,6 @@ test('--mount selects a mount, and is refused if the secret reads another', asyn
   await untilLoaded(world);
   const remove = async (mount: string) =>
     (await ask(world, `/secret remove staging:media/jellyfin --mount ${mount}`)).text;
-  expect(await remove('kv')).toMatch(/doesn’t read from the mount kv[^]*--mount vault:staging/);
+  expect(await remove('kv')).toMatch(/isn’t stored in the Vault mount “kv”[^]*--mount vault:staging/);
   expect(await remove('staging')).toMatch(/In Vault +staging\/media\/jellyfin/);
 });

@@ -33,7 +33,7 @@ test('tells the channel who requested access, and when it starts and ends', asyn
   const [asked] = access.all();
   if (asked === undefined) throw new Error('nothing was asked');
   access.approve(asked);
-  await said('approved, waiting for login');
+  await said('Access to database/readonly was approved');
   access.logIn(asked);
   await said('has access to database/readonly');
   access.logOut(asked);

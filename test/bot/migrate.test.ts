@@ -89,7 +89,9 @@ test('after the migration, only the old scope is frozen and the old confirmation
   );
   const { code, text } = await migrate();
   expect(code, text).toBe(exitCodes.done);
-  expect((await world.say('/vault status')).text).toMatch(/Frozen: secret changes in observability/);
+  expect((await world.say('/vault status')).text).toMatch(
+    /Changes to secrets in observability\S* have been frozen by/,
+  );
   expect((await world.say('/vault readiness')).text).toMatch(/Age key: confirmed .*in the safe/);
 });
 
@@ -100,7 +102,7 @@ test('a migrated addition gets its value only after someone else approves it', a
   const before = world.vault.read('prowlarr')?.data;
   const head = world.gitHost.pulls().find(({ number }) => number === 2)?.head;
   world.gitHost.as('ada').comment(2, `/approve ${head}`);
-  await untilShown(/EXTRA_KEY.* has been applied/);
+  await untilShown(/EXTRA_KEY.* has been added/);
   expect(world.vault.read('prowlarr')?.data).toEqual({
     ...before,
     EXTRA_KEY: expect.stringMatching(/^\w{32}$/),
@@ -110,7 +112,7 @@ test('a migrated addition gets its value only after someone else approves it', a
 test('a migrated new secret goes live with the value that the old release wrote', async () => {
   world.gitHost.as('ada').review(1, 'approve');
   await world.gitHost.as('ada').merge(1);
-  await untilShown(/media\/jellyseerr has been applied/);
+  await untilShown(/media\/jellyseerr has been created/);
   expect(world.vault.versions('media/jellyseerr')).toHaveLength(1);
   expect(world.vault.read('media/jellyseerr')?.data).toEqual(earlyValue);
 });

@@ -67,8 +67,8 @@ async function approveAndMerge(number: number): Promise<void> {
 
 test('the doctor doesn’t flag a merged secret that is waiting for its value', async () => {
   await approveAndMerge(await propose('/secret new media/ombi token --kind typed --category application'));
-  await until(/Now enter token for media\/ombi/);
-  await until(/token in media\/ombi needs a value/);
+  await until(/Enter the value for token in media\/ombi/);
+  await until(/media\/ombi needs a value for token/);
   const { text } = await world.say('/vault doctor --all');
   expect(text.split('\n').filter((line) => line.includes('ombi'))).toEqual([
     expect.stringContaining('media/ombi is waiting for its value'),
@@ -82,7 +82,7 @@ describe('a new secret goes from the command to live', () => {
     world.gitHost.as('robin').review(number, 'approve');
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
     await approveAndMerge(number);
-    await until(/^✅ media\/jellyseerr has been applied/);
+    await until(/^✅ media\/jellyseerr has been created/);
     const value = world.vault.read('media/jellyseerr')?.data['api-key'];
     expect(value).toMatch(/^.{20,}$/);
     expect(world.kubernetes.secretValue('media', 'jellyseerr-secret', 'api-key')).toBe(value);
@@ -98,13 +98,13 @@ describe('a new secret goes from the command to live', () => {
     await world.gitHost.as('ada').merge(number, 'squash');
     await expect.poll(() => world.vault.read('media/wizarr'), { timeout: 50_000 }).toBeDefined();
     world.slack.faults.loseAnswer = 0;
-    await until(/^✅ media\/wizarr has been applied/);
+    await until(/^✅ media\/wizarr has been created/);
     expect(titles().filter((title) => title.includes('media/wizarr'))).toHaveLength(1);
   });
 
   test('adds a second key, then removes the whole secret', async () => {
     await approveAndMerge(await propose('/secret new media/jellyseerr another-key --category application'));
-    await until(/^✅ another-key in media\/jellyseerr has been applied/);
+    await until(/^✅ another-key in media\/jellyseerr has been added/);
     expect(Object.keys(world.vault.read('media/jellyseerr')?.data ?? {}).toSorted()).toEqual([
       'another-key',
       'api-key',
@@ -112,7 +112,7 @@ describe('a new secret goes from the command to live', () => {
     // The message reports success just before the name is released for the next proposal.
     const preview = async (): Promise<string> =>
       (await world.say('/secret remove media/jellyseerr', people.requester)).text;
-    await expect.poll(preview).toContain('Remove the secret media/jellyseerr? Nothing has changed yet');
+    await expect.poll(preview).toContain('Remove media/jellyseerr? Nothing has changed yet');
     await approveAndMerge(await propose('/secret remove media/jellyseerr --confirm'));
     await until(/^✅ media\/jellyseerr has been removed/);
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
@@ -121,7 +121,7 @@ describe('a new secret goes from the command to live', () => {
 
   test('removes a template line from an ExternalSecret that reads a whole path', async () => {
     await approveAndMerge(await propose('/secret new media/maintainerr token old --category application'));
-    await until(/^✅ media\/maintainerr has been applied/);
+    await until(/^✅ media\/maintainerr has been created/);
     const path = 'kubernetes/apps/media/maintainerr/app/externalsecret.yaml';
     // Flux applies the change on merge.
     await world.gitHost.as('ada').push('main', { [path]: takesAll });
@@ -137,7 +137,7 @@ describe('a new secret goes from the command to live', () => {
 
   test('a key that a rewrite renames for the template', async () => {
     await approveAndMerge(await propose('/secret new media/kometa token --category application'));
-    await until(/^✅ media\/kometa has been applied/);
+    await until(/^✅ media\/kometa has been created/);
     const renaming = takesAll
       .replaceAll('maintainerr', 'kometa')
       .replace(/ {8}OLD.*\n/, '')
@@ -147,7 +147,7 @@ describe('a new secret goes from the command to live', () => {
     const path = 'kubernetes/apps/media/kometa/app/externalsecret.yaml';
     await world.gitHost.as('ada').push('main', { [path]: renaming + rewrite });
     await approveAndMerge(await propose('/secret new media/kometa session --category application'));
-    await until(/^✅ session in media\/kometa has been applied/);
+    await until(/^✅ session in media\/kometa has been added/);
     expect(world.kubernetes.secretValue('media', 'kometa-secret', 'session')).toBe(
       world.vault.read('media/kometa')?.data['session'],
     );
@@ -155,20 +155,20 @@ describe('a new secret goes from the command to live', () => {
 
   test('infrastructure', async () => {
     await approveAndMerge(await propose('/secret new media/valkey password --category infrastructure'));
-    await until(/^✅ media\/valkey has been applied/);
+    await until(/^✅ media\/valkey has been created/);
   });
 
   test('certificate', async () => {
     const line = '/secret new media/jellyfin --category certificate --dns jellyfin.example.org';
     await approveAndMerge(await propose(line));
-    await until(/^✅ media\/jellyfin has been applied/);
+    await until(/^✅ media\/jellyfin has been created/);
     const { status } = world.kubernetes.object('Certificate', 'media', 'jellyfin') ?? {};
     expect(JSON.stringify(status)).toContain('Certificate is up to date');
   });
 
   test('bootstrap', async () => {
     await approveAndMerge(await propose('/secret new media/restic password --category bootstrap'));
-    await until(/^✅ media\/restic has been applied/);
+    await until(/^✅ media\/restic has been created/);
     const { files } = await world.gitHost.tree('main');
     const file = files.get('kubernetes/apps/media/restic/app/secret.sops.yaml') ?? '';
     expect(file).toMatch(/password: ENC\[AES256_GCM,/);

@@ -35,8 +35,10 @@ afterAll(() => world.close());
 test('the doctor has no warning about the documented setup, whose path has only metadata', async () => {
   const { text } = await ask(world, '/vault doctor');
   expect(text).toContain('home/mealie');
+  // A finding names its objects on the next line.
+  const findings = text.replaceAll(/\n +Details:/g, ' Details:').split('\n');
   expect(
-    text.split('\n').filter((line) => /[▲✗] (?!Configuration)/.test(line) && !line.includes('home/mealie')),
+    findings.filter((line) => /[▲✗] (?!Configuration)/.test(line) && !line.includes('home/mealie')),
   ).toEqual([]);
 });
 
@@ -110,7 +112,9 @@ test('undo restores the previous user with its password unchanged', async () => 
 test('never changes the password that apps are using', async () => {
   const old = login();
   const card = await ask(world, '/secret rotate home/wallabag wallabag-b');
-  expect(card.text).toContain('Apps are currently logging in with wallabag-b');
+  expect(card.text).toContain(
+    'The password for wallabag-b can’t be revoked, because apps are currently using it',
+  );
   expect(card.text).toContain('/secret rotate home/wallabag --overlap');
   expect([login(), logsIn(old)]).toEqual([old, true]);
 });
@@ -120,7 +124,9 @@ test('doesn’t rotate while pods may still use the previous login, and finishes
   stuckRollouts.add('home/wallabag');
   const stuck = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(stuck.text).toContain('🟠 Deployment home/wallabag is not ready after the restart');
-  expect(stuck.text).toContain('No app is locked out: wallabag_b and wallabag_a can both log in.');
+  expect(stuck.text).toContain(
+    'Both database users (wallabag_b and wallabag_a) can log in, so no app is locked out.',
+  );
   stuckRollouts.clear();
 
   const again = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
@@ -189,12 +195,12 @@ test('adds a second user to a single-user app with a pull request', async () => 
   for (const each of ['a', 'b']) database.create(`mealie-${each}`, `mealie_${each}`);
   await setActiveLogin(world, 'a', 'home/mealie');
   const proposed = await ask(world, '/secret adopt home/mealie password --overlap');
-  expect(proposed.text).toContain('Switch home/mealie to two alternating database users');
+  expect(proposed.text).toContain('Add a second database user to home/mealie');
 
   const number = Number(/#(\d+)/.exec(proposed.text)?.[1]);
   world.gitHost.as('robin').review(number, 'approve');
   await world.gitHost.as('ada').merge(number, 'squash');
-  const title = '✅ home/mealie is ready to alternate between two database users';
+  const title = '✅ home/mealie now has two database users';
   const isShown = () => world.slack.history.some(({ versions }) => versions.at(-1)?.text?.startsWith(title));
   await world.slack.until(isShown, title, 50_000);
   expect(mealie()).toBe('mealie_a');

@@ -55,11 +55,11 @@ describe('a rotation', () => {
     ]);
     const steps = card.text.split('\n').filter((line) => /^ +[✓–]/.test(line));
     expect(steps.map((line) => line.replace(/ {3}[\d.]+ m?s$/, '').trim())).toEqual([
-      '✓ Vault wrote v8, was v7',
-      '✓ home/homarr Ready with v8',
-      '✓ media/jellyfin Ready with v8',
+      '✓ wrote v8 to Vault, replacing v7',
+      '✓ home/homarr has v8',
+      '✓ media/jellyfin has v8',
       '– Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes',
-      '✓ Deployment media/jellyfin restarted and ready (1 replica)',
+      '✓ Deployment media/jellyfin was restarted and is ready (1 replica)',
     ]);
     expect(card.text).toContain('Asked by @robin');
     expect(card.text).toContain('The previous version is v7.');
@@ -84,8 +84,8 @@ describe('a rotation', () => {
     expect(first).toContain('· sync media/jellyfin');
     expect(first).toContain('– Deployment home/homarr doesn’t need a restart, because its mounted file');
     expect(first).toContain('· restart Deployment media/jellyfin');
-    expect(first).toContain('· write kv/media/jellyfin, currently v7');
-    expect(first).not.toContain('Vault wrote');
+    expect(first).toContain('· write a new version to kv/media/jellyfin');
+    expect(first).not.toMatch(/wrote v\d+/);
 
     const posted = world.transcript.findIndex(({ url }) => url.endsWith('chat.postMessage'));
     const written = world.transcript.findIndex(
@@ -117,7 +117,7 @@ describe('a rotation', () => {
     const before = generationOf('media', 'sonarr') ?? 0;
     const card = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY');
     expect(card.state).toBe('success');
-    expect(card.text).toContain('Deployment media/sonarr restarted by Reloader and ready (1 replica)');
+    expect(card.text).toContain('Deployment media/sonarr was restarted by Reloader and is ready (1 replica)');
     expect(generationOf('media', 'sonarr')).toBe(before + 1);
     expect(writesOf('PATCH', '/deployments/sonarr')).toEqual([]);
     expect(valueOf('sonarr', 'SONARR_DB_PASSWORD')).toBe(sibling);
@@ -132,12 +132,12 @@ describe('a rotation', () => {
   test('restarts nothing with --no-restart, and includes volume-only workloads with --restart', async () => {
     const before = generationOf('media', 'quiet') ?? 0;
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
-    expect(quiet.text).toContain('🟠 Deployment media/quiet still runs with the old api-key');
+    expect(quiet.text).toContain('🟠 Deployment media/quiet still uses the old api-key');
     expect(quiet.text).toContain(
       'Version 2 is in Vault. Deployment media/quiet was not restarted, as requested.',
     );
-    expect(quiet.text).toContain('✓ home/quiet Ready with v2');
-    expect(quiet.text).toContain('✓ media/quiet Ready with v2');
+    expect(quiet.text).toContain('✓ home/quiet has v2');
+    expect(quiet.text).toContain('✓ media/quiet has v2');
     expect(generationOf('media', 'quiet')).toBe(before);
 
     const mounted = generationOf('media', 'mounted') ?? 0;
@@ -179,7 +179,7 @@ describe('keys that can’t be rotated directly', () => {
     [
       'media/sonarr SONARR_DB_PASSWORD',
       'sonarr',
-      'It must also be changed in another system, or the app will be locked out',
+      'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out',
       'then enter the new value: /secret set media/sonarr SONARR_DB_PASSWORD.',
     ],
     [
@@ -201,11 +201,11 @@ describe('keys that can’t be rotated directly', () => {
 
   test('asks once for an unknown location, then rotates and remembers the answer', async () => {
     const question = await ask(world, '/secret rotate unsaid');
-    expect(question.text).toContain('Before rotating media/unsaid: where else is key stored?');
+    expect(question.text).toContain('Is key in media/unsaid also stored outside Vault?');
     expect(question.text).toContain('Nothing has changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 
-    const card = await pressAndSee(world, question.entry, 'Only in Vault and its Secrets: rotate');
+    const card = await pressAndSee(world, question.entry, 'Stored only in Vault, rotate now');
     expect(card.text).toContain('✅ Rotated key in media/unsaid');
     expect(card.text).toContain('Synced v2 to media/unsaid.');
     expect(world.vault.custom('media/unsaid')['chatelaine-locations']).toBe('key=vault-only');
@@ -217,7 +217,7 @@ describe('keys that can’t be rotated directly', () => {
     const card = await pressAndSee(world, question.entry, 'Also stored in another system');
     expect(card.text).toContain('Marked password in media/database as also stored in another system');
     expect((await ask(world, '/secret rotate media/database')).text).toContain(
-      'It must also be changed in another system',
+      'Another system, such as a database, also stores this value',
     );
     expect(world.vault.read('media/database')?.version).toBe(1);
   });

@@ -87,7 +87,7 @@ test('snapshots, readiness and lease say that they cover only the main Vault', a
     /\[production\] Took a Vault snapshot[^]*doesn’t back up the other Vaults/,
   );
   expect((await ask(world, '/secret lease database/nope --reason test')).text).toContain(
-    'only uses the main Vault, production',
+    'only uses the main Vault (production)',
   );
   for (const item of confirmable) {
     for (const vault of ['staging', 'production'])
@@ -97,7 +97,7 @@ test('snapshots, readiness and lease say that they cover only the main Vault', a
   const all = await ask(world, '/vault readiness');
   expect([all.state, all.text]).toEqual([
     'warning',
-    expect.stringContaining('back this Vault up separately'),
+    expect.stringContaining('you need to back up this one yourself'),
   ]);
 
   const bot = await world.restart({ grants: [{ to: ['*'], may: ['read'], namespaces: ['*'] }] });

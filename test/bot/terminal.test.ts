@@ -39,7 +39,7 @@ describe.concurrent('exit codes and output', () => {
     expect(out).toMatch(
       /^● Rotating api-key in media\/jellyfin\n✓ Rotated api-key in media\/jellyfin .*\n +Version 8 is live in home\/homarr and media\/jellyfin\. Restarted media\/jellyfin\.\n/,
     );
-    expect(out).toContain('✓ Vault wrote v8, was v7');
+    expect(out).toContain('✓ wrote v8 to Vault, replacing v7');
     expect(err).toBe('');
     expect(shell.world.vault.read('media/jellyfin')?.version).toBe(8);
     expect(shell.world.vault.custom('media/jellyfin')['chatelaine-versions']).toMatch(/^v8=terminal\|/);
@@ -51,20 +51,20 @@ describe.concurrent('exit codes and output', () => {
   test('exits with 1 on a refusal, and changes nothing', async () => {
     const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);
-    expect(err).toContain('It must also be changed in another system');
+    expect(err).toContain('Another system, such as a database, also stores this value');
     expect(err).toContain('Nothing was changed.');
   });
 
   test('exits with 2 on invalid arguments', async () => {
     const { code, err } = await run('secret rotate plex');
     expect(code).toBe(2);
-    expect(err).toContain('2 secrets have that name: home/plex, media/plex');
+    expect(err).toContain('2 secrets have that name (home/plex, media/plex)');
   });
 
   test('exits with 3 on partial success', async () => {
     const { code, out } = await run('secret rotate home/paperless secret-key --no-restart');
     expect(code).toBe(3);
-    expect(out).toContain('▲ Deployment home/paperless still runs with the old secret-key');
+    expect(out).toContain('▲ Deployment home/paperless still uses the old secret-key');
     expect(out).toContain('Restart the workload to give it the new value.');
   });
 
@@ -130,7 +130,7 @@ describe('without a signing key', () => {
       const { code, err } = await run(line, { over });
       expect(code).toBe(1);
       expect(err).toContain(
-        'This terminal has no signing key. Without a key, you can only run read-only commands.',
+        'No signing key is configured for the CLI. Without a key, you can only run read-only commands.',
       );
     },
   );

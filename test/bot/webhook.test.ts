@@ -78,7 +78,7 @@ test('checks the pull request immediately on a signed delivery, and ignores an u
   expect(await deliver(id)).toBe(200);
   expect(looks()).toBe(after);
   expect(await deliver(randomUUID())).toBe(202);
-  await world.slack.until(() => seen(/^✅ media\/jellyseerr has been applied/), 'the end', 40_000);
+  await world.slack.until(() => seen(/^✅ media\/jellyseerr has been created/), 'the end', 40_000);
   expect(world.log()).toContain('"reason":"the signature is invalid","count":1,"msg":"webhook refused"');
   expect(world.log()).not.toContain(secret);
 });

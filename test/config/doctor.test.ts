@@ -66,12 +66,12 @@ describe('the configuration inspector', () => {
     [
       'rotations by everybody',
       { grants: [{ ...grants[0], to: ['*'] }] },
-      'warning: grants[0] gives these permissions to every full member of the Slack workspace: rotate (to: *; namespaces: media, home-*)',
+      'warning: grants[0] gives powerful permissions (rotate) to every full member of the Slack workspace (to: *; namespaces: media, home-*)',
     ],
     [
       'everybody in a group',
       { groups: { all: ['*'] }, grants: [{ ...grants[0], may: ['read', 'sync', 'inspect'], to: ['all'] }] },
-      'warning: grants[0] gives these permissions to every full member of the Slack workspace: sync, inspect',
+      'warning: grants[0] gives powerful permissions (sync, inspect) to every full member of the Slack workspace',
     ],
     [
       'a grant without namespaces',

@@ -122,7 +122,7 @@ test('a key is added to an inline data list', async () => {
 
 test('a manifest that is indented with a tab is reported with its file and line', async () => {
   await expect(addKey('\t')).rejects.toThrow(
-    'externalsecret.yaml, line 4: invalid YAML: the line is indented',
+    'externalsecret.yaml, because the YAML is invalid on line 4: the line is indented',
   );
 });
 

@@ -175,7 +175,7 @@ ${vault}grants:
     may: [read]
 `;
     expect(errorsIn(text)).toEqual([
-      'line 2: slack.botToken refers to a file that can’t be read: read error',
+      'line 2: slack.botToken refers to a file that can’t be read: unknown I/O error',
       'line 3: slack.appToken refers to an environment variable that is empty or not set',
       'line 8: grants[0].to[0] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
       'line 8: grants[0].to[2] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
@@ -229,7 +229,7 @@ ${vault}grants:
     expect(() => loadConfiguration('missing.yaml', environment)).toThrow(
       expect.objectContaining({
         code: 'config-invalid',
-        wrong: 'read error',
+        wrong: 'unknown I/O error',
         next: expect.stringContaining('--config FILE') as string,
       }) as Error,
     );

@@ -129,7 +129,7 @@ async function play({ command, after, manual, expectApplied }: Crash): Promise<v
     await reach('the result', isShown(/^(?:✅|🟠|🔴)/));
     await reach('the operation to end', () => openJournals(world).length === 0);
     expectApplied(world);
-    expect(texts()[0]).toMatch(/^✅ .* has been (?:applied|removed)/);
+    expect(texts()[0]).toMatch(/^✅ .* has been (?:created|added|removed)/);
     expect(texts().filter((text) => text.includes('argocd app sync'))).toHaveLength(
       manual === undefined ? 0 : 1,
     );

@@ -46,12 +46,12 @@ function isWrittenAgain({ at }: Case): boolean {
 function withoutDoubt<End extends { readonly ended: readonly string[] }>(end: End, { at }: Case): End {
   if (at.name !== 'vault create') return end;
   const ended = end.ended.map((text) => {
-    expect(text).toMatch(/^warning\n[^]*unsure .* is the newest, but someone else may have written it/);
+    expect(text).toMatch(/^warning\n[^]*unsure .* is at the newest, but someone else may have written it/);
     return text
       .replace('warning', 'success')
       .replace(
-        /unsure (.*) is the newest, but someone else may have written it/,
-        'done Vault wrote the newest of $1',
+        /unsure (.*) is at the newest, but someone else may have written it/,
+        'done wrote the newest of $1 to Vault',
       );
   });
   return { ...end, ended };
@@ -91,7 +91,7 @@ async function expectSame(tale: Tale, undisturbed: Told, each: Case): Promise<vo
   expect(withoutDoubt(await endOf(told, tale.path), each)).toEqual(await endOf(undisturbed, tale.path));
   const { house } = told;
   // No message may claim that a value is missing if Vault has it.
-  expect(JSON.stringify(lastCards(house))).not.toContain('may not have been written');
+  expect(JSON.stringify(lastCards(house))).not.toMatch(/may not have (?:been )?written/);
   const versionsOf = (one: Told): number => one.house.vault.secrets.get(tale.path)?.versions.length ?? 0;
   expect(versionsOf(told) - versionsOf(undisturbed)).toBeLessThanOrEqual(isWrittenAgain(each) ? 1 : 0);
   expect(house.messages.length).toBeLessThanOrEqual(leavesMessage(each) ? 2 : 1);
@@ -154,7 +154,7 @@ const askedFor: Tale = {
   },
   onMessage: (house) => {
     const before = house.vault.secrets.get('media/jellyfin')?.versions.at(-1) ?? new Map<string, string>();
-    const isAsked = lastCards(house).some(({ title }) => plainText(title).startsWith('Now enter'));
+    const isAsked = lastCards(house).some(({ title }) => plainText(title).startsWith('Enter the value'));
     if (isAsked && !before.has('smtp'))
       house.vault.overwrite('media/jellyfin', { ...Object.fromEntries(before), smtp: 'theirs' });
   },
@@ -165,7 +165,7 @@ describe('a bot pod that crashes while requesting a value after the merge', asyn
   const cases = casesOf(undisturbed);
 
   test('asks once, and continues with the provided value', () => {
-    expect(undisturbed.ended.join('\n')).toMatch(/done Vault wrote v9[^]*Now enter smtp/);
+    expect(undisturbed.ended.join('\n')).toMatch(/done wrote v9 of \S+ to Vault[^]*Enter the value for smtp/);
     expect(undisturbed.house.messages).toHaveLength(2);
     expect(cases.length).toBeGreaterThan(30);
   });

@@ -54,7 +54,7 @@ describe('a batch', () => {
     const card = await house.ask('secret rotate apps/* --confirm');
     expect(versions()).toEqual([1, 1]);
     expect(shownText(card)).toContain(
-      'has no current data from cluster production (no response). Rotation was not started for 2 secrets',
+      'has no current data from cluster production (no response). 2 secrets still need to be rotated',
     );
     expect(card.actions?.map(({ label }) => label)).toContain('Continue');
   });

@@ -26,7 +26,7 @@ test.each([
   [
     'set',
     'late',
-    'PostgreSQL accepts only the new password. Deployment home/paperless may now be locked out',
+    'The old password no longer works in PostgreSQL. Deployment home/paperless may now be locked out',
   ],
   ['waiting', 'waiting', 'Deployment home/paperless can log in until PostgreSQL gets the new password'],
 ])('database %s and rollout %s: reports which apps can log in', (database, rollout, text) => {

@@ -63,7 +63,7 @@ test('a write is refused if staging can’t be synced, unless the user named pro
         state as never,
       );
   expect(check(planOf('skipped'))).toThrow(
-    /cluster staging, which must be updated before production.*no policy/,
+    /cluster staging must be updated before production, but Chatelaine can’t sync the secret there.*no policy/,
   );
   expect(check(planOf('skipped'), { isVisible: false })).toThrow(/^(?!.*jellyfin).*cluster staging/s);
   expect(check(planOf('skipped'), { view: { only: 'production' } })).not.toThrow();

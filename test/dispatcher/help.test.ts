@@ -102,11 +102,7 @@ describe('help', () => {
   });
 
   test('the usage shows which arguments are optional', () => {
-    expect(formIn(cardOf('help secret policy'))).toBe(
-      '/secret policy SECRET [KEYS…] [--location vault-only|shared|external|encryption-key] [--every TEXT] [--auto | --no-auto] [--confirm | --no-confirm] [--path TEXT]',
-    );
-    expect(formIn(cardOf('help secret list'))).toBe(
-      '/secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
-    );
+    expect(formIn(cardOf('help secret policy'))).toBe('/secret policy SECRET [KEYS…] [flags]');
+    expect(formIn(cardOf('help secret list'))).toBe('/secret list [NAMESPACE] [flags]');
   });
 });

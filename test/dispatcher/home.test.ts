@@ -45,7 +45,7 @@ describe('a user’s home page', () => {
     await house.ask('secret freeze media/** --reason maintenance');
     const cards = await pageOf(house, syncPerson);
     expect(cards[0]).toMatchObject({ isLoud: true, title: 'Vault is sealed and can’t serve secrets' });
-    expect(titles(cards)).toContain('Secret changes in media/** are frozen');
+    expect(titles(cards)).toContain('Changes to secrets in media/** are frozen');
   });
 
   test('asks eligible approvers for approval, but never the requester', async () => {
@@ -85,7 +85,9 @@ describe('a user’s home page', () => {
     expect((await latestOf(mediaPerson))[0]).toContain(`${mediaPerson.id} wrote v8 of media/jellyfin`);
     expect((await latestOf(mediaPerson)).join('\n')).not.toContain('home/sonarr');
     await house.ask('secret freeze media --reason audit');
-    expect((await latestOf(mediaPerson))[0]).toMatch(/ froze secret changes in media: “audit”$/);
+    expect((await latestOf(mediaPerson))[0]).toMatch(
+      / froze changes to secrets in media \(reason: “audit”\)$/,
+    );
   });
 
   test('says which changes can’t be listed while Vault is sealed', async () => {

@@ -115,7 +115,7 @@ describe('argument parsing', () => {
   test('asks which secret an ambiguous name means', () => {
     expect(house.read('secret rotate sonarr token')).toMatchObject({
       kind: 'ask',
-      why: '2 secrets have that name: home/sonarr, media/sonarr.',
+      why: '2 secrets have that name (home/sonarr, media/sonarr).',
       problems: { target: expect.stringContaining('home/sonarr, media/sonarr') as string },
     });
   });

@@ -46,7 +46,7 @@ it('waits for a manual sync of a new key, and finishes after it', async (context
   await seeMessage(page, /not applied yet.*argocd\/paperless/);
   await page.keyboard.press('Escape');
   await page.getByRole('button', { name: 'Sync paperless' }).click();
-  await seeMessage(page, /✅ .*home\/paperless has been applied/);
+  await seeMessage(page, /✅ .*home\/paperless has been added/);
   expect(await page.locator('body').textContent()).not.toMatch(/flux/i);
   expect(complaints).toEqual([]);
 }, 180_000);

@@ -161,7 +161,7 @@ it('requests a new secret by category, using only the keyboard', async (context)
 it('asks for the value after the merge, and accepts it only on the one-time page', async (context) => {
   const { page } = use(context);
   await approveAndMerge();
-  const question = page.locator('article', { hasText: 'Now enter api-key' });
+  const question = page.locator('article', { hasText: 'Enter the value for api-key' });
   await question.getByRole('button', { name: 'Enter the value' }).focus();
   await page.keyboard.press('Enter');
   const card = page.locator('article.ephemeral', { hasText: 'Enter api-key in media/jellyseerr' });
@@ -179,7 +179,7 @@ it('asks for the value after the merge, and accepts it only on the one-time page
   await own.keyboard.press('Enter');
   await own.getByRole('heading', { name: 'api-key in media/jellyseerr was written as v1' }).waitFor();
   await page
-    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr has been applied/ })
+    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr has been created/ })
     .waitFor();
   expect(world.vault.read('media/jellyseerr')?.data['api-key']).toBe(typed);
   expect(await page.content()).not.toContain(typed);

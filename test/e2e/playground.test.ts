@@ -82,7 +82,7 @@ it('shows the details when a message’s button is clicked', async (context) => 
   const { page } = use(context);
   await page.locator('article').last().getByRole('button', { name: 'Details' }).click();
   const dialog = page.getByRole('dialog');
-  await dialog.getByText(/Vault wrote v\d+/).waitFor();
+  await dialog.getByText(/wrote v\d+ to Vault/).waitFor();
   await page.keyboard.press('Escape');
   await dialog.waitFor({ state: 'hidden' });
 });
@@ -120,7 +120,7 @@ it('takes a new secret from the command to live after a second person approves',
   await pressKey(page, 'Approve');
   await seeCard(page, /: approved by ada, ready to merge/);
   await pressKey(page, 'Merge');
-  await seeCard(page, /^✅ media\/jellyseerr has been applied/);
+  await seeCard(page, /^✅ media\/jellyseerr has been created/);
   await takePicture(page, 'new-secret');
 
   await page.keyboard.press('Escape');

@@ -121,7 +121,7 @@ describe('an operation that does not succeed', () => {
       consumers: [{ ...consumer, by: 'nobody', state: 'skipped', why, outdated: true }],
     });
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toBe('Deployment media/jellyfin still runs with the old api-key');
+    expect(plainText(card?.title ?? '')).toBe('Deployment media/jellyfin still uses the old api-key');
     expect(JSON.stringify(card?.lines)).toContain('Restart the workload to give it the new value.');
   });
 
@@ -150,7 +150,7 @@ describe('an operation that does not succeed', () => {
     const card = world.lastCards().find(({ state }) => state !== 'working');
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toContain(
-      'Rotated api-key in media/jellyfin, but the change was not delivered',
+      'Rotated api-key in media/jellyfin, but the new value hasn’t reached the cluster',
     );
     expect(JSON.stringify(card?.lines)).toContain(
       'but the operation stopped before it finished. @robin is already rotating',

@@ -262,7 +262,7 @@ describe('a journal from before a permission was revoked', () => {
     expect(world.rollouts.size).toBe(0);
     const [card] = world.lastCards();
     expect(card?.state).toBe('warning');
-    expect(JSON.stringify(card?.lines)).toContain('in namespaces that you can’t see');
+    expect(JSON.stringify(card?.lines)).toContain('in namespaces that you don’t have access to');
   });
 });
 

@@ -181,7 +181,7 @@ describe('a change by someone else', () => {
     const card = await startRotation(a);
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toBe(
-      'Rotated api-key in media/jellyfin, but the change was not delivered',
+      'Rotated api-key in media/jellyfin, but the new value hasn’t reached the cluster',
     );
     expect(plainText(card?.lines?.[0] ?? '')).toContain('The operation’s saved progress was deleted');
     expect(world.lastCards()).toEqual([card]);

@@ -59,14 +59,14 @@ describe('the alerts channel', () => {
     await channel.freeze(FreezeScope.parse('media'));
     await until('both are told', () => channel.messages.length === 2);
     expect([channel.says(0), channel.says(1)]).toEqual([
-      'All secret changes are frozen',
-      'Secret changes in media are frozen',
+      'Changes to all secrets are frozen',
+      'Changes to secrets in media are frozen',
     ]);
     channel.replica.leads = 'second';
     await channel.freezes.thaw(everything, admin, call, true);
     await until('the thaw is told', () => channel.says(0).includes('allowed again'));
-    expect(channel.says(0)).toBe('All secret changes are allowed again');
-    expect(channel.says(1)).toBe('Secret changes in media are frozen');
+    expect(channel.says(0)).toBe('Changes to all secrets are allowed again');
+    expect(channel.says(1)).toBe('Changes to secrets in media are frozen');
     expect(channel.messages).toHaveLength(2);
     channel.stop();
     await Promise.all(loops);
@@ -100,7 +100,7 @@ describe('the alerts channel', () => {
     await until('the second is announced', () => channel.messages.length > 1);
     channel.stop();
     await loop;
-    expect(channel.says(1)).toBe('Secret changes in media are frozen');
+    expect(channel.says(1)).toBe('Changes to secrets in media are frozen');
     expect(channel.leases.stored.get(lease.name)).toEqual(lease);
   });
 });

@@ -138,7 +138,7 @@ describe('a freeze in the middle of a rotation', () => {
       expect(card?.state).toBe('success');
       return;
     }
-    expect(words).toMatch(/all secret changes have been frozen since/i);
+    expect(words).toMatch(/changes to all secrets have been frozen by @ada since/i);
     expect(words).toContain('@ada');
     expect(words).toContain('a test');
     if (!written) {
@@ -263,7 +263,9 @@ describe('an existing freeze', () => {
       expect(world.versions).toHaveLength(moment === 'after' ? 8 : 7);
       expect(world.effects).toHaveLength(moment === 'after' ? 1 : 0);
       const [card] = world.lastCards().filter(({ state }) => state !== 'working');
-      expect(wordsOf(card)).toMatch(/^api-key in media\/jellyfin may have been rotated\nAll secret changes/);
+      expect(wordsOf(card)).toMatch(
+        /^api-key in media\/jellyfin may have been rotated\nChanges to all secrets/,
+      );
     },
   );
 });

@@ -20,7 +20,9 @@ describe('an unsigned freeze', () => {
       for (const line of ['secret rotate media/jellyfin api-key', 'secret thaw media'])
         expect(shownText(await house.ask(line))).toContain('chatelaine migrate');
       expect(house.vault.writes).toEqual([]);
-      expect(shownText(await house.ask('secret thaw'))).toMatch(/Unverified: ada froze media .*moving Vault/);
+      expect(shownText(await house.ask('secret thaw'))).toMatch(
+        /According to that list, ada froze media .*moving Vault/,
+      );
       expect(await house.freezes.read()).toEqual({ freezes: [], thawed: [] });
       expect(Object.values(house.leases.stored.get('freeze')!.annotations)).toContain(text);
     },
@@ -42,6 +44,6 @@ describe('an unsigned freeze', () => {
 test('an unreadable signed freeze survives a thaw, and the response explains how to remove it', async () => {
   const house = openHouse();
   const lease = putSigned(house.leases, 'freeze', 'freeze', { freezes: 'another form' });
-  expect(shownText(await house.ask('secret thaw'))).toMatch(/Nothing was thawed[^]*Upgrade Chatelaine/);
+  expect(shownText(await house.ask('secret thaw'))).toMatch(/No freeze was lifted[^]*Upgrade Chatelaine/);
   expect(house.leases.stored.get('freeze')).toEqual(lease);
 });

@@ -102,7 +102,7 @@ describe('freezes', () => {
     await expect(freezes.readRecent()).rejects.toMatchObject({
       code: 'kubernetes-unreachable',
       doing: 'checking for a freeze',
-      state: expect.stringContaining('so nothing was changed'),
+      state: expect.stringContaining('Nothing was changed'),
     });
     leases.get = get;
     expect(await freezes.readRecent()).toMatchObject({ freezes: [] });

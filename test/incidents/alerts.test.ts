@@ -46,7 +46,7 @@ test('a seal is reported in one message, with a thread and the ExternalSecrets t
   world.vault.seal('vault-0');
   world.vault.seal('vault-2');
   await alerting('Vault is sealed and can’t serve secrets');
-  await alerting('The next ExternalSecret to fail will be ');
+  await alerting('ExternalSecrets will fail as they refresh. The next refresh is for ');
   await waitFor(() => thread().length > 0, 'an entry in the thread', 10_000);
   expect(JSON.stringify(thread().map(({ blocks }) => blocks))).toContain(`<@${people.admin}>`);
   expect(thread().every(({ threadTs }) => threadTs === alerts()[0]?.ts)).toBe(true);

@@ -14,7 +14,7 @@ const rules = { graceMs: minute, calmMs: 5 * minute };
 const causes = {
   renamed: {
     says: 'a required key is missing in Vault',
-    fix: 'Press Status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
+    fix: 'Check the secret’s status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
   },
   denied: {
     says: 'permission denied',
@@ -26,7 +26,7 @@ const causes = {
   },
   missing: {
     says: 'the target Secret doesn’t exist (creationPolicy: Merge)',
-    fix: 'If nothing else is supposed to create the Secret recyclarr-secret, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it',
+    fix: 'If another tool should create the Secret recyclarr-secret, check that tool. Otherwise, set spec.target.creationPolicy to Owner in the ExternalSecret',
   },
 } as const;
 
@@ -146,11 +146,11 @@ describe('a failure', () => {
     ];
     const state = after(looks);
     expect(state.incidents.map((each) => failureCard(each, rules))).toMatchObject([
-      { state: 'warning', title: 'media/jellyfin still can’t be synced, now for a different reason' },
+      { state: 'warning', title: 'media/jellyfin still can’t be synced, but the error has changed' },
       { state: 'warning', title: 'media/jellyfin can’t be synced' },
     ]);
     expect(state.incidents[0]?.entries).toMatchObject([
-      { state: 'warning', words: 'media/jellyfin now fails for another reason' },
+      { state: 'warning', words: 'media/jellyfin is now failing with a different error' },
     ]);
     const calm = after([...looks, [31, []], [35, []]]);
     expect(shown(calm, 35)).toMatch(/^✓ No longer failing: media\/jellyfin/);
@@ -210,7 +210,7 @@ describe('a failure', () => {
     expect(fixed.incidents[0]?.endedAt).toBeDefined();
     const later = after([told, [3, all, true], [20, all.slice(1)]]);
     expect(later.incidents[0]?.entries.map(({ words }) => words)).toEqual([
-      'home/mealie fails too; media/jellyfin no longer fails',
+      'home/mealie is also failing; media/jellyfin is no longer failing',
     ]);
   });
 

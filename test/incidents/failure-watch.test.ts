@@ -33,16 +33,20 @@ test('failing ExternalSecrets get one message per cause, which is edited in plac
   await saying('media/jellyfin can’t be synced\nPermission denied');
   world.cluster.failed = [failing('media/jellyfin'), failing('home/homarr')];
   await saying('2 ExternalSecrets can’t be synced');
-  await waitFor(() => thread(world.messages[0]).join().includes('home/homarr fails too'), 'the entry', 5_000);
+  await waitFor(
+    () => thread(world.messages[0]).join().includes('home/homarr is also failing'),
+    'the entry',
+    5_000,
+  );
   world.cluster.failed = [];
-  await saying('Failed for');
+  await saying('It lasted');
   expect(world.messages).toHaveLength(1);
 });
 
 test('a value that Vault lacks can be generated or entered from the alert', async () => {
   world.startReplica('first');
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];
-  await saying('media/jellyfin needs api-key, token, which Vault doesn’t have');
+  await saying('Vault has no value for api-key, token, which media/jellyfin needs');
   expect(world.messages[0]?.cards.at(-1)?.actions?.map(({ command }) => command)).toEqual([
     'secret rotate media/jellyfin api-key token',
     'secret set media/jellyfin api-key token',

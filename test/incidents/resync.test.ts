@@ -115,9 +115,9 @@ describe('after an unseal', () => {
     await sealAll();
     expect(cluster.looked).toEqual([]);
     unsealAll();
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
     expect(says(world.messages[0])).toMatch(
-      /14 of 14 ExternalSecrets recovered \(checked [\d.]+ m?s after the unseal\)\.$/m,
+      /14 of 14 ExternalSecrets recovered within [\d.]+ m?s of the unseal\.$/m,
     );
     expect(cluster.looked).toHaveLength(1);
     expect(cluster.looked[0]).toMatch(/^ClusterSecretStore vault seal-1-\w+-1$/);
@@ -155,7 +155,7 @@ describe('after an unseal', () => {
     await waitFor(() => cluster.asked.length >= 16, 'the first to be asked', 5_000);
     expect(cluster.maxRunning).toBe(16);
     gate.resolve();
-    await saying('60 of 60 ExternalSecrets recovered (');
+    await saying('60 of 60 ExternalSecrets recovered within ');
     expect(cluster.maxRunning).toBe(16);
     expect(cluster.asked).toHaveLength(60);
     // With one `Call`, Vault's standbys are checked only once.
@@ -172,7 +172,7 @@ describe('after an unseal', () => {
     await waitFor(() => cluster.asked.length >= 16, 'the first syncs', 5_000);
     cluster.add(externalSecret('media/app-29', ['media/app-29#key'], { ready: well }));
     gate.resolve();
-    await saying('20 of 20 ExternalSecrets recovered (');
+    await saying('20 of 20 ExternalSecrets recovered within ');
     expect(cluster.marks).toHaveLength(19);
     expect(cluster.marks).not.toContain('media/app-29');
   });
@@ -184,7 +184,7 @@ describe('after an unseal', () => {
     const denied = { state: 'failed', reason: 'SecretSyncedError', message: 'permission denied' } as const;
     cluster.outcomes.set('media/app-3', denied);
     unsealAll();
-    await saying('13 of 14 ExternalSecrets recovered (');
+    await saying('13 of 14 ExternalSecrets recovered within ');
     expect(says(world.messages[0])).toContain('media/app-3: permission denied');
     expect(says(world.messages[0])).toContain('Then run /secret sync media/app-3');
     expect(world.messages[0]?.cards.at(-1)?.state).toBe('warning');
@@ -199,7 +199,7 @@ describe('after an unseal', () => {
     await sealAll(names.slice(1));
     cluster.add(externalSecret('media/app-0', ['x#y'], { ready: failed(new Date(Date.now() - 600_000)) }));
     unsealAll();
-    await saying('13 of 13 ExternalSecrets recovered (');
+    await saying('13 of 13 ExternalSecrets recovered within ');
     expect(cluster.asked.some((each) => each.startsWith('media/app-0 '))).toBe(false);
   });
 
@@ -210,7 +210,7 @@ describe('after an unseal', () => {
     world.startReplica('first');
     await saying('Vault is sealed');
     unsealAll();
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
     expect(cluster.looked).toHaveLength(1);
   });
 
@@ -224,7 +224,7 @@ describe('after an unseal', () => {
     await saying('Resyncing 14 ExternalSecrets after the outage (0 Ready so far)');
     cluster.external.delete('media/app-3');
     gate.resolve();
-    await saying('13 of 13 ExternalSecrets recovered (');
+    await saying('13 of 13 ExternalSecrets recovered within ');
   });
 
   test('a store that can’t be revalidated is named and retried', async () => {
@@ -233,10 +233,10 @@ describe('after an unseal', () => {
     await sealAll();
     cluster.fails.set('revalidateStore', fault('policy-not-enforced'));
     unsealAll();
-    await saying('Waiting for ClusterSecretStore vault (InvalidProviderConfig; not revalidated:');
+    await saying('Not Ready yet: ClusterSecretStore vault (InvalidProviderConfig; not revalidated:');
     expect(cluster.asked).toEqual([]);
     cluster.fails.delete('revalidateStore');
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
   });
 
   test('the resync works without Slack', async () => {
@@ -247,7 +247,7 @@ describe('after an unseal', () => {
     unsealAll();
     await waitFor(() => cluster.asked.length === 14, 'all to be asked', 5_000);
     world.slackDown = false;
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
   });
 
   test('a freeze does not stop the resync, which writes no secret', async () => {
@@ -259,7 +259,7 @@ describe('after an unseal', () => {
     await new Freezes({ records: recordsIn(world.leases), clock: systemClock }).freeze(freeze, call);
     await sealAll();
     unsealAll();
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
   });
 
   test('nothing is synced if nothing failed', async () => {
@@ -268,7 +268,7 @@ describe('after an unseal', () => {
     await sealAll([]);
     cluster.pointing = [];
     unsealAll();
-    await saying('No ExternalSecret failed during the outage');
+    await saying('No ExternalSecrets needed a resync');
     expect([...cluster.looked, ...cluster.asked]).toEqual([]);
   });
 
@@ -279,7 +279,9 @@ describe('after an unseal', () => {
     await saying('vault-1 is sealed');
     world.vault.unseal('vault-1');
     await saying('Recovery took');
-    expect(says(world.messages[0])).not.toMatch(/ExternalSecrets? (?:Ready|failed)|Resyncing/);
+    expect(says(world.messages[0])).not.toMatch(
+      /ExternalSecrets? (?:Ready|failed|needed a resync|recovered)|Resyncing/,
+    );
   });
 });
 
@@ -299,7 +301,7 @@ describe('a resync', () => {
     const first = new Set(cluster.asked.map((each) => each.split(' ')[1]));
     cluster.fail(names);
     unsealAll();
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
     const all = new Set(cluster.asked.map((each) => each.split(' ')[1]));
     expect(all.size).toBe(first.size + 1);
   });
@@ -324,7 +326,7 @@ describe('a resync', () => {
     world.kill(first);
     await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'second', 'second to lead', 9_000);
     gate.resolve();
-    await saying('14 of 14 ExternalSecrets recovered (');
+    await saying('14 of 14 ExternalSecrets recovered within ');
     const marks = new Set(cluster.asked.map((each) => each.split(' ')[1]));
     expect(marks.size).toBe(1);
     expect(cluster.looked).toHaveLength(1);

@@ -164,7 +164,7 @@ describe('the cluster inspection reports', () => {
       'a missing binding of the policy for snapshots',
       ({ standIn }) =>
         standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-snapshot-job-only'),
-      'error: Kubernetes: the admission policy is not enforced for Jobs, so the bot could run anything in that namespace',
+      'error: Kubernetes: the admission policy is not enforced for Jobs, so the bot could run any Job in the snapshot namespace',
     ],
     [
       'a missing CronJob for snapshots',
@@ -189,7 +189,7 @@ describe('the cluster inspection reports', () => {
     [
       'a missing Role for Leases',
       ({ standIn }) => standIn.remove('RoleBinding', 'chatelaine', 'chatelaine'),
-      'error: Kubernetes: the bot can’t write Leases in chatelaine, so it can’t start any operation (the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine)',
+      'error: Kubernetes: the bot can’t write Leases in the chatelaine namespace, so it can’t start any operation (the bot’s ServiceAccount doesn’t have permission to create leases in the chatelaine namespace)',
     ],
     [
       'a missing ClusterRole',
@@ -199,7 +199,7 @@ describe('the cluster inspection reports', () => {
     [
       'Leases that can not be written',
       ({ standIn }) => void (standIn.faults.leaseWritesFail = true),
-      'error: Kubernetes: the bot can’t write Leases in chatelaine',
+      'error: Kubernetes: the bot can’t write Leases in the chatelaine namespace',
     ],
     [
       'an API server that is down',
@@ -321,7 +321,7 @@ describe('the External Secrets inspection reports', () => {
     await expect
       .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
       .toEqual([
-        'warning: External Secrets: an ExternalSecret is failing: the secret does not exist (media/gone)',
+        'warning: External Secrets: an ExternalSecret is failing (the secret does not exist) (media/gone)',
       ]);
   });
 

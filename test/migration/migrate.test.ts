@@ -482,7 +482,9 @@ test('a proposal is signed only after its compressed old journal is deleted', as
   const compressed = gzipSync(JSON.stringify(journal)).toString('base64');
   await cluster.put('op-4fd9c68da', 'journal', { 'chatelaine.dev/journal-gzip': compressed });
   const { text } = await cluster.run(except({ 'rollout after the merge of media/prowlarr': 'skip' }));
-  expect(text).toContain(`✗ ${addition}: its old journal op-4fd9c68da still exists`);
+  expect(text).toContain(
+    `✗ ${addition}: an unfinished operation for this record (op-4fd9c68da) still exists`,
+  );
   await cluster.run(acceptAll);
   await expectFullyMigrated(cluster);
 });

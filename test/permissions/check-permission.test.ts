@@ -120,7 +120,9 @@ describe('permissions', () => {
     ]);
     const refusal = refusalOf(() => permissions.require(mediaPerson, 'rotate', scope));
     expect(refusal.code).toBe('not-permitted');
-    expect(refusal.wrong).toBe('you don’t have permission to rotate secrets in media (path media/jellyfin)');
+    expect(refusal.wrong).toBe(
+      'you don’t have permission to rotate secrets in media (Vault path media/jellyfin)',
+    );
     expect(refusal.state).toBe('Nothing was read or changed.');
     expect(refusal.next).toBe('Ask @platform-admins for help.');
   });
@@ -129,7 +131,7 @@ describe('permissions', () => {
     const permissions = permissionsOf([grant(0, admin.id, ['propose'], ['*'], ['home/**'])]);
     const refusal = refusalOf(() => permissions.require(admin, 'propose', scope));
     expect(refusal.wrong).toBe(
-      'you don’t have permission to open pull requests for secrets in media (path media/jellyfin)',
+      'you don’t have permission to add or edit secrets in media (Vault path media/jellyfin)',
     );
     expect(refusal.next).toBe(
       'Your grant (grants[0]) covers this namespace, but not this path. Ask an admin to add media/jellyfin to the grant’s `paths`.',
@@ -138,8 +140,8 @@ describe('permissions', () => {
 
   test('a refusal says if no one has the permission', () => {
     const refusal = refusalOf(() => permissionsOf([]).require(admin, 'policy', scope));
-    expect(refusal.wrong).toContain('you don’t have permission to change policies');
-    expect(refusal.next).toContain('No one has the `policy` permission here');
+    expect(refusal.wrong).toContain('you don’t have permission to change rotation policies');
+    expect(refusal.next).toContain('No one has been granted the `policy` permission for this');
   });
 });
 

@@ -61,7 +61,7 @@ describe('the scope of a freeze', () => {
     expect(blocks(scope(text), touched)).toBe(stopped);
   });
 
-  test('a global freeze blocks all secret changes, and any scope blocks a write with unknown targets', () => {
+  test('a global freeze blocks changes to all secrets, and any scope blocks a write with unknown targets', () => {
     for (const given of [undefined, scope('*'), scope('everything'), scope('**')]) {
       expect(parseScope(given)).toBe(everything);
     }

@@ -78,7 +78,9 @@ describe('find', () => {
     expect(secretsOf(admin).find('home/paperless', 'read').readers.map(formatObjectName)).toContain(
       'home/search',
     );
-    expect(faultOf('home/search').wrong).toBe('the ExternalSecret doesn’t refer to any path in kv');
+    expect(faultOf('home/search').wrong).toBe(
+      'the ExternalSecret doesn’t refer to any path in the Vault mount “kv”',
+    );
   });
 
   test('without permission, the response is the same for existing and missing secrets', () => {
@@ -94,7 +96,7 @@ describe('find', () => {
   test('a path outside the grant is refused, though the namespace is in it', () => {
     expect(faultOf('media/gallery', mediaPerson)).toMatchObject({
       code: 'not-permitted',
-      wrong: 'you don’t have permission to view secrets in media (path shared/smtp)',
+      wrong: 'you don’t have permission to view secrets in media (Vault path shared/smtp)',
     });
   });
 

@@ -42,19 +42,19 @@ describe('approval by a second person', () => {
       'the requester approved by another account',
       [approved('Ann-Work')],
       {},
-      'needs approval from someone other than the requester: Ann-Work is the requester’s own account',
+      'still needs an approval. The existing review doesn’t count, because Ann-Work is the requester’s own account',
     ],
     [
       'an account is nobody’s',
       [approved('zoe')],
       {},
-      'needs approval from someone other than the requester: zoe is not listed in git.people',
+      'still needs an approval. The existing review doesn’t count, because zoe is not listed in git.people',
     ],
     [
       'the bot approved its own',
       [approved('Chatelaine[bot]')],
       { people: new Map([['U9', ['chatelaine[bot]']]]) },
-      'needs approval from someone other than the requester: Chatelaine[bot] opened the pull request',
+      'still needs an approval. The existing review doesn’t count, because Chatelaine[bot] opened the pull request',
     ],
     [
       'another commit was approved',
@@ -66,7 +66,7 @@ describe('approval by a second person', () => {
       'the requester shares the account',
       [approved('shared')],
       { requester: { id: 'U3', surface: 'slack' } },
-      'needs approval from someone other than the requester: shared is the requester’s own account',
+      'still needs an approval. The existing review doesn’t count, because shared is the requester’s own account',
     ],
     [
       'a terminal asked and nobody has looked',

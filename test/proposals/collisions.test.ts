@@ -89,7 +89,7 @@ describe('a new secret that something else already creates', () => {
       'an encrypted Secret that Flux applies from elsewhere',
       encrypted,
       (house: ProposingHouse) => apply(house, 'kubernetes/flux', applied('Secret', 'media/deploy-key')),
-      'The Kustomization flux-system/others already applies the Secret media/deploy-key',
+      'The Secret media/deploy-key is already deployed by Kustomization flux-system/others',
     ],
     [
       'an encrypted Secret that an ExternalSecret makes',

@@ -85,7 +85,9 @@ describe('a change to an existing encrypted file', () => {
     const house = await withFile();
     const card = await house.ask(`${ask} --reason mail`);
     const text = shownText(card);
-    expect(plainText(card.title)).toBe('Change smtp in media/jellyseerr: edit it with sops');
+    expect(plainText(card.title)).toBe(
+      'Change smtp in media/jellyseerr: waiting for someone to edit the file',
+    );
     expect(text).toMatch(
       /git fetch origin && git switch -c (chatelaine\/edit-media-jellyseerr-\w+) origin\/main/,
     );
@@ -109,7 +111,7 @@ describe('a change to an existing encrypted file', () => {
     await house.follow(() => titleOf(house).includes('approved by kim'));
     house.gitHost.merge(1);
     applied(house);
-    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr has been applied'));
+    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr has been updated'));
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual([]);
     expect(house.vault.writes).toEqual([]);
   });
@@ -126,7 +128,9 @@ describe('a change to an existing encrypted file', () => {
     applied(house);
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(titleOf(house)).toBe('smtp in media/jellyseerr is merged, but not in effect yet');
+    expect(titleOf(house)).toBe(
+      'The change to smtp in media/jellyseerr is merged, but hasn’t taken effect yet',
+    );
     expect(shownText(lastOf(house))).toContain('confirm that Flux applied the change');
   });
 
@@ -208,7 +212,7 @@ describe('a Secret that Flux needs before it can apply anything', () => {
     await house.ask('secret new flux-system/github-deploy-key token --category bootstrap');
     expect(house.gitHost.did[0]).toBe(`commit ${path}`);
     house.gitHost.merge(1);
-    await house.follow(() => titleOf(house).includes('merged, but not in effect yet'));
+    await house.follow(() => titleOf(house).includes('merged, but hasn’t taken effect yet'));
     expect(shownText(lastOf(house))).toContain(`sops decrypt ${path} | kubectl apply --server-side -f -`);
   });
 });

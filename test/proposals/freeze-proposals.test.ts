@@ -37,13 +37,13 @@ describe('while writes are frozen', () => {
       await house.follow(isHeld(house));
       expect(titleOf(house)).toBe('New secret media/jellyseerr: merged, waiting for the freeze to be lifted');
       expect(wordsOf(lastOf(house))).toMatch(
-        /^.* have been frozen since .* by .*: “look-first”\.\nChatelaine will continue after someone runs \/secret thaw( media\S*)?\.$/ms,
+        /^.* have been frozen by .* since .*\. Reason: “look-first”\.\nChatelaine will continue after someone runs \/secret thaw( media\S*)?\.$/ms,
       );
       expect(following(house)).toEqual([]);
       expect((await kept(house)).length).toBe(1);
       await house.ask(`secret thaw ${scope}`);
       await house.follow(() => lastOf(house).state === 'success');
-      expect(titleOf(house)).toBe('media/jellyseerr has been applied');
+      expect(titleOf(house)).toBe('media/jellyseerr has been created');
       await expect.poll(() => kept(house)).toEqual([]);
       expect(house.messages.length).toBe(1);
     },
@@ -85,7 +85,7 @@ describe('while writes are frozen', () => {
     house.gitHost.merge(1);
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
     await house.follow(
-      () => lastOf(house).state !== 'working' && titleOf(house).includes('has been applied'),
+      () => lastOf(house).state !== 'working' && titleOf(house).includes('has been created'),
     );
   });
 });

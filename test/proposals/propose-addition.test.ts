@@ -35,9 +35,9 @@ describe('a new key for an existing secret', () => {
     expect(stepsOf(card)).toEqual([
       'done pull request #1 opened',
       'working needs approval from someone other than the requester',
-      'waiting merge',
+      'waiting merge the pull request',
       'waiting write another-key to kv/media/jellyfin',
-      'waiting apply to the cluster',
+      'waiting deploy to the cluster',
       'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);
@@ -113,9 +113,9 @@ describe('a new key for an existing secret', () => {
     await house.follow(() => lastOf(house).state === 'success');
     expect(stepsOf(lastOf(house)).slice(2)).toEqual([
       expect.stringMatching(/^done merged by kim as [0-9a-f]{7}$/),
-      'done Vault wrote v8 of kv/media/jellyfin',
+      'done wrote v8 of kv/media/jellyfin to Vault',
       expect.stringMatching(/^done Flux applied [0-9a-f]{7} \(flux-system\/jellyfin\)$/),
-      'done media/jellyfin Ready with v8',
+      'done media/jellyfin has v8',
     ]);
     const now = house.vault.secrets.get('media/jellyfin')?.versions.at(-1);
     expect(now?.get('api-key')).toBe(before);
@@ -244,7 +244,7 @@ describe('a key that can’t be added is refused before a pull request is opened
   test('a PushSecret would overwrite it', async () => {
     const house = openProposingHouse();
     house.vault.put('media/jellyfin', { 'api-key': 'x' }, { 'managed-by': 'external-secrets' });
-    expect(wordsOf(await house.ask(ask))).toContain('A PushSecret writes kv/media/jellyfin');
+    expect(wordsOf(await house.ask(ask))).toContain('kv/media/jellyfin is managed by a PushSecret');
     expect(house.gitHost.did).toEqual([]);
   });
 
@@ -263,7 +263,7 @@ describe('a key that can’t be added is refused before a pull request is opened
     house.gitHost.put(fileOf('plex'), readWhole.replace(/ {4}template:\n.*\n.*\n/, ''));
     const text = shownText(await house.ask('secret new media/plex token --category application'));
     expect(text).toContain(
-      'Chatelaine only adds keys through pull requests, and it can’t open one because there is nothing to change in Git',
+      'Chatelaine can’t add this key, because new keys require a pull request, and there is nothing to change in Git',
     );
     // A mount with cas_required refuses commands without -cas.
     expect(text).toContain('bao kv patch -cas=7 -mount=kv media/plex token=-');
@@ -277,7 +277,7 @@ describe('a key that can’t be added is refused before a pull request is opened
       'has already requested a change to media/jellyfin',
     );
     expect(JSON.stringify(await house.ask(ask, mediaPerson))).toContain(
-      'ou don’t have permission to open pull requests',
+      'ou don’t have permission to add or edit secrets',
     );
   });
 });
@@ -287,15 +287,15 @@ describe('a value that was approved but can’t be written', () => {
     [
       'somebody wrote it meanwhile',
       (house: ProposingHouse) => house.vault.overwrite('media/jellyfin', { 'another-key': 'theirs' }),
-      'someone else wrote another-key in the meantime',
-      'another-key was not overwritten',
+      'someone else has already written a value for another-key',
+      'a value for another-key. Their value was not overwritten',
     ],
     [
       'Vault refuses it',
       (house: ProposingHouse) =>
         house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it')),
       'the policy does not allow it',
-      'another-key may not have been written',
+      'may not have written another-key',
     ],
   ])('is reported if %s', async (_what, change, why, now) => {
     const house = openProposingHouse();
@@ -304,7 +304,7 @@ describe('a value that was approved but can’t be written', () => {
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'warning');
     expect(plainText(lastOf(house).title)).toBe(
-      'another-key in media/jellyfin is merged, but not in effect yet',
+      'The change to another-key in media/jellyfin is merged, but hasn’t taken effect yet',
     );
     expect(wordsOf(lastOf(house)).toLowerCase()).toContain(why);
     expect(wordsOf(lastOf(house))).toContain(now);

@@ -33,9 +33,9 @@ describe('a new secret', () => {
     expect(stepsOf(card)).toEqual([
       'done pull request #1 opened',
       'working needs approval from someone other than the requester',
-      'waiting merge',
+      'waiting merge the pull request',
       'waiting write api-key to kv/media/jellyseerr',
-      'waiting apply to the cluster',
+      'waiting deploy to the cluster',
       'waiting verify media/jellyseerr in the cluster',
     ]);
     expect(house.gitHost.fileAt(branchOf(house), file)).toContain('key: kv/data/media/jellyseerr');
@@ -57,7 +57,7 @@ describe('a new secret', () => {
       '@U0MEDIA must approve the pull request. After that, anyone can merge it.',
     );
     expect(house.gitHost.reviewersOf(1)).toEqual(['kim']);
-    expect(wordsOf(card)).toMatch(/it will be closed \d{4}-\d\d-\d\dT\S+Z\./);
+    expect(wordsOf(card)).toMatch(/merged by \d{4}-\d\d-\d\dT\S+Z, it will be closed\./);
   });
 
   test('leaves its value only in Vault', async () => {
@@ -83,7 +83,7 @@ describe('a new secret', () => {
     house.gitHost.approve('ada');
     await house.follow(() =>
       stepsOf(lastOf(house)).includes(
-        'working needs approval from someone other than the requester: ada is the requester’s own account',
+        'working still needs an approval. The existing review doesn’t count, because ada is the requester’s own account',
       ),
     );
     house.gitHost.approve('kim');
@@ -94,15 +94,15 @@ describe('a new secret', () => {
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
     expect(wordsOf(lastOf(house))).toBe(
-      'media/jellyseerr has been applied\nNo app uses it yet. To use it, add this to your app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
+      'media/jellyseerr has been created\nNo app uses it yet. To use it, add this to your app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
     );
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
       'done approved by kim',
       `done merged by kim as ${commit.slice(0, 7)}`,
-      'done Vault wrote v1 of kv/media/jellyseerr',
+      'done wrote v1 of kv/media/jellyseerr to Vault',
       `done Flux applied ${commit.slice(0, 7)} (flux-system/jellyseerr)`,
-      'done media/jellyseerr Ready with v1',
+      'done media/jellyseerr has v1',
     ]);
     expect(house.flux.asked.map(({ wanted }) => formatObjectName(wanted.unit))).toEqual([
       'flux-system/jellyseerr',
@@ -113,9 +113,9 @@ describe('a new secret', () => {
     expect(house.messages.length).toBe(1);
     expect([...house.replies.values()].map(wordsOf)).toEqual([
       expect.stringMatching(
-        /^New secret .* approved by kim, ready to merge\n@robin Merge the pull request to apply the change\./,
+        /^New secret .* approved by kim, ready to merge\n@robin: Merge the pull request to apply the change\./,
       ),
-      expect.stringMatching(/^media\/jellyseerr has been applied\n@robin No app uses it yet/),
+      expect.stringMatching(/^media\/jellyseerr has been created\n@robin: No app uses it yet/),
     ]);
     const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
     await expect.poll(() => house.proposals.list(call)).toEqual([]);
@@ -131,7 +131,7 @@ describe('a new secret', () => {
     );
     await expect
       .poll(() => [...house.replies.values()].map(wordsOf))
-      .toEqual(['media/jellyseerr was not added\n@robin Pull request #1 was closed without being merged.']);
+      .toEqual(['media/jellyseerr was not added\n@robin: Pull request #1 was closed without being merged.']);
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
       'skipped not approved by a second person',
@@ -250,7 +250,7 @@ describe('a key pair', () => {
       await house.follow(() => lastOf(house).state === 'success');
       expect([...dataOf(house).keys()]).toEqual(names);
       const shown = (lastOf(house).fields ?? []).filter(({ label }) => label.startsWith('Public key'));
-      expect(shown.map(({ value }) => plainText(value).split(' (this key must be added to ')[0])).toEqual(
+      expect(shown.map(({ value }) => plainText(value).split('. This key must be added to ')[0])).toEqual(
         shows ? [dataOf(house).get('identity.pub')] : [],
       );
     },
@@ -298,7 +298,7 @@ describe('a bootstrap secret', () => {
     expect(house.vault.writes).toEqual([]);
     await house.gitHost.closeProposal(1);
     await house.follow(() => plainText(lastOf(house).title).includes('was not added'));
-    expect(JSON.stringify(lastOf(house).lines)).toContain('The encrypted value remains');
+    expect(JSON.stringify(lastOf(house).lines)).toContain('The encrypted file is still visible');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -322,7 +322,7 @@ describe('nothing is left half done if', () => {
     const card = await house.ask(ask);
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      `New secret media/jellyseerr: couldn’t open a pull request\nThe Git host said ${code}. Nothing was left behind in Git or Vault.`,
+      `New secret media/jellyseerr: couldn’t open a pull request\nThe Git host said ${code}. Nothing was changed in Git or Vault.`,
     );
     expect(house.vault.writes).toEqual([]);
     expect(house.gitHost.branches()).toEqual(['main']);
@@ -432,7 +432,7 @@ describe('refused before anything is written:', () => {
   test('a user without the permission', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask, mediaPerson);
-    expect(JSON.stringify(card)).toContain('ou don’t have permission to open pull requests for secrets');
+    expect(JSON.stringify(card)).toContain('ou don’t have permission to add or edit secrets');
     expect(house.vault.writes).toEqual([]);
   });
 });

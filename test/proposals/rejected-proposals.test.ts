@@ -79,8 +79,10 @@ test('a rejected proposal blocks a second one for its secret while its pull requ
 
 test('a rejected proposal is not silently ignored', async () => {
   const { house } = await proposed(unknownValue);
-  expect(shownText(await house.ask('secret activity'))).toContain('can’t read 1 of its records');
-  expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('Saved the freeze');
+  expect(shownText(await house.ask('secret activity'))).toContain(
+    'can’t read 1 of the records that it keeps in the cluster',
+  );
+  expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('Created the freeze');
 });
 
 test('a merged proposal is kept while the journal that would apply it can’t be read', async () => {

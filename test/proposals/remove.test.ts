@@ -138,7 +138,9 @@ describe('removing a secret', () => {
     change(house);
     await house.follow(() => plainText(lastOf(house).title).includes('has been removed'));
     expect(lastOf(house).state).toBe('warning');
-    expect(stepsOf(lastOf(house)).at(-1)).toBe(`unsure kept kv/media/plex in Vault, because ${why}`);
+    expect(stepsOf(lastOf(house)).at(-1)).toBe(
+      `unsure didn’t delete kv/media/plex from Vault, because ${why}`,
+    );
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -248,7 +250,7 @@ describe('removing a key', () => {
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
     expect(stepsOf(lastOf(house)).at(-1)).toBe('done ExternalSecret media/jellyfin no longer reads old');
-    expect(JSON.stringify(lastOf(house).lines)).toContain('The value stays in Vault');
+    expect(JSON.stringify(lastOf(house).lines)).toContain('The value will not be deleted from Vault');
     expect(house.vault.writes).toEqual([]);
   });
 

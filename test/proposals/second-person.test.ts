@@ -46,9 +46,9 @@ describe.each([
     'adds a property',
     add,
     'Add another-key to media/jellyfin',
-    'Nothing will be written to Vault until then.',
+    'Nothing will be written to Vault in the meantime.',
   ],
-  ['removes a secret', remove, 'Remove media/plex', 'Nothing will be deleted from Vault until then.'],
+  ['removes a secret', remove, 'Remove media/plex', 'Nothing will be deleted from Vault in the meantime.'],
 ])('a merge that %s', (_what, line, subject, held) => {
   test('by the requester alone changes nothing in Vault until someone else approves it', async () => {
     const house = await proposed(line);
@@ -80,7 +80,7 @@ describe.each([
     applied(house);
     await house.follow(() => house.replies.size > 0);
     await house.operations.close();
-    expect(shownText(cardOf(house))).toMatch(/ou don’t have permission to (?:open pull requests|remove)/);
+    expect(shownText(cardOf(house))).toMatch(/ou don’t have permission to (?:add or edit secrets|remove)/);
     expect(house.vault.writes).toEqual([]);
   });
 

@@ -59,27 +59,27 @@ describe('a user-supplied value for an existing secret', () => {
     expect(house.messages).toHaveLength(1);
     house.cluster.changedByHand.clear();
     await house.follow(() => house.messages.length === 2);
-    expect(titles(house)[1]).toBe('Now enter smtp for media/jellyfin');
+    expect(titles(house)[1]).toBe('Enter the value for smtp in media/jellyfin');
   });
 
   test('is requested after the merge, and not before', async () => {
     const house = openProposingHouse({ page: true });
     const card = await house.ask(ask);
-    expect(stepsOf(card)).toContain('waiting ask for smtp, then write smtp to kv/media/jellyfin');
+    expect(stepsOf(card)).toContain('waiting ask you to enter smtp, then write smtp to kv/media/jellyfin');
     expect(house.gitHost.texts.join()).toContain('entered manually');
     expect(shownText(await house.ask(bring))).toContain('has no key named smtp');
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(titles(house)).toEqual([
-      'smtp in media/jellyfin needs a value',
-      'Now enter smtp for media/jellyfin',
+      'media/jellyfin needs a value for smtp',
+      'Enter the value for smtp in media/jellyfin',
     ]);
     const command = expect.objectContaining({ command: bring });
     expect(house.messages.map((each) => each.at(-1)?.actions)).toEqual([[command], [command]]);
     expect(stepsOf(cardOf(house)).slice(2)).toEqual([
       expect.stringMatching(/^done merged by kim as [0-9a-f]{7}$/),
       'working waiting for someone to enter smtp',
-      'waiting apply to the cluster',
+      'waiting deploy to the cluster',
       'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);
@@ -108,9 +108,9 @@ describe('a user-supplied value for an existing secret', () => {
     });
     await house.follow(() => cardOf(house).state === 'success');
     expect(stepsOf(cardOf(house)).slice(3)).toEqual([
-      'done smtp was entered: kv/media/jellyfin is v8',
+      'done smtp was entered, and kv/media/jellyfin is now at v8',
       expect.stringMatching(/^done Flux applied /),
-      'done media/jellyfin Ready with v8',
+      'done media/jellyfin has v8',
     ]);
     expect(house.vault.secrets.get(path)?.versions.at(-1)?.get('smtp')).toBe(brought);
     // The author was recorded when the value was entered, and is not overwritten.
@@ -126,7 +126,7 @@ describe('a user-supplied value for an existing secret', () => {
     const values = new Map([[PropertyName.parse('smtp'), new SecretValue(brought)]]);
     await house.vault.patch(path, values, 7);
     await house.follow(() => cardOf(house).state === 'success');
-    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin has been applied');
+    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin has been added');
     expect(everywhere(house)).not.toContain(brought);
   });
 
@@ -153,7 +153,7 @@ describe('a user-supplied value for an existing secret', () => {
     expect([...(house.vault.secrets.get(path)?.versions.at(-1)?.keys() ?? [])]).toEqual(
       expect.arrayContaining(['smtp', 'token']),
     );
-    expect(stepsOf(cardOf(house))).toContain('done Vault wrote v9 of kv/media/jellyfin');
+    expect(stepsOf(cardOf(house))).toContain('done wrote v9 of kv/media/jellyfin to Vault');
   });
 
   test('is not awaited forever', async () => {
@@ -262,7 +262,7 @@ describe('while a value is awaited', () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     const text = shownText(await house.ask('secret new media/jellyfin smtp --category application'));
-    expect(text).toContain('only the value is missing');
+    expect(text).toContain('Only the value is still missing');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -303,7 +303,7 @@ describe('while a value is awaited', () => {
     applied(house, 'token', 'smtp');
     await house.follow(() => cardOf(house).state === 'warning');
     expect(stepsOf(cardOf(house))).toContain(
-      'failed Vault wrote v8 of kv/media/jellyfin; no value was entered for smtp',
+      'failed wrote v8 of kv/media/jellyfin to Vault; no value was entered for smtp',
     );
     expect(JSON.stringify(cardOf(house).lines)).toContain('/secret set media/jellyfin smtp');
   });
@@ -313,7 +313,7 @@ describe('while a value is awaited', () => {
       page: true,
       grants: [grant(9, mediaPerson.id, ['propose'], ['media'], ['media/**'])],
     });
-    expect(shownText(await house.ask(ask, mediaPerson))).toContain('enter values');
+    expect(shownText(await house.ask(ask, mediaPerson))).toContain('set secret values');
     expect(house.gitHost.did).toEqual([]);
   });
 
@@ -353,7 +353,7 @@ describe('a key that is not awaited', () => {
   test('needs the same permission as any value', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
-    expect(shownText(await house.ask(bring, mediaPerson))).toMatch(/permission to enter values/);
+    expect(shownText(await house.ask(bring, mediaPerson))).toMatch(/permission to set secret values/);
   });
 });
 
@@ -366,16 +366,16 @@ describe('a value that was merged but could not be written', () => {
     house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it'));
     house.gitHost.merge(1);
     await house.follow(() => cardOf(house).state === 'warning');
-    expect(JSON.stringify(cardOf(house).lines)).toContain('run `/secret new` again for that key');
+    expect(JSON.stringify(cardOf(house).lines)).toContain('run the same `/secret new` command again');
     house.vault.fails.clear();
     applied(house, 'another');
     const card = await house.ask(generated);
     expect(card.state, shownText(card)).toBe('success');
     expect(stepsOf(card)).toEqual([
       expect.stringMatching(/^done already merged in [0-9a-f]{7}$/),
-      'done Vault wrote v8 of kv/media/jellyfin',
+      'done wrote v8 of kv/media/jellyfin to Vault',
       expect.stringMatching(/^done Flux applied /),
-      'done media/jellyfin Ready with v8',
+      'done media/jellyfin has v8',
     ]);
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual(['open #1']);
   });

@@ -38,6 +38,6 @@ test('with no deployer, a change that the cluster can’t show is not a success'
   await house.follow(() => card().state === 'warning' || card().state === 'success');
   expect([card().state, shownText(card())]).toEqual([
     'warning',
-    expect.stringMatching(/can’t confirm that \w+ was applied/i),
+    expect.stringMatching(/can’t confirm that commit \w+ was applied/i),
   ]);
 });

@@ -50,7 +50,7 @@ function openWith(
 
 test.each([
   ['closeProposal', 'was not added'],
-  ['merge', 'has been applied'],
+  ['merge', 'has been created'],
 ] as const)('a delayed Slack update doesn’t replace the final message after %s', async (end, title) => {
   const slack = Promise.withResolvers<void>();
   const seen = { isSent: false, looks: 0 };

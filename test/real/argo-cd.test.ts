@@ -231,7 +231,7 @@ describe('a merged pull request', () => {
     ['a new directory under an ApplicationSet', 'bazarr'],
   ])('takes a new secret live in %s', async (_where, name) => {
     const live = await card(name, ended);
-    expect(live).toContain(`✅ media/${name} has been applied`);
+    expect(live).toContain(`✅ media/${name} has been created`);
     expect(live).toMatch(new RegExp(`✓ Argo CD applied [0-9a-f]{7} \\(argocd/${name}\\)`));
     expect(live).not.toContain('Flux');
     const values = noteValues(cluster);
@@ -239,10 +239,12 @@ describe('a merged pull request', () => {
   });
 
   test('waits for a manual sync', async () => {
-    expect(await card('manual', /not applied yet/)).toContain('argocd/manual doesn’t sync automatically');
+    expect(await card('manual', /not applied yet/)).toContain(
+      'argocd/manual doesn’t have automated sync enabled',
+    );
     expect((await cluster.adminApi.call('GET', `${externalSecrets}/manual`)).status).toBe(404);
     await application('manual').sync();
-    expect(await card('manual', ended)).toContain('✅ media/manual has been applied');
+    expect(await card('manual', ended)).toContain('✅ media/manual has been created');
   });
 
   test('explains a failed sync, and finishes once it is fixed', async () => {
@@ -251,7 +253,7 @@ describe('a merged pull request', () => {
     );
     await application('failing').patch({ spec: { project: 'default' } });
     await application('failing').sync();
-    expect(await card('failing', ended)).toContain('✅ media/failing has been applied');
+    expect(await card('failing', ended)).toContain('✅ media/failing has been created');
   });
 
   test('deletes a removed value once Argo CD has pruned the ExternalSecret', async () => {

@@ -143,7 +143,7 @@ describe('an existing encrypted file', () => {
 
   async function begin(name: string, properties: string): Promise<Begun> {
     const card = await asker.ask(`/secret new media/${name} ${properties} --category bootstrap`);
-    const told = commandsIn(await card(/edit it with sops/));
+    const told = commandsIn(await card(/waiting for someone to edit the file/));
     const [branching = '', editing = '', pushing = '', ...more] = told;
     expect(more).toEqual([]);
     const person = await sitDown({
@@ -174,7 +174,7 @@ describe('an existing encrypted file', () => {
     expect(turns.number).toBe(number);
     expectStory(turns, {
       change: 'Change token and webhook-token in media/unpackerr',
-      outcome: 'token and webhook-token in media/unpackerr have been applied',
+      outcome: 'token and webhook-token in media/unpackerr have been updated',
       seen: 'Secret media/unpackerr is in the inventory of flux-system/apps',
     });
     expect(await noted.keysOf('unpackerr')).toEqual(['kept', 'token', 'webhook-token']);
@@ -219,7 +219,7 @@ describe('an existing encrypted file', () => {
     await person.type(pushing);
     await card(/^⏳.*waiting for approval/);
     const { live } = await throughReview(homelab, card);
-    expect(live).toMatch(/^✅ token in media\/tautulli has been applied/);
+    expect(live).toMatch(/^✅ token in media\/tautulli has been updated/);
     expect(live).toContain('treat it as leaked');
     expect(await noted.inSecret('tautulli', 'token')).toBe(after);
   });
@@ -234,12 +234,12 @@ describe('a key with a user-provided value', () => {
     const [words, names] = [properties.join(' '), properties.join(', ')];
     const card = await asker.ask(`/secret new media/${name} ${words} --category application --kind typed`);
     expect(await card(/waiting for approval/)).toContain(
-      `ask for ${names}, then write ${names} to kv/media/${name}`,
+      `ask you to enter ${names}, then write ${names} to kv/media/${name}`,
     );
     const question = asker.followNext();
     const { commit } = await approveAndMerge(homelab, card);
-    expect(await question(/^⏳ Now enter/)).toContain(`/secret set media/${name} ${words}`);
-    expect(await card(/merged, waiting for Flux|needs a value|need values/)).toContain(
+    expect(await question(/^⏳ Enter the values? for /)).toContain(`/secret set media/${name} ${words}`);
+    expect(await card(/merged, waiting for Flux|needs a value for|needs values for/)).toContain(
       `… waiting for someone to enter ${names}`,
     );
     await homelab.applied.reconcile();
@@ -264,10 +264,10 @@ describe('a key with a user-provided value', () => {
       '✅ Set smtp-password in media/maintainerr\n  Synced v2 to media/board and media/maintainerr.',
     );
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-password in media\/maintainerr has been applied/);
+    expect(live).toMatch(/^✅ smtp-password in media\/maintainerr has been added/);
     expect(live).toContain(`as ${commit}`);
-    expect(live).toContain('✓ smtp-password was entered: kv/media/maintainerr is v2');
-    expect(live).toContain('✓ media/maintainerr Ready with v2');
+    expect(live).toContain('✓ smtp-password was entered, and kv/media/maintainerr is now at v2');
+    expect(live).toContain('✓ media/maintainerr has v2');
     expect(live).toContain('media/board syncs every key in kv/media/maintainerr');
     expect(await noted.inVault('maintainerr', 'smtp-password', 2)).toBe(typed);
     const apiKey = await noted.inVault('maintainerr', 'api-key', 2);
@@ -285,7 +285,7 @@ describe('a key with a user-provided value', () => {
       (await noted.keysOf('kavita-secret')).includes('smtp-password');
     await until(isEmpty, { what: 'the template to be filled in without the property' });
     expect(await noted.inSecret('kavita-secret', 'smtp-password')).toBe('');
-    expect(await card(/need values/)).toContain(
+    expect(await card(/needs values for/)).toContain(
       'smtp-password will be empty in the Secret until someone enters its value',
     );
 
@@ -298,9 +298,9 @@ describe('a key with a user-provided value', () => {
     );
     expect(ended).toContain('✓ someone wrote v2, replacing v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita have been applied/);
+    expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita have been added/);
     expect(live).toContain(`as ${commit}`);
-    expect(live).toContain('✓ smtp-user, smtp-password were entered: kv/media/kavita is v2');
+    expect(live).toContain('✓ smtp-user, smtp-password were entered, and kv/media/kavita is now at v2');
     for (const [property, value] of Object.entries(typed)) {
       expect(await noted.inVault('kavita', property, 2)).toBe(value);
       expect(await noted.inSecret('kavita-secret', property)).toBe(value);

@@ -396,7 +396,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         'error: dynamic database users are dropped immediately, because the store revokes its token after each read',
         'unknown: whether dynamic database users stay valid until the next refresh',
         'warning: some Secrets include the ttl of a database password, so they change on every refresh and Reloader restarts their apps each time',
-        'warning: some apps will lose database access',
+        'warning: some apps will lose database access, because they aren’t restarted when Vault automatically rotates their password',
       ]);
     });
 

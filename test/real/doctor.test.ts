@@ -376,7 +376,7 @@ describe('the cluster permissions are flagged if they', () => {
     broken(
       () => cluster().adminApi.need('DELETE', `${rbac}/namespaces/chatelaine/rolebindings/chatelaine`),
       fix,
-      /^error: Kubernetes: the bot can’t write Leases in chatelaine/,
+      /^error: Kubernetes: the bot can’t write Leases in the chatelaine namespace/,
     ));
 
   test('omit syncs', async () => {
@@ -483,15 +483,17 @@ describe('other checks', () => {
     const found = wrongIn(await examine({ grants }));
     expect(found).toEqual([
       expect.stringContaining(
-        'grants[0] gives these permissions to every full member of the Slack workspace: rotate',
+        'grants[0] gives powerful permissions (rotate) to every full member of the Slack workspace',
       ),
       expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
-      expect.stringContaining('grants[0] doesn’t list any paths, so some secrets in its namespaces'),
+      expect.stringContaining(
+        'grants[0] has no `paths` setting, so its users can’t change some of the secrets in their namespaces',
+      ),
     ]);
   });
 
   test('report that the bot’s namespace is missing', () =>
-    expectFound(/^error: Kubernetes: the bot can’t write Leases in elsewhere/, {
+    expectFound(/^error: Kubernetes: the bot can’t write Leases in the elsewhere namespace/, {
       kubernetes: { namespace: 'elsewhere' },
     }));
 

@@ -101,7 +101,7 @@ describe('secret leaked on real servers', () => {
     const said = await say('/secret leaked shop/web --confirm');
     expect(said).not.toContain('✅');
     expect(said).toContain(
-      'Kept v1 of kv/shop/web, which is still readable. shop/mailer reads smtp.password',
+      'Didn’t delete v1 of kv/shop/web, so it is still readable. shop/mailer reads smtp.password',
     );
     expect(await readable('web', 3)).toEqual([true, false, true]);
     const { data } = await cluster().adminApi.need('GET', '/api/v1/namespaces/shop/secrets/mailer');

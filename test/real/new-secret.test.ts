@@ -131,9 +131,9 @@ describe('a request from the form', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/jellyseerr',
-      outcome: 'media/jellyseerr has been applied',
-      written: ['Reason: “the new app”', '✓ Vault wrote v1 of kv/media/jellyseerr'],
-      seen: 'media/jellyseerr Ready with v1',
+      outcome: 'media/jellyseerr has been created',
+      written: ['Reason: “the new app”', '✓ wrote v1 of kv/media/jellyseerr to Vault'],
+      seen: 'media/jellyseerr has v1',
     });
     const value = await noted.inVault('jellyseerr', 'api-key');
     expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(value);
@@ -150,9 +150,9 @@ describe('a request from the form', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/postgres',
-      outcome: 'media/postgres has been applied',
-      written: ['✓ Vault wrote v1 of kv/media/postgres'],
-      seen: 'media/postgres Ready with v1',
+      outcome: 'media/postgres has been created',
+      written: ['✓ wrote v1 of kv/media/postgres to Vault'],
+      seen: 'media/postgres has v1',
     });
     const value = await noted.inVault('postgres', 'password');
     expect(await noted.inSecret('postgres-secret', 'password')).toBe(value);
@@ -169,7 +169,7 @@ describe('a request from the form', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/recyclarr',
-      outcome: 'media/recyclarr has been applied',
+      outcome: 'media/recyclarr has been created',
       seen: 'Secret media/recyclarr is in the inventory of flux-system/apps',
     });
     noted.note('media/recyclarr', await noted.inSecret('recyclarr', 'webhook-token'));
@@ -184,7 +184,7 @@ describe('a request from the form', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New certificate media/overseerr',
-      outcome: 'media/overseerr has been applied',
+      outcome: 'media/overseerr has been created',
       seen: 'media/overseerr was issued, valid until 20',
     });
     const path = '/apis/cert-manager.io/v1/namespaces/media/certificates/overseerr';
@@ -229,7 +229,7 @@ test('is proposed again in a new pull request after a conflict', async () => {
   const { number, waits, live } = await throughReview(homelab, card);
   expect(number).not.toBe(before);
   expect(waits).toContain(`Approvals of #${before} don’t carry over.`);
-  expect(live).toMatch(/^✅ media\/tautulli has been applied/);
+  expect(live).toMatch(/^✅ media\/tautulli has been created/);
   await noted.inVault('tautulli', 'api-key');
   expect(await homelab.bare.read('main', `${appsFolder}/tautulli/app/kustomization.yaml`)).toContain(
     '  - ./configmap.yaml\n  - ./deployment.yaml\n  - ./externalsecret.yaml\n',
@@ -242,7 +242,7 @@ test('adds a key to an existing secret, and writes it after the merge', async ()
   const before = await noted.inSecret('jellyseerr-secret', 'api-key');
   expect((await asRoot('GET', 'kv/data/media/jellyseerr')).body.data.metadata.version).toBe(1);
   const { live } = await throughReview(homelab, card);
-  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr has been applied/);
+  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr has been added/);
   const added = await noted.inVault('jellyseerr', 'webhook-token', 2);
   expect(await noted.inSecret('jellyseerr-secret', 'webhook-token')).toBe(added);
   expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(before);
@@ -266,11 +266,13 @@ test('asks for a user-provided value after the merge, and creates the path', asy
   await card(/waiting for approval/);
   const question = asker.followNext();
   await approveAndMerge(homelab, card);
-  expect(await question(/^⏳ Now enter token for media\/sonarr/)).toContain('/secret set media/sonarr token');
+  expect(await question(/^⏳ Enter the value for token in media\/sonarr/)).toContain(
+    '/secret set media/sonarr token',
+  );
   const shown = await asker.ask('/secret set media/sonarr token');
   const url = pageLinkIn(await shown(/token in media\/sonarr/));
   expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
-  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr has been applied/);
+  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr has been created/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);
   expect(await bring(url, 'CANARY-again')).toContain('This link has already been used');
@@ -344,9 +346,9 @@ describe('with webhooks instead of polling', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/bazarr',
-      outcome: 'media/bazarr has been applied',
-      written: ['✓ Vault wrote v1 of kv/media/bazarr'],
-      seen: 'media/bazarr Ready with v1',
+      outcome: 'media/bazarr has been created',
+      written: ['✓ wrote v1 of kv/media/bazarr to Vault'],
+      seen: 'media/bazarr has v1',
     });
     expect(await noted.inSecret('bazarr-secret', 'api-key')).toBe(await noted.inVault('bazarr', 'api-key'));
   });

@@ -67,10 +67,10 @@ describe('the playground on real servers', () => {
     expect(said.out).toContain(
       'Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.',
     );
-    expect(said.out).toContain('✓ home/homarr Ready with v8');
-    expect(said.out).toContain('✅ media/jellyseerr has been applied');
+    expect(said.out).toContain('✓ home/homarr has v8');
+    expect(said.out).toContain('✅ media/jellyseerr has been created');
     expect(said.out).toMatch(/✓ Flux applied [0-9a-f]{7} \(media\/jellyseerr\)/);
-    expect(said.out).toContain('✓ media/jellyseerr Ready with v1');
+    expect(said.out).toContain('✓ media/jellyseerr has v1');
     // The conversation and the progress use separate streams, so that the conversation can be piped.
     expect(said.out).not.toContain('Starting');
     expect(said.err).toContain('Starting OpenBao');

@@ -211,8 +211,8 @@ function withoutDoubt(end: object): object {
       .replaceAll('▲', '✓')
       .replaceAll('🟠', '✅')
       .replace(
-        /✓ (\S+) is the newest, but someone else may have written it/,
-        '✓ Vault wrote the newest of $1',
+        /✓ (\S+) is at the newest, but someone else may have written it/,
+        '✓ wrote the newest of $1 to Vault',
       )
       .replace(/\\n *Vault’s response was lost.*?(?=\\n)/, ''),
   ) as object;
@@ -360,7 +360,7 @@ async function endOf(
       .replaceAll(/(merged(?: by [a-z]+)? as|applied) [0-9a-f]{7}/g, '$1 COMMIT')
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'THEN')
       // A reply repeats the message's first line, which may mention a lost response.
-      .replaceAll(/^( +@robin) .*$/gm, '$1')
+      .replaceAll(/^( +@robin): .*$/gm, '$1')
       .replaceAll(/(?: {2,}|Took )\d+(?:\.\d)? (?:ms|s)\.?$/gm, '');
   const end = {
     cards: cards.map(calmly),

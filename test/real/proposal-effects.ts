@@ -191,7 +191,7 @@ export const landing: readonly Effect[] = [
     lossy: true,
   },
   ...ended('apply'),
-  { name: 'the last card is shown', ...shown(/ has been (?:applied|removed)/) },
+  { name: 'the last card is shown', ...shown(/ has been (?:created|added|removed)/) },
   replied,
   ...closed('apply'),
   forgotten,

@@ -129,7 +129,7 @@ async function useBot(prepared: Prepared, { namespace, secretFolder }: Miniature
     `/secret new ${namespace}/radarr api-key --category application`,
   );
   await mergeProposal(prepared, await card(/ready to merge|^🔴/u));
-  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(new RegExp(`^✅ ${namespace}/radarr has been applied`));
+  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(new RegExp(`^✅ ${namespace}/radarr has been created`));
   const files = await cluster.gitea.admin.need('GET', `repos/${repository.path}/contents/${secretFolder}`);
   expect(files.map(({ name }) => name)).toContainEqual(expect.stringMatching(/externalsecret\.yaml$/));
   const { items } = await cluster.adminApi.need('GET', `/api/v1/namespaces/${namespace}/secrets`);

@@ -127,7 +127,7 @@ export async function installRelease(
   const { chartRef, values } = await until(find('helm.toolkit.fluxcd.io/v2', 'helmreleases'), waiting);
   expect(chartRef).toEqual({ kind: 'OCIRepository', name });
   const { url } = await until(find('source.toolkit.fluxcd.io/v1', 'ocirepositories'), waiting);
-  expect(url).toBe('oci://ghcr.io/somebody/charts/chatelaine');
+  expect(url).toBe('oci://ghcr.io/example-org/charts/chatelaine');
   const objects = parseManifests(await renderChart({ name, namespace, values }));
   await applyManifests(adminApi, objects);
 }

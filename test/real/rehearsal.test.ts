@@ -125,10 +125,10 @@ describe.each([
     if (sharedBy === undefined) expect(proposed).not.toContain('also affects another cluster');
     else
       expect(proposed).toMatch(
-        new RegExp(`This change also affects another cluster, because .* is deployed there via ${sharedBy}`),
+        new RegExp(`also affects another cluster, which also deploys .* \\(see ${sharedBy}`),
       );
     await mergeProposal(homelab, proposed);
-    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr has been applied/);
+    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr has been created/);
 
     const { vault: sealed } = homelab.cluster;
     await vaultCall(sealed.address, sealed.rootToken)('POST', 'sys/seal');

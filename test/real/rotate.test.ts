@@ -106,7 +106,7 @@ describe('the whole bot on real servers', () => {
 
   it('asks once where else a key is stored', async () => {
     expect(await say('/secret rotate media/jellyfin api-key')).toBe(true);
-    expect(said).toContain('where else is api-key stored?');
+    expect(said).toContain('Is api-key in media/jellyfin also stored outside Vault?');
     expect(await secretValue(cluster().adminApi)).toBe(before);
   });
 

@@ -101,7 +101,7 @@ function threadOf(number: number): readonly { readonly at: number; readonly word
     .filter(({ threadTs }) => threadTs !== undefined && threadTs === ts)
     .map((entry) => {
       const words = textOf(entry);
-      const [, at = ''] = /Event time: (\d{4}-\S+Z)/.exec(words) ?? [];
+      const [, at = ''] = /This happened (\d{4}-\S+Z)/.exec(words) ?? [];
       return { at: Date.parse(at), words };
     });
 }
@@ -141,7 +141,7 @@ describe('one Vault node', () => {
     const text = await saying(1, `🟠 ${sealed.name} is sealed`, '0 of 3 unseal keys entered', 'Incident 1.');
     expect(text).toContain('Vault is still serving secrets, but can’t tolerate another node failure.');
     expect(text).toContain(`${active.name} is active.`);
-    expect(text).toContain(`${third.name} is standby.`);
+    expect(text).toContain(`${third.name} is a standby.`);
     expect(text).toContain(`3 key holders must each run this command to unseal ${sealed.name}:`);
     expect(text).toContain(`bao operator unseal -address=${sealed.address}`);
     const before = threadOf(1);
@@ -155,7 +155,7 @@ describe('one Vault node', () => {
     await inThread(1, `${sealed.name} was unsealed`);
     await inThread(1, 'All Vault nodes are up again');
     expect(await saying(1, 'Vault has recovered', 'Recovery took')).toContain(
-      'Vault kept serving secrets, except possibly during a brief leader election. Recovery took ',
+      'Vault stayed available, although a leader election may have caused a brief interruption. Recovery took ',
     );
     expect(JSON.stringify(site.slack.history)).not.toContain(first);
   });
@@ -189,13 +189,13 @@ describe('all Vault nodes', () => {
     await expectSoon(3, done);
     // The upcoming deadlines are looked up after the alert is posted.
     const consequences =
-      'Running apps keep their current secrets. The next ExternalSecret to fail will be media/';
+      'Running apps keep their current secrets. ExternalSecrets will fail as they refresh. The next refresh is for media/';
     const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
-    expect(text).toContain('@ada You hold an unseal key, and 3 keys are required');
+    expect(text).toContain('@ada You hold an unseal key. Unsealing requires 3 keys');
     for (const { name } of vault.replicas)
       expect(text).toContain(`${name} is sealed: 0 of 3 unseal keys entered.`);
     await vault.unseal(first);
-    await saying(3, 'vault-0 is standby.', 'to unseal vault-1, then repeat it for the other nodes:');
+    await saying(3, 'vault-0 is a standby.', 'to unseal vault-1, then repeat it for the other nodes:');
     await vault.unseal(second);
     await inThread(3, 'Vault is serving secrets again');
     await vault.unseal(third);
@@ -203,7 +203,7 @@ describe('all Vault nodes', () => {
     await inThread(3, 'All Vault nodes are up again');
     const last = await saying(3, 'Vault has recovered', 'Recovery took');
     expect(last).toContain('Vault was temporarily unable to serve secrets');
-    expect(last).toMatch(/No ExternalSecret failed during the outage \(checked \S+ s after the unseal\)\.$/m);
+    expect(last).toMatch(/No ExternalSecrets needed a resync after the unseal\.$/m);
     expect(alerts()).toHaveLength(3);
   });
 
@@ -245,13 +245,10 @@ describe('all Vault nodes', () => {
 
     const back = Date.now();
     site.slack.faults.down = false;
-    const text = await saying(4, 'recovered', 'ExternalSecrets recovered (');
+    const text = await saying(4, 'recovered', 'ExternalSecrets recovered ');
     const { length } = apps;
     expect(text).toMatch(
-      new RegExp(
-        `${length} of ${length} ExternalSecrets recovered \\(checked \\S+ s after the unseal\\)\\.$`,
-        'm',
-      ),
+      new RegExp(`${length} of ${length} ExternalSecrets recovered within \\S+ s of the unseal\\.$`, 'm'),
     );
     await inThread(4, `${length} of ${length} ExternalSecrets recovered`);
     const late = threadOf(4).slice(before);

@@ -61,8 +61,8 @@ export function expectStory(
       `⏳ ${change}: waiting for approval`,
       'Asked by @robin',
       ...opened,
-      '· merge',
-      '· apply to the cluster',
+      '· merge the pull request',
+      '· deploy to the cluster',
     ]),
   );
   expect(linesOf(approved)).toEqual(
@@ -70,7 +70,7 @@ export function expectStory(
       `⏳ ${change}: approved by reviewer, ready to merge`,
       ...opened,
       '✓ approved by reviewer',
-      '· merge',
+      '· merge the pull request',
     ]),
   );
   expect(linesOf(live)).toEqual(

@@ -28,8 +28,8 @@ test('the preview and the leak report show each command for its own Vault', () =
   for (const card of [previewCard({ state }), ...leakReportCards(state, {})]) {
     const { lines } = cardFor((vault) => (vault === 'staging' ? 'openbao' : 'hashicorp'), card);
     expect(lines.map(plainText).filter((line) => line.includes('undelete'))).toEqual([
-      '• a: It was deleted. Run bao kv undelete kv/a. Point your Vault CLI at the staging Vault first.',
-      '• a: It was deleted. Run vault kv undelete kv/a. Point your Vault CLI at the production Vault first.',
+      '• a was deleted. Run bao kv undelete kv/a. Before you run the command, point your Vault CLI at the staging Vault.',
+      '• a was deleted. Run vault kv undelete kv/a. Before you run the command, point your Vault CLI at the production Vault.',
     ]);
   }
 });

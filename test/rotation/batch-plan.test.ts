@@ -18,10 +18,10 @@ test('a batch can have 1,000 paths', async () => {
 });
 
 test('a batch of more paths is refused', async () => {
-  expect(await previewLeak(1_001)).toContain('a batch can have at most 1000');
+  expect(await previewLeak(1_001)).toContain('you can only rotate 1000 at a time');
 });
 
 test('a batch is refused if its journal might outgrow a Lease', async () => {
   const incompressible = (): string => `k${randomBytes(120).toString('hex')}`;
-  expect(await previewLeak(900, incompressible)).toContain('too large to store');
+  expect(await previewLeak(900, incompressible)).toContain('too many secrets to rotate in one request');
 });

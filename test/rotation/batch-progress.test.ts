@@ -51,7 +51,9 @@ describe('a broken app', () => {
     const card = await house.ask(`secret ${line} --confirm`);
     expect(versionCounts(house)).toEqual([2, 1, 1]);
     expect(shownText(card)).toContain('Wrote v2 of kv/apps/a. Deployment apps/a is not ready');
-    expect(shownText(card)).toMatch(/Stopped at apps\/a.*Rotation was not started for 2 secrets/);
+    expect(shownText(card)).toMatch(
+      /Stopped after a problem with apps\/a.*2 secrets still need to be rotated/,
+    );
 
     house.cluster.rollout = ready;
     house.cluster.syncs.set('apps/a', { state: 'failed', reason: 'SecretSyncedError', message: 'denied' });
@@ -114,7 +116,7 @@ describe('scheduled rotation', () => {
     expect(await run(house)).toBe('stopped');
     expect(versionCounts(house)).toEqual([2, 1, 1]);
     expect(house.messages.at(-1).at(-1)).toMatchObject({
-      title: 'Rotated 1 of 3 due values, but couldn’t verify 1',
+      title: 'Rotated 1 of 3 scheduled values, but 1 couldn’t be verified',
       actions: [],
     });
     expect(repliesOf(house)).toContain(`@${admin.name} @${mediaPerson.name} Wrote v2 of kv/apps/a`);
@@ -131,7 +133,7 @@ describe('scheduled rotation', () => {
     expect(house.cluster.restarted).toEqual(['apps/a']);
     expect(versionCounts(house)).toEqual([2, 1, 1]);
     expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain(
-      'window has closed. Rotation was not started for 2 secrets',
+      'window has closed. 2 secrets still need to be rotated',
     );
     expect(repliesOf(house)).toBe('');
   });
@@ -194,11 +196,11 @@ describe('a freeze', () => {
     const card = await house.ask('secret leaked apps --confirm');
     expect(house.vault.store.read('apps/a', 1).data).toEqual({ token: canary });
     expect(versionCounts(house)).toEqual([2, 1, 1]);
-    expect(shownText(card)).toContain('Rotation was not started for 2 secrets');
+    expect(shownText(card)).toContain('2 secrets still need to be rotated');
     expect(repliesOf(house)).toContain(
       'apps/a: Wrote v2 of kv/apps/a. The old versions may still be readable.',
     );
-    expect(repliesOf(house)).not.toContain('apps/a: not started');
+    expect(repliesOf(house)).not.toMatch(/apps\/a: not started/i);
   });
 });
 

@@ -34,7 +34,7 @@ test('is green if everything was replaced, and says that deleted versions can be
   const house = withShop();
   const card = await house.ask('secret leaked shop --confirm');
   expect(card).toMatchObject({ state: 'success', title: 'Replaced 1 leaked value in shop' });
-  expect(wordsOf(card)).toContain('can still be undeleted');
+  expect(wordsOf(card)).toContain('can still be recovered');
   expect(isReadable(house)).toBe(false);
 });
 
@@ -63,12 +63,12 @@ test.each([
   [
     'an ExternalSecret of another store',
     (house: House) => house.cluster.otherOwners.push(objectName('shop/stripe') as never),
-    'Chatelaine can’t fix or verify the following:\n• ExternalSecret shop/stripe',
+    'Chatelaine can’t update or verify these:\n• ExternalSecret shop/stripe',
   ],
   [
     'a SOPS file',
     addSopsSecret,
-    'Chatelaine can’t fix or verify the following:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
+    'Chatelaine can’t update or verify these:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
   ],
   [
     'certificates that can’t be listed',
@@ -109,7 +109,7 @@ test('counts the secrets that the requester may not see, without naming them', a
   house.cluster.add(externalSecret('shop/mailer', ['shared/smtp#password']));
   const card = await house.ask('secret leaked shop --confirm', shopPerson);
   expect(card.state).toBe('warning');
-  expect(wordsOf(card)).toContain('1 more object: Your grants don’t cover the whole scope');
+  expect(wordsOf(card)).toContain('1 other resource: You don’t have access to everything in this scope');
   expect(shownText(card) + reportOf(house)).not.toContain('mailer');
 });
 
@@ -120,7 +120,7 @@ describe('keeps the old version, and is not green,', () => {
     house.cluster.run(workload('gateway/auth', { uses: ['volume'] }));
     const card = await house.ask('secret leaked shop --confirm', shopPerson);
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toContain('in namespaces that you can’t see');
+    expect(wordsOf(card)).toContain('in namespaces that you don’t have access to');
     expect(shownText(card) + reportOf(house)).not.toContain('gateway');
     expect(isReadable(house)).toBe(true);
   });
@@ -138,7 +138,7 @@ describe('keeps the old version, and is not green,', () => {
 
   test.each([
     ['shop', 'still readable. Secret shop/copy may still use values from that version. It is a copy.'],
-    ['gateway', 'still readable. Something in a namespace that you can’t access may still need it.'],
+    ['gateway', 'still readable. The old value may still be in use in a namespace that you can’t access.'],
   ])('if a copy of the Secret appears in %s during the rotation', async (namespace, expected) => {
     const house = withShop();
     house.vault.store.onChange(({ what }) => {
@@ -158,9 +158,9 @@ describe('keeps the old version, and is not green,', () => {
     const card = await house.ask('secret leaked shop --confirm');
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      'Kept v1 of kv/shop/web, which is still readable. Vault accepted the request',
+      'Didn’t delete v1 of kv/shop/web, so it is still readable. Vault accepted the request',
     );
-    expect(wordsOf(card) + reportOf(house)).not.toContain('Vault confirmed');
+    expect(wordsOf(card) + reportOf(house)).not.toMatch(/were deleted from Vault|confirmed deleted/);
   });
 });
 

@@ -100,7 +100,7 @@ test('due values and database passwords are rotated as the user who scheduled th
     locks: [],
   });
   await until('its end', () => house.messages.at(-1)?.at(-1)?.state === 'success');
-  expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('Rotated 2 due values');
+  expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('Rotated 2 scheduled values');
   expect(house.vault.rotations.has('linkding')).toBe(true);
 });
 

@@ -166,7 +166,10 @@ describe('createRecipe', () => {
 
   test.each<[{ kind?: ValueKind; length?: number; alphabet?: Alphabet }, string]>([
     [{ kind: 'uuid', length: 36 }, 'a UUID has a fixed length'],
-    [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet only applies to passwords, not to hex values'],
+    [
+      { kind: 'hex', alphabet: 'symbols' },
+      'you can only choose an alphabet for passwords, not for hex values',
+    ],
     [{ kind: 'hex', length: 33 }, 'the length must be a multiple of 2'],
     [{ kind: 'base64', length: 43 }, 'the length must be a multiple of 4'],
     [{ kind: 'base64url', length: 41 }, 'can’t have a length of 41'],

@@ -13,8 +13,8 @@ export const cards: Readonly<Record<string, Card>> = {
       { label: 'Used by', value: 'Deployment media/jellyfin (env), Deployment home/homarr (volume)' },
     ],
     steps: [
-      { text: 'Vault wrote v8, was v7', state: 'done', tookMs: 12 },
-      { text: 'media/jellyfin Ready with v8', state: 'done', tookMs: 94 },
+      { text: 'wrote v8 to Vault, replacing v7', state: 'done', tookMs: 12 },
+      { text: 'media/jellyfin has v8', state: 'done', tookMs: 94 },
       { text: 'home/homarr waiting for External Secrets', state: 'working', tookMs: 3_000 },
       { text: 'restart media/jellyfin', state: 'waiting' },
     ],
@@ -24,7 +24,7 @@ export const cards: Readonly<Record<string, Card>> = {
     state: 'success',
     title: 'api-key of media/jellyfin is live as v8',
     lines: [
-      '2 of 2 ExternalSecrets Ready · 1 of 1 workloads restarted and ready · 1.9 s in all',
+      '2 of 2 ExternalSecrets Ready · 1 of 1 workloads was restarted and is ready · 1.9 s in all',
       'home/homarr mounts it as a volume: updated at the kubelet’s sync, not observed',
       'Undo: the previous version is v7.',
     ],

@@ -184,7 +184,7 @@ describe('a slash command', () => {
     await slack.say({ ...robin, text: '/secret rotate a --reason "because' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the refusal');
     const [answer] = slack.conversation(robin.user, robin.channel);
-    expect(answer?.text).toContain('The opening quote (") has no closing quote');
+    expect(answer?.text).toContain('The command has an unmatched quote (")');
     expect(JSON.stringify(answer?.blocks)).toContain('--reason \\"requested by the owner\\"');
     expect(dispatcher.readings).toEqual([]);
   });

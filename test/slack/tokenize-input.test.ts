@@ -43,7 +43,7 @@ describe('splitWords', () => {
   test('refuses an unclosed quote, and shows the correct usage', () => {
     const split = splitWords('rotate a --reason "because');
     expect(split).toMatchObject({
-      refusal: { code: 'bad-argument', wrong: 'the opening quote (") has no closing quote' },
+      refusal: { code: 'bad-argument', wrong: 'the command has an unmatched quote (")' },
     });
     expect('refusal' in split && split.refusal.next).toContain('--reason "requested by the owner"');
   });

@@ -148,7 +148,7 @@ test.each<[string, Partial<Evidence>, string]>([
   ],
   [
     'a green proposal without a value',
-    proposed('✅ media/new has been applied', 'merged'),
+    proposed('✅ media/new has been created', 'merged'),
     'is green for #7',
   ],
   ['a lock', { leases: [{ name: 'lock-1', text: '{}' }] }, 'the Lease lock-1 was left behind'],
@@ -173,7 +173,7 @@ function call(at: number, url: string, body = {}) {
 }
 
 test('allows a result to follow a red message about an unknown outcome', () => {
-  const messages = [card('🔴 The request may have been saved'), ...good.messages];
+  const messages = [card('🔴 The request may still have been accepted'), ...good.messages];
   expect(findings({ ...good, messages })).toEqual([]);
 });
 

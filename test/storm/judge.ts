@@ -80,7 +80,7 @@ function doubleCards(cards: readonly Card[]): readonly Contradiction[] {
     // A message about an unknown outcome may be followed by another.
     cards.filter(
       ({ requestId, title, isReply }) =>
-        requestId !== '' && !isReply && !/\b(?:may|might) have\b|can’t tell/i.test(title),
+        requestId !== '' && !isReply && !/\b(?:may|might) (?:still )?have\b|can’t tell/i.test(title),
     ),
     ({ requestId }) => requestId,
   );

@@ -13,8 +13,8 @@ export const cards: Readonly<Record<string, Card>> = {
       { label: 'Used by', value: 'Deployment media/jellyfin (env), Deployment home/homarr (volume)' },
     ],
     steps: [
-      { state: 'done', text: 'Vault wrote v8, was v7', tookMs: 12 },
-      { state: 'done', text: 'media/jellyfin Ready with v8', tookMs: 94 },
+      { state: 'done', text: 'wrote v8 to Vault, replacing v7', tookMs: 12 },
+      { state: 'done', text: 'media/jellyfin has v8', tookMs: 94 },
       { state: 'working', text: 'home/homarr waiting for External Secrets', tookMs: 3000 },
       { state: 'waiting', text: 'restart media/jellyfin' },
       { state: 'unsure', text: 'home/other: its target is immutable' },
@@ -27,7 +27,7 @@ export const cards: Readonly<Record<string, Card>> = {
     title: 'api-key of media/jellyfin is live as v8, 1.9 s',
     askedBy: requester,
     lines: [
-      '2 of 2 ExternalSecrets Ready · 1 of 1 workloads restarted and ready',
+      '2 of 2 ExternalSecrets Ready · 1 of 1 workloads was restarted and is ready',
       ['Undo: the previous version is ', { code: 'v7' }, '.'],
     ],
     actions: [

@@ -120,9 +120,9 @@ describe('the output', () => {
     expect(text).toBe(
       [
         '✗ `/secret list` was not run: unknown flag “--bogus”',
-        '  Usage: /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
+        '  Usage: /secret list [NAMESPACE] [flags]',
         '  Example: /secret list',
-        '  Nothing was changed.',
+        '  Nothing was changed. For help, run /secret list --help',
         '',
       ].join('\n'),
     );

@@ -82,7 +82,9 @@ describe('chatelaine doctor', () => {
     const { code, text } = await run(
       await configured({ grants, groups: {}, alerts: undefined, recovery: {} }),
     );
-    expect(text).toMatch(/^✓ No problems found in this installation\n {2}Chatelaine couldn’t run \d checks/);
+    expect(text).toMatch(
+      /^✓ No problems found in this installation\n {2}\d checks couldn’t be run automatically/,
+    );
     expect(code).toBe(exitCodes.done);
   });
 
@@ -110,7 +112,7 @@ describe('chatelaine doctor', () => {
     const warned = async (): Promise<string> => (await run(config)).text;
     await expect
       .poll(warned)
-      .toContain('an ExternalSecret is failing: the secret does not exist (home/lost)');
+      .toContain('an ExternalSecret is failing (the secret does not exist)\n     Details: home/lost');
     world.kubernetes.remove('ExternalSecret', 'home', 'lost');
   });
 
@@ -121,7 +123,7 @@ describe('chatelaine doctor', () => {
     expect(lines[1]).toMatch(
       /^ {2}✗ Configuration: line \d+: slack\.botToken refers to a file that can’t be read/,
     );
-    expect(lines[3]).toMatch(
+    expect(lines[4]).toMatch(
       /^ {2}✗ Configuration: line \d+: slack\.appToken refers to an environment variable that is empty/,
     );
     expect(text).toContain('✓ Vault: the bot can log in');
@@ -168,7 +170,8 @@ describe('chatelaine doctor', () => {
 
   test('prints its usage', async () => {
     const help = await run('unread', ['--help']);
-    expect(help.text).toContain('/vault doctor [--all | --no-all]');
+    expect(help.text).toContain('/vault doctor [flags]');
+    expect(help.text).toMatch(/--all +Also list the checks that passed/);
     expect(help.code).toBe(exitCodes.done);
     const wrong = await run('unread', ['--everything']);
     expect(wrong.text).toContain('unknown flag “--everything”');

@@ -38,7 +38,7 @@ test('counts hidden holders without naming them', () => {
     holder('stale', { namespace: 'home' }),
   ];
   expect(hiddenHolderLines(inventory, (namespace) => namespace === 'home')).toEqual([
-    '2 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check.',
+    'This value is also used by 2 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check.',
   ]);
 });
 

@@ -66,7 +66,7 @@ export function nothingToPropose(host: HostClient, branch: BranchName, base: Bra
     host,
     `opening a pull request from ${branch}`,
     `the branch ${base} already contains every commit on ${branch}`,
-    'The branch was already merged, or nothing was committed to it.',
+    'No pull request is needed.',
   );
 }
 

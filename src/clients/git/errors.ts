@@ -16,7 +16,7 @@ export interface RequestInfo {
   readonly writes: boolean;
 }
 
-const outcomeUnknown = 'The change may or may not have been applied. It is safe to try again.';
+const outcomeUnknown = 'The change may or may not have been applied, but it is safe to retry.';
 
 const unchanged = 'Nothing was changed.';
 

@@ -77,7 +77,7 @@ interface RefusalText {
   readonly state?: string;
 }
 
-const unknownState = 'The change may or may not have been applied. It is safe to try again.';
+const unknownState = 'The change may or may not have been applied, but it is safe to retry.';
 
 function describeRefusal(request: RequestSummary, status: number): RefusalText {
   if (status === 401) {
@@ -91,7 +91,7 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
     return {
       code: 'kubernetes-denied',
       wrong: `the bot’s ServiceAccount doesn’t have permission to ${request.verb} ${resourceOf(request)}`,
-      next: say`Reapply the chart’s RBAC roles. Run ${suggest('/vault doctor')} to get the command.`,
+      next: say`Reapply the RBAC roles from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`,
     };
   }
   if (status === 404) {
@@ -128,13 +128,13 @@ function resourceOf({ where }: RequestSummary): string {
   if (where === 'version') return 'the version';
   const { plural } = resources[where.kind];
   const what = where.subresource === undefined ? plural : `${plural}/${where.subresource}`;
-  return where.namespace === undefined ? what : `${what} in ${where.namespace}`;
+  return where.namespace === undefined ? what : `${what} in the ${where.namespace} namespace`;
 }
 
 function missingReason({ where }: RequestSummary): string {
   if (where === 'version') return 'the API server doesn’t serve that endpoint';
   if (where.name !== undefined) return `there is no ${where.kind} with that name`;
-  return `the cluster doesn’t have the resource type ${resources[where.kind].plural}${installHint(where.kind)}`;
+  return `the cluster doesn’t have the resource type “${resources[where.kind].plural}”${installHint(where.kind)}`;
 }
 
 function missingAdvice({ where }: RequestSummary): Wording {

@@ -272,5 +272,7 @@ function describeProblem(kind: ResourceKind, error: unknown, status: number | un
   if (isKnownError(error)) return error.wrong;
   if (status === 403)
     return `the bot’s ServiceAccount doesn’t have permission to watch ${resources[kind].plural}`;
-  return status === undefined ? 'the watch was interrupted' : `the watch was refused with HTTP ${status}`;
+  return status === undefined
+    ? 'the connection to the API server was lost'
+    : `the API server refused a watch request with HTTP ${status}`;
 }

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
-import { decodeText, describeYamlProblem, parseYaml } from '../../core/yaml.ts';
+import { decodeText, describeYamlError, parseYaml } from '../../core/yaml.ts';
 
 /** Returns the error to throw. `cause` never quotes the file, which contains credentials. */
 type Fail = (file: string, cause: string) => Error;
@@ -27,7 +27,7 @@ export function loadKubeconfigFiles(config: KubeConfig, list: string, fail: Fail
 
 function readKubeconfig(file: string, fail: Fail): KubeConfig {
   const [document] = parseYaml(readKubeconfigText(file, fail)).documents;
-  if (document?.problem !== undefined) throw fail(file, describeYamlProblem(document.problem));
+  if (document?.problem !== undefined) throw fail(file, describeYamlError(document.problem));
   const config = new KubeConfig();
   try {
     config.loadFromString(JSON.stringify(document?.value ?? {}));

@@ -37,7 +37,7 @@ function loadKubeconfigFile(
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
     const which = context === undefined ? 'its current context' : 'the configured context';
-    throw invalid(`the kubeconfig has no cluster and user for ${which}`);
+    throw invalid(`the kubeconfig doesn’t define a cluster and a user for ${which}`);
   }
 }
 

@@ -95,9 +95,7 @@ class Reader {
       ...commentsOf(document.comment),
     ];
     const own = entries.some((entry) => entry.kind === 'pair' && entry.key === 'sops');
-    return own
-      ? this.#refuse('the document has a sops key, so it is already encrypted')
-      : { kind: 'branch', entries };
+    return own ? this.#refuse('the document is already encrypted with SOPS') : { kind: 'branch', entries };
   }
 
   #tree(node: unknown): Tree {
@@ -118,7 +116,11 @@ class Reader {
   }
 
   #pair({ key, value }: YamlPair): readonly (Pair | Comment)[] {
-    if (!isScalar(key)) return this.#refuse('a key is not a string', isNode(key) ? offsetOf(key) : undefined);
+    if (!isScalar(key))
+      return this.#refuse(
+        'the YAML contains a key that is not a string',
+        isNode(key) ? offsetOf(key) : undefined,
+      );
     this.#assertUntagged(key);
     const name = this.#keyName(key);
     return [
@@ -134,7 +136,7 @@ class Reader {
     const name = String(key.value);
     const plain = key.type === 'PLAIN';
     if (plain && (name === '<<' || resolvePlain(name)?.type === 'null')) {
-      return this.#refuse('a key is not a string', offsetOf(key));
+      return this.#refuse('the YAML contains a key that is not a string', offsetOf(key));
     }
     if (name.length > maxKeyLength)
       return this.#refuse(`a key has more than ${maxKeyLength} characters`, offsetOf(key));
@@ -166,7 +168,9 @@ class Reader {
   }
 
   #wellFormed(text: string, node: Node): string {
-    return text.isWellFormed() ? text : this.#refuse('a string is not valid Unicode', offsetOf(node));
+    return text.isWellFormed()
+      ? text
+      : this.#refuse('the YAML contains a string that is not valid Unicode', offsetOf(node));
   }
 
   /** Throws sops-document. The message never quotes the document, which may contain secrets. */

@@ -146,7 +146,7 @@ export function createSelector({ by, pattern }: Selection): Select {
 function invalidPattern(by: SelectionKind): Error {
   return sopsError('sops-rule-unusable', {
     doing: 'encrypting a file',
-    wrong: `the rule’s ${by} is not a valid regular expression`,
+    wrong: `the ${by} setting in .sops.yaml is not a valid regular expression`,
     next: 'Fix the rule in .sops.yaml, then try again.',
   });
 }
@@ -186,7 +186,7 @@ function assertNoTrailingComment(
   if (!selection.by.endsWith('comment_regex') || entries.at(-1)?.kind !== 'comment') return;
   throw sopsError('sops-document', {
     doing: `encrypting with ${name}`,
-    wrong: `a map or list ends with a comment, so it is unclear which values ${selection.by} selects`,
+    wrong: `a YAML map or list ends with a comment, so Chatelaine can’t tell which values the ${selection.by} setting applies to`,
     next: 'Move the comment above an entry.',
   });
 }
@@ -267,7 +267,7 @@ function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, posi
 function plaintextValueError(rule: EncryptionRule, { path }: Position): Error {
   return sopsError('sops-left-clear', {
     doing: `encrypting with ${rule.name}`,
-    wrong: `the rule’s ${rule.selection.by} (${oneLine(rule.selection.pattern)}) would leave ${oneLine(path.join('.'))} in plaintext`,
+    wrong: `the ${rule.selection.by} setting in .sops.yaml (${oneLine(rule.selection.pattern)}) would leave ${oneLine(path.join('.'))} in plaintext`,
     next: 'Change the rule to encrypt stringData, for example with encrypted_regex: ^(data|stringData)$.',
   });
 }

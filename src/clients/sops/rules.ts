@@ -226,19 +226,19 @@ type Refuse = (wrong: string) => never;
 export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[] {
   const groups = rule.key_groups ?? [];
   if (groups.length > 1) {
-    refuse(`the rule has ${groups.length} key groups, but Chatelaine supports only one`);
+    refuse(`the rule in .sops.yaml has ${groups.length} key groups, but Chatelaine supports only one`);
   }
   const group = groups[0] ?? rule;
   if ((rule.shamir_threshold ?? 0) > 1)
-    refuse('the rule’s shamir_threshold is higher than its number of key groups');
+    refuse('the shamir_threshold in .sops.yaml is higher than the number of key groups');
   const others = nonAgeKeyKinds(group);
   const recipients = [...new Set(ageRecipients(group))];
   if (others.length > 0) {
     refuse(
-      `the rule has ${others.join(' and ')} keys, but Chatelaine encrypts only with age, so you wouldn’t be able to decrypt the file with those keys`,
+      `the rule in .sops.yaml lists ${others.join(' and ')} keys, but Chatelaine can only encrypt with age`,
     );
   }
-  if (recipients.length === 0) refuse('the rule has no age recipient');
+  if (recipients.length === 0) refuse('the rule in .sops.yaml has no age recipient');
   for (const each of recipients) assertRecipient(each, refuse);
   return recipients;
 }
@@ -283,7 +283,7 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
   });
   if (given.length > 1) {
     return refuse(
-      `the rule sets ${given.map(({ by }) => by).join(' and ')}, but sops allows only one of them`,
+      `the rule in .sops.yaml sets ${given.map(({ by }) => by).join(' and ')}, but sops allows only one of them`,
     );
   }
   const selection = given[0] ?? defaultSelection;
@@ -291,7 +291,7 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
     // Reject an invalid pattern. `sops` itself would treat it as one that matches nothing, and leave values
     // unencrypted.
     compilePattern(selection.pattern, () =>
-      refuse(`the rule’s ${selection.by} is not a valid regular expression`),
+      refuse(`the ${selection.by} setting in .sops.yaml is not a valid regular expression`),
     );
   }
   return selection;

@@ -155,13 +155,13 @@ function refusedLogin(
   if (status === 403) {
     return loginError(
       `Vault rejected the bot’s ServiceAccount, or couldn’t verify it with the API server (${how})`,
-      'Check that the Vault role matches the namespace, name and token audience of the bot’s ServiceAccount. Then check manifests/vault/token-reviewer.yaml.',
+      'Check that the Vault role matches the namespace, name and token audience of the bot’s ServiceAccount. Also check that Vault can review tokens, as set up in manifests/vault/token-reviewer.yaml.',
       status,
     );
   }
   return loginError(
     `Vault couldn’t verify the bot’s ServiceAccount (${how}, HTTP ${status})`,
-    'Check that Vault can access the API server. See manifests/vault/token-reviewer.yaml and auth/kubernetes/config.',
+    'Check that Vault can reach the API server and review tokens. For the required setup, see manifests/vault/token-reviewer.yaml.',
     status,
     // Treat a 5xx as transient: Vault returns it while electing a leader, for example.
     status >= 500 ? 'vault-unreachable' : 'vault-login',

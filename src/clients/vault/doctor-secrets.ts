@@ -61,7 +61,7 @@ function checkMissing(missing: readonly string[]): readonly Finding[] {
   const fix = 'Write a value to the path, or fix the key in the ExternalSecret.';
   return [
     findings.warning(
-      `ExternalSecrets read ${count(missing.length, 'path')} with no value in Vault`,
+      `Vault has no value for ${count(missing.length, 'path')} that ExternalSecrets refer to`,
       listSome(missing),
       fix,
     ),

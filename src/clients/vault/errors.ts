@@ -101,7 +101,7 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
       // A write may still have been applied. A standby forwards requests to the active node, and gives this same
       // response if that node applied the write and then crashed.
       code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
-      wrong: 'no Vault node is active, and only a standby responded',
+      wrong: 'the request reached a Vault standby, and there is no active node',
       next: statusHint,
       mayBeApplied: true,
     };
@@ -184,11 +184,11 @@ export function deletedError(
   return new ChatelaineError({
     code: 'vault-deleted',
     doing,
-    wrong: `the latest version (v${version}) of ${where} was ${destroyed ? 'destroyed' : 'deleted'}`,
+    wrong: `the latest version of ${where} (v${version}) was ${destroyed ? 'destroyed' : 'deleted'}`,
     state: 'Nothing was changed.',
     next: destroyed
       ? 'A destroyed version can’t be restored. Ask someone with write access to the path to write a new version.'
-      : `Ask someone with access to restore it (\`${undeleteCommand(where, version)}\`) or to write a new version.`,
+      : `Ask a Vault admin to write a new version, or to restore the deleted one with \`${undeleteCommand(where, version)}\`.`,
     status: 404,
   });
 }

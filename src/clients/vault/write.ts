@@ -69,9 +69,9 @@ async function throwIfChanged(
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: info.doing,
-    wrong: `${who} wrote ${which}${cas === 0 ? '' : `, but this request was based on v${cas}`}`,
+    wrong: `${who} wrote ${which} while this request was in progress`,
     state: 'Nothing was changed.',
-    next: 'Check who wrote it, then try again if the change is still needed.',
+    next: 'Check what changed, then try again if you still need to.',
     status,
   });
 }
@@ -157,7 +157,7 @@ function metadataCasDeniedError({ doing, path }: RequestInfo): ChatelaineError {
     doing,
     wrong: `${path} requires \`metadata_cas\`, but the bot’s policy doesn’t allow that parameter`,
     state: 'The metadata was not changed.',
-    next: 'Add it to `allowed_parameters`, as in manifests/vault/chatelaine.hcl.',
+    next: 'Add it to the policy’s `allowed_parameters`, as shown in manifests/vault/chatelaine.hcl.',
     status: 403,
   });
 }

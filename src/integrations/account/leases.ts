@@ -42,7 +42,7 @@ export async function inspectLeases(
     if (!isRecoverable(error, call)) throw error;
     return [
       findings.error(
-        `the bot can’t write Leases in ${namespace}, so it can’t start any operation`,
+        `the bot can’t write Leases in the ${namespace} namespace, so it can’t start any operation`,
         error.wrong,
         reinstallCommand(namespace),
       ),

@@ -8,6 +8,7 @@ import type { Text } from '../../core/card.ts';
  */
 export function reinstallCommand(namespace: string): Text {
   return [
+    'Reapply the chart’s manifests: ',
     {
       code: `helm get manifest chatelaine -n ${namespace} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -`,
     },

@@ -78,7 +78,7 @@ export async function inspectPolicy(
 function notEnforced(unenforced: readonly ProtectedKind[], policy: string, fix: Text): Finding {
   return findings.error(
     `the admission policy is not enforced for ${unenforced.join(', ')}, so the bot could gain access to Secrets`,
-    `${policy} allowed a dry run of a forbidden change, which means that the policy, its binding or the Deny action is missing`,
+    `a test change that ${policy} should have denied was accepted. The policy, its binding or its Deny action is missing`,
     fix,
   );
 }

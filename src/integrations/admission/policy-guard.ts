@@ -72,7 +72,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       state: 'Nothing was changed. The bot won’t write to the cluster until the policy is enforced.',
       next:
         advice ??
-        say`Reapply the policy from the Helm chart. To get the command for that, run ${suggest('/vault doctor')}.`,
+        say`Reapply the policy from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`,
     });
   }
 
@@ -96,7 +96,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     for (const { where, body } of probes) {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
-        const why = `the admission policy ${this.#options.policy} is not enforced for ${kind} (in a dry run, it allowed a change that it should deny)`;
+        const why = `the admission policy that restricts the bot (${this.#options.policy}) is not enforced for ${kind} objects`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
@@ -104,7 +104,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       }
     }
     if (!isCacheReady) return stillLoading(kind);
-    const why = `there is no ${kind} to test the admission policy on`;
+    const why = `the bot couldn’t test its admission policy, because it found no ${kind} to run the test on`;
     const advice = `Check that the ${kind} still exists, then try again.`;
     return { guard: { state: 'unknown', why, hasNone: true }, cacheable: false, advice };
   }
@@ -119,7 +119,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       const advice = 'Exempt the bot’s ServiceAccount from that policy, so that the bot can test its own.';
       return { guard: { state: 'unknown', why }, cacheable: true, advice };
     }
-    const why = `the admission policy could not be tested on ${kind} objects, because ${error.wrong}`;
+    const why = `the bot couldn’t test its admission policy, because ${error.wrong}`;
     const advice = adviceOf(error);
     // A rejected token says nothing about the policy, and the next request may have a renewed token.
     return error.status === 401 || isTransient(error)
@@ -129,7 +129,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
 }
 
 function stillLoading(kind: ProtectedKind): ProbeResult {
-  const why = `the bot needs an existing ${kind} to test the admission policy, and hasn’t found one yet`;
+  const why = `the bot tests its admission policy before making changes, but hasn’t found any ${kind} to run the test on yet`;
   const transient = new ChatelaineError({
     code: 'cache-not-ready',
     doing: `testing the admission policy on ${kind}`,

@@ -125,8 +125,7 @@ function explainUncovered(argo: ArgoObjects, { isLocal }: LocalObjects, location
     .toSorted(
       (a, b) => Number(isLocal(b.application.destination)) - Number(isLocal(a.application.destination)),
     );
-  if (near === undefined)
-    return `no Application has a source in this repository that contains ${location.path || 'the root'}`;
+  if (near === undefined) return `no Argo CD Application deploys ${location.path || 'the repository root'}`;
   const what = `Application ${formatObjectName(near.application)}`;
   return tracksBranch(near.source, location)
     ? `${what} deploys this directory to another cluster`

@@ -73,7 +73,7 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
         what: `${what} has not synced ${nameObject(entry)} yet. Check whether a sync window blocks it`,
       }
     : blocked(
-        `${what} doesn’t sync automatically. Sync it in Argo CD, or run \`${syncCommand(application)}\``,
+        `${what} doesn’t have automated sync enabled. Sync it in the Argo CD UI, or run \`${syncCommand(application)}\``,
       );
 }
 

@@ -59,7 +59,7 @@ export async function awaitPassword(
 
 function silentOutcome(operator: string, problem: string | undefined): PasswordOutcome {
   if (problem !== undefined) return { state: 'late', why: problem };
-  const why = `the status doesn’t show whether ${operator} has set the password. Check that the app can log in. If it can’t, check that ${operator} is running`;
+  const why = `${operator} doesn’t report whether it has set the password. Check that the app can log in. If it can’t, check that ${operator} is running`;
   return { state: 'unprovable', why };
 }
 

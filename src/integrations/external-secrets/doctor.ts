@@ -95,7 +95,7 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
       names.length === 1
         ? 'an ExternalSecret is failing'
         : `${count(names.length, 'ExternalSecret')} are failing`;
-    return findings.warning(`${fails}: ${says}`, listSome(names), suggestFix(group));
+    return findings.warning(`${fails} (${says})`, listSome(names), suggestFix(group));
   });
 }
 

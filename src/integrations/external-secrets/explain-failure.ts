@@ -47,13 +47,13 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   {
     pattern: /permission denied/i,
     says: 'permission denied',
-    fix: 'Ask a Vault admin to let the External Secrets role read PATH',
+    fix: 'Ask a Vault admin to give the External Secrets role read access to PATH',
   },
   {
     pattern: /cannot find secret data for key/i,
     says: 'a required key is missing in Vault',
     lacksValue: true,
-    fix: 'Press Status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
+    fix: 'Check the secret’s status to see which key is missing. Add it in Vault, or correct its name in the ExternalSecret',
   },
   {
     pattern: /Secret does not exist/i,

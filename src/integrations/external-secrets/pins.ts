@@ -6,7 +6,7 @@
 import type { SecretRead, SyncedSecret, VaultWrite } from '../../ports/secret-sync.ts';
 
 export function describePin({ path, version }: Pick<SecretRead, 'path' | 'version'>, mount: string): string {
-  return `it pins ${mount}/${path} to version ${version}`;
+  return `it is pinned to version ${version} of ${mount}/${path}`;
 }
 
 /** Whether one of the two keys is the other, or is nested inside it. */

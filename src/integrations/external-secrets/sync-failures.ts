@@ -31,7 +31,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   if (missing !== undefined) {
     const fix =
       ready.reason === 'SecretMissing'
-        ? `If nothing else is supposed to create the Secret ${secret.targetSecret}, set spec.target.creationPolicy to Owner in the ExternalSecret. Otherwise, fix the tool that creates it`
+        ? `If another tool should create the Secret ${secret.targetSecret}, check that tool. Otherwise, set spec.target.creationPolicy to Owner in the ExternalSecret`
         : 'Restore the missing data in Vault';
     return { ...base, group: failureGroup(missing), says: missing, fix, bySeal: false, noSecret: true };
   }

@@ -74,9 +74,9 @@ export class Member {
 
   /** The reasons why this cluster's caches may be incomplete or outdated. Empty if they are current. */
   problems(): readonly string[] {
-    const { ready, problems, unsupported, outage } = this.#ports.cluster.health();
-    if (outage !== undefined) return [outage];
+    const { ready, problems, unsupported, cause } = this.#ports.cluster.health();
     if (unsupported !== undefined) return [unsupported.wrong, ...problems];
+    if (cause !== undefined) return [cause];
     return ready || problems.length > 0 ? problems : ['its objects are still loading'];
   }
 

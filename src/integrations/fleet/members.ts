@@ -53,7 +53,7 @@ export class Members {
         cluster === undefined
           ? `no cluster was specified for namespace ${namespace}`
           : `cluster ${cluster} is not configured for this Vault`,
-      state: 'Nothing was changed in that cluster.',
+      state: 'Nothing was changed.',
       next:
         cluster === undefined
           ? 'Prefix the name with the cluster, as in `staging:media/jellyfin`.'

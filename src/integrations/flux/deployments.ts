@@ -100,7 +100,7 @@ function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
   const source = found && sourceOf(found);
   if (found === undefined || source === undefined) {
     return uncovered(
-      `no Kustomization that uses ${following.map(formatObjectName).join(', ')} has a path that contains ${location.path || 'the root'}`,
+      `no Flux Kustomization deploys ${location.path || 'the repository root'} from ${following.map(formatObjectName).join(', ')}`,
     );
   }
   if (next !== undefined) return appliedTwice(formatObjectName(found), formatObjectName(next), found.path);

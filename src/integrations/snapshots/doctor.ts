@@ -67,8 +67,8 @@ async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): 
   if (guard.state === 'unknown')
     return findings.unknown('whether the admission policy is enforced for snapshot Jobs', guard.why, fix);
   return findings.error(
-    'the admission policy is not enforced for Jobs, so the bot could run anything in that namespace',
-    `${policy} allowed a dry run of a forbidden Job, which means that the policy, its binding or the Deny action is missing`,
+    'the admission policy is not enforced for Jobs, so the bot could run any Job in the snapshot namespace',
+    `a test Job that ${policy} should have denied was accepted. The policy, its binding or its Deny action is missing`,
     fix,
   );
 }

@@ -55,7 +55,7 @@ export class SnapshotGuard {
       state: 'Nothing was changed. The bot won’t start a snapshot until the policy is enforced.',
       next:
         guard.state === 'not-enforced'
-          ? say`Reapply the policy from the Helm chart. To get the command for that, run ${suggest('/vault doctor')}.`
+          ? say`Reapply the policy from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`
           : say`Run ${suggest('/vault doctor')} to check the installation, then fix the problem and try again.`,
     });
   }
@@ -79,7 +79,7 @@ export class SnapshotGuard {
       await api.tryJob(where, forbidden, 'testing the admission policy on Jobs', call);
       return {
         state: 'not-enforced',
-        why: `the admission policy ${policy} is not enforced: it allowed a dry run of a forbidden Job`,
+        why: `the admission policy that restricts the bot’s Jobs (${policy}) is not enforced`,
       };
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-refused-by-policy')) throw error;
@@ -95,5 +95,5 @@ export class SnapshotGuard {
 
 function untestable(error: unknown, call: Call): PolicyStatus {
   if (!isRecoverable(error, call)) throw error;
-  return { state: 'unknown', why: `the admission policy could not be tested: ${error.wrong}` };
+  return { state: 'unknown', why: `the bot couldn’t test its admission policy, because ${error.wrong}` };
 }

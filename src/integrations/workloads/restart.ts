@@ -38,6 +38,6 @@ function notRestartable(kind: 'CronJob' | 'HelmRelease', doing: string): Chatela
     doing,
     wrong: `a ${kind} can’t be restarted`,
     state: 'Nothing was changed.',
-    next: `Its next ${kind === 'CronJob' ? 'run' : 'upgrade'} reads the new value.`,
+    next: `It will pick up the new value on its next ${kind === 'CronJob' ? 'run' : 'upgrade'}.`,
   });
 }

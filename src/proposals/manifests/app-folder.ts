@@ -71,7 +71,7 @@ export async function explainExternalApp(
   for (const { kind, group } of appKinds) {
     const applier = await snapshot.appliedBy({ kind, group, ...app });
     if (applier?.kind === 'Application' && applier.covering === undefined)
-      return `Application ${formatObjectName(applier)} deploys ${app.name} from ${applier.source ?? 'another source'}, and has no directory in this branch`;
+      return `Application ${formatObjectName(applier)} deploys ${app.name} from ${applier.source ?? 'another source'}, so there is no directory in this branch to add the manifest to`;
   }
   return undefined;
 }

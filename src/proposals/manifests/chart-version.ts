@@ -2,7 +2,7 @@
 
 import { join } from 'node:path/posix';
 import { formatObjectName } from '../../core/names.ts';
-import { describeYamlProblem, parseYaml } from '../../core/yaml.ts';
+import { describeYamlError, parseYaml } from '../../core/yaml.ts';
 import { notEditable } from './errors.ts';
 import type { FluxChart } from './flux-charts.ts';
 import { isFluxChart } from './flux-charts.ts';
@@ -51,7 +51,10 @@ async function withNextPatchVersion(
   const [chart] = plainDocuments(before) ?? [];
   const why = `HelmRelease ${covering.release} is only upgraded when the chart’s version changes`;
   if (!isRecord(chart) || !parsesTo(text, [{ ...chart, version }]))
-    throw notEditable(path, `${why}, but the version can’t be bumped because it isn’t in the form 1.2.3`);
+    throw notEditable(
+      path,
+      `the chart’s version isn’t in the form 1.2.3, so Chatelaine can’t increment it. ${why}`,
+    );
   return {
     ...plan,
     files: [...plan.files, { path, text }],
@@ -62,6 +65,6 @@ async function withNextPatchVersion(
 async function readChartFile(repository: RepositoryView, path: string): Promise<string> {
   const text = (await repository.readFile(path)) ?? '';
   const problem = parseYaml(text).documents[0]?.problem;
-  if (problem !== undefined) throw notEditable(path, describeYamlProblem(problem));
+  if (problem !== undefined) throw notEditable(path, describeYamlError(problem));
   return text;
 }

@@ -1,6 +1,7 @@
 /** Checks that Flux or Argo CD will pick up a new file, and will apply it for the intended app only. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
+import { capitalise } from '../../core/card.ts';
 import { isInside } from '../../core/directories.ts';
 import { isSelectedFile, matchesSegments } from '../../core/directory-filter.ts';
 import type { ObjectName } from '../../core/names.ts';
@@ -36,8 +37,8 @@ export async function checkApplied(
   throw planRefused({
     code: 'manifest-refused',
     doing: `checking ${folder}`,
-    wrong: `can’t add ${path}: ${wrong}`,
-    next: 'Chatelaine picks the directory based on the secret’s name, so check that the name starts with the app’s name and that the app is already deployed. To use a different directory, set gitops.paths in the configuration.',
+    wrong: `can’t add ${path}. ${capitalise(wrong)}`,
+    next: 'The directory is chosen based on the secret’s name. Make sure that the name starts with the name of an app that is already deployed. To use a different directory, set gitops.paths in the configuration.',
   });
 }
 
@@ -53,7 +54,7 @@ async function uncoveredProblem(
   const units = await snapshot.units();
   if (units.length === 0) return undefined;
   const builders = await sharedWith(snapshot, survey, { path });
-  if (builders !== undefined) return `the directory is shared, because ${builders}`;
+  if (builders !== undefined) return `other deployments would also get the file, because ${builders}`;
   // With Flux, accept a directory that looks like it is meant to be deployed. Flux may get it from an artifact that
   // `git.artifacts` doesn't list, or it may be a new app whose Kustomization will be added later.
   const isPlausible =
@@ -175,10 +176,10 @@ async function sharingProblem(
     .filter((each) => each.path === listing)
     .map(({ namespace }) => namespace);
   if (namespaces.length > 1)
-    return `the directory is built for several namespaces: ${listSome(
+    return `the directory is deployed to several namespaces: ${listSome(
       namespaces.map((each) => each ?? target.namespace),
       5,
     )}`;
   const shared = await sharedWith(snapshot, survey, { path });
-  return shared && `the directory is shared, because ${shared}`;
+  return shared && `other deployments would also get the file, because ${shared}`;
 }

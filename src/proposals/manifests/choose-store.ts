@@ -103,7 +103,7 @@ function noStoreError(target: ObjectName, choices: readonly StoreName[]): Error 
   const [wrong, next] =
     names.length === 0
       ? [
-          `no ClusterSecretStore, and no SecretStore in namespace ${target.namespace}, points to this Vault mount`,
+          `none of the secret stores that are available in namespace ${target.namespace} use this Vault mount`,
           `Add a SecretStore to ${target.namespace}, then try again.`,
         ]
       : [

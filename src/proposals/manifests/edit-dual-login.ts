@@ -104,7 +104,7 @@ function selectLoginInTemplates(
   )
     throw notEditable(
       target.file,
-      'it also copies keys that aren’t listed in the template, so the Secret would contain the passwords of both database users',
+      'its template settings would copy the passwords of both database users into the Secret',
     );
   const keys = mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey));
   const templates = isRecord(data)

@@ -108,7 +108,7 @@ export function extractedNames(spec: PlainMap, target: EditTarget, property: str
   if (hidden === undefined) return names;
   throw notEditable(
     target.file,
-    `it already reads another value named ${hidden}, which would conflict with the new one`,
+    `it already has a key named “${hidden}”, which would conflict with the new key`,
   );
 }
 
@@ -198,7 +198,10 @@ function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { rea
   if (isSeq(list) && !hasAnchorOrTag(list)) {
     return { text, list, keyAt: nodeStart(pair?.key) };
   }
-  throw notEditable(target.file, 'spec.data is not a plain list, or uses an anchor, an alias or a merge key');
+  throw notEditable(
+    target.file,
+    'spec.data is not a plain list, or uses YAML anchors, aliases or merge keys',
+  );
 }
 
 function addDataList(opened: OpenExternalSecret, entry: object): string {

@@ -69,7 +69,7 @@ export function requireMap({ file }: ObjectInFile, map: unknown): YAMLMap {
   if (isMap(map) && map.flow !== true && map.items.length > 0 && !hasAnchorOrTag(map)) return map;
   throw notEditable(
     file,
-    'the YAML section that needs to change is empty, is written inline with braces, or uses an anchor, an alias or a merge key',
+    'the relevant section is empty or uses unsupported YAML syntax (inline braces, anchors, aliases or merge keys)',
   );
 }
 

@@ -8,7 +8,7 @@ export function notEditable(path: string, wrong: string): ChatelaineError {
   return planRefused({
     code: 'manifest-not-editable',
     doing: `changing ${path}`,
-    wrong: `can’t edit ${path} automatically: ${wrong}`,
+    wrong: `can’t edit ${path} automatically, because ${wrong}`,
     next: 'Make this change in your own pull request.',
   });
 }

@@ -35,11 +35,11 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     wrong:
       first === undefined
-        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in the files that ${deployerName(survey.covering)} builds with that directory`}`
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in any related directory that ${deployerName(survey.covering)} deploys`}`
         : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined
-        ? 'If it exists in the cluster, check what created it. For example, if it has the annotation meta.helm.sh/release-name, it comes from a Helm chart.'
+        ? 'If the resource exists in the cluster, it may have been created by another tool. For example, resources from Helm charts have the annotation meta.helm.sh/release-name.'
         : 'Check which file is deployed, and edit it in your own pull request.',
   });
 }
@@ -69,7 +69,7 @@ export function assertNotInInvalidFile(files: readonly ManifestFile[], { kind, t
   throw planRefused({
     code: 'manifest-missing',
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
-    wrong: `can’t read ${file.path}, ${describeInvalidYaml(file.text)}`,
+    wrong: `can’t read ${file.path}, because ${describeInvalidYaml(file.text)}`,
     next: 'Fix the file, then try again.',
   });
 }
@@ -93,7 +93,7 @@ export async function sharedWith(
       ? `it belongs to the component ${component}, which is used in ${count} places`
       : undefined;
   }
-  if (built.filter((each) => each.path === path).length > 1) return 'it is built for several namespaces';
+  if (built.filter((each) => each.path === path).length > 1) return 'it is deployed to several namespaces';
   const builders = [...new Set(await buildersOfFile(snapshot, covering, path))];
   return builders.length > 1 ? `it is deployed by ${listInProse(builders)}` : undefined;
 }

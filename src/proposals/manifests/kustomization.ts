@@ -160,7 +160,7 @@ function addResourceList(opened: OpenKustomization, entry: string): string {
   const item = `${isListIndented(text) ? '  ' : ''}- ${entry}`;
   const key = findPair(document?.contents, 'resources')?.key;
   if (key === undefined && !canAppendKey(opened)) {
-    throw notEditable(path, 'a resources list can’t be added to it safely');
+    throw notEditable(path, 'Chatelaine can’t safely add a resources list to it');
   }
   const edit =
     key === undefined
@@ -242,7 +242,7 @@ function removeKey(opened: OpenKustomization, { list, keyAt }: ListInText): stri
   if (lines.length !== 2 || lineStart(text, keyAt) !== keyAt) {
     throw notEditable(
       path,
-      'its resources list would be empty, and removing the list would also remove comments or other content',
+      'the change would leave its resources list empty, and the list can’t be removed without losing comments or other content',
     );
   }
   const { resources: _, ...rest } = plain;

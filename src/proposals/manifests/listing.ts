@@ -56,7 +56,7 @@ function listedAboveNote({ folder, covering }: Survey, { path }: TextFile): stri
   const unit = covering && (isFluxUnit(covering) ? 'Flux Kustomization' : 'Application');
   const change =
     unit === undefined ? 'deploy the directory separately' : `give the directory its own ${unit}`;
-  return `${folder} has no kustomization.yaml, so the new manifest is listed in ${path} instead. If you later ${change}, remove that entry first.`;
+  return `${folder} has no kustomization.yaml, so the new manifest was added to ${path} instead. If you later ${change}, remove the manifest from that file first.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */
@@ -106,7 +106,7 @@ export function unlistFile(survey: Survey, path: string, hasDependencies: boolea
 function lastFileRefused({ covering }: Survey, path: string, where: string): Error {
   const consequence =
     covering !== undefined && isFluxUnit(covering)
-      ? 'Flux fails when a build is empty, so the object would never be deleted from the cluster'
-      : 'An empty directory isn’t deployed, so the object would never be deleted from the cluster';
+      ? 'Flux can’t apply an empty build, so the resource would stay in the cluster'
+      : 'An empty directory isn’t deployed, so the resource would stay in the cluster';
   return notEditable(path, `it is the last resource in ${where}. ${consequence}`);
 }

@@ -101,7 +101,7 @@ export async function locateUnshared(
   throw planRefused({
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
-    wrong: `the manifest is shared, because ${shared}`,
+    wrong: `this change would also affect other deployments of the manifest, because ${shared}`,
     next: `To change it everywhere it is used, open a pull request yourself. Otherwise, create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
   });
 }

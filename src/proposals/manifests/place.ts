@@ -100,7 +100,7 @@ async function placeIn(
 }
 
 const appliedByHandNote =
-  'Flux needs this Secret before it can apply anything, so you must apply the file manually. Chatelaine shows the command after the merge.';
+  'Flux needs this Secret in order to start, so the file must be applied manually after the merge.';
 
 /** The names that `flux bootstrap` and common cluster templates give to the keys that Flux needs to start. */
 const fluxKeyNames = /^(?:.+-)?(?:deploy-key|sops-age|sops-gpg)$/;
@@ -126,7 +126,7 @@ async function* candidateFolders(
 ): AsyncGenerator<Candidate> {
   for (const app of namePrefixes(target)) {
     const withNote = (found: AppFolder): Candidate => {
-      const note = `${target.name} has no directory of its own, so its manifest goes in the ${app.name} directory, ${found.folder}.`;
+      const note = `${target.name} has no directory of its own, so its manifest was added next to ${app.name}, in ${found.folder}.`;
       return { ...found, notes: app.name === target.name ? [] : [note] };
     };
     const folder = dirname(configuredPath(settings, category, app));

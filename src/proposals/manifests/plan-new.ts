@@ -160,7 +160,10 @@ export async function planWrittenFile(
   if (secret === undefined || (await snapshot.repository.readFile(path)) !== undefined)
     throw notEditable(path, 'it has changed since the request was made');
   if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
-    throw notEditable(path, 'it is now part of a Helm chart, and its template expressions aren’t escaped');
+    throw notEditable(
+      path,
+      'the file now belongs to a Helm chart, and Helm would misinterpret the template expressions in it',
+    );
   checkNameIsFree(survey, kind, target, secret);
   if (dirname(path) !== bootstrapFolder) await checkApplied(snapshot, survey, path, target);
   const listing = listFile(survey, path);
@@ -173,7 +176,7 @@ export async function planWrittenFile(
 
 function incompleteNote({ folder, covering }: Survey): string {
   return covering === undefined
-    ? `Chatelaine checked for name conflicts only in ${folder}.`
+    ? `Chatelaine could only check ${folder} for existing resources with the same name.`
     : `${covering.path} builds too many files to check all of them for name conflicts.`;
 }
 
@@ -214,8 +217,8 @@ function checkDecryption({ covering, isInChart }: Survey, path: string): void {
     throw planRefused({
       code: 'manifest-refused',
       doing: `planning the encrypted file ${path}`,
-      wrong: `${isInChart ? 'Helm' : describeUnit(covering)} doesn’t decrypt SOPS files, so it would apply the encrypted text as the value`,
-      next: 'Store the secret in Vault with --category infrastructure. If it must exist before Vault does, create it with kubectl.',
+      wrong: `${isInChart ? 'Helm' : describeUnit(covering)} doesn’t decrypt SOPS files, so the Secret would contain the encrypted text instead of the real value`,
+      next: 'Store the secret in Vault with --category infrastructure. If the Secret is needed before Vault starts, create it with kubectl.',
     });
   }
   throw planRefused({

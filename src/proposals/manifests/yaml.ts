@@ -5,7 +5,7 @@ import { LRUCache } from 'lru-cache';
 import type { Document, YAMLMap, YAMLSeq } from 'yaml';
 import { isAlias, isCollection, isMap, isPair, isScalar, isSeq, visit } from 'yaml';
 import type { ParsedDocument, YamlProblem } from '../../core/yaml.ts';
-import { describeYamlProblem, parseYaml } from '../../core/yaml.ts';
+import { describeYamlError, parseYaml } from '../../core/yaml.ts';
 
 export type YamlDocument = Document.Parsed;
 
@@ -24,7 +24,7 @@ function firstProblem(documents: readonly ParsedDocument[]): YamlProblem | undef
 /** Says where and why a text can't be read, such as `line 4: invalid YAML: …`. */
 export function describeInvalidYaml(text: string): string {
   const problem = firstProblem(parseYaml(text).documents);
-  return problem === undefined ? 'the document has an unexpected structure' : describeYamlProblem(problem);
+  return problem === undefined ? 'the document has an unexpected structure' : describeYamlError(problem);
 }
 
 /** Caches parsed files. A plan reads the same files several times, and parsing is most of its work. */

@@ -83,7 +83,7 @@ describe('the Git host', () => {
     expect(await gitHost.head(main, call)).toBe(commit);
     expect(await faultOf(gitHost.setStatus(commit, status, call))).toMatchObject({
       code: 'forge-unreachable',
-      state: 'The change may or may not have been applied. It is safe to try again.',
+      state: 'The change may or may not have been applied, but it is safe to retry.',
     });
     expect(asked.filter(({ method }) => method === 'POST')).toHaveLength(1);
   });

@@ -44,7 +44,7 @@ test.each([
 
 test.each([
   [undefined, '0: file not found'],
-  ['users:\n\t- token: hunter2\n', '0: line 2: invalid YAML: the line is indented with a tab'],
+  ['users:\n\t- token: hunter2\n', '0: the YAML is invalid on line 2: the line is indented with a tab'],
   ['clusters: [{ name: a, cluster: {} }]', '0: clusters[0].cluster.server is missing'],
 ])('names the file and the cause for %j', (content, cause) => {
   expect(() => load(content)).toThrow(cause);

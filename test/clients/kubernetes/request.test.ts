@@ -73,9 +73,9 @@ describe('an unsuccessful response', () => {
     [
       403,
       'kubernetes-denied',
-      'the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine',
+      'the bot’s ServiceAccount doesn’t have permission to create leases in the chatelaine namespace',
     ],
-    [404, 'kubernetes-missing', 'the cluster doesn’t have the resource type leases'],
+    [404, 'kubernetes-missing', 'the cluster doesn’t have the resource type “leases”'],
     [409, 'kubernetes-conflict', 'someone else changed the object at the same time'],
     [422, 'kubernetes-unexpected', 'the API server returned an unexpected status (HTTP 422)'],
     [429, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 429)'],
@@ -171,7 +171,7 @@ test('a cluster without External Secrets is distinguished from one that is down'
   expect(adapter.cluster.health().ready).toBe(false);
   expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
     state: 'unknown',
-    why: expect.stringContaining('needs an existing ExternalSecret') as string,
+    why: expect.stringContaining('hasn’t found any ExternalSecret to run the test on') as string,
   });
 });
 
@@ -181,7 +181,7 @@ describe('a connection', () => {
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({
       code: 'kubernetes-unreachable',
-      state: 'The change may or may not have been applied. It is safe to try again.',
+      state: 'The change may or may not have been applied, but it is safe to retry.',
     });
     expect(asked).toHaveLength(1);
   });

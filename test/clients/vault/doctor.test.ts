@@ -309,7 +309,7 @@ describe('the secrets', () => {
     expect(noted.status).toBe(204);
     const wrong = problemsIn(await inspect([...paths, 'media/never', 'media/noted'] as VaultPath[]));
     expect(wrong).toEqual([
-      'warning: ExternalSecrets read 2 paths with no value in Vault (kv/media/never, kv/media/noted)',
+      'warning: Vault has no value for 2 paths that ExternalSecrets refer to (kv/media/never, kv/media/noted)',
       'warning: some ExternalSecrets read paths whose latest version has been deleted (kv/home/paperless)',
     ]);
   });

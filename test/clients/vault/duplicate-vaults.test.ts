@@ -28,7 +28,7 @@ test('finds a duplicate that was sealed at the start', async () => {
   duplicates.start();
   await check();
   Object.assign(ids, { main: 'a', second: 'a' });
-  await expect(check()).rejects.toThrow('second and main point to the same Vault');
+  await expect(check()).rejects.toThrow('“second” and “main” are the same Vault server');
 });
 
 test('waits before retrying an unreachable Vault', async () => {

@@ -118,7 +118,7 @@ describe('writing', () => {
   test('never overwrites a newer version', async () => {
     world.standIn.faults.conflict = 1;
     const fault = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-conflict');
-    expect(fault.wrong).toMatch(/^someone else wrote v8 \(\d{4}-.*Z\), but this request was based on v7$/);
+    expect(fault.wrong).toMatch(/^someone else wrote v8 \(\d{4}-.*Z\) while this request was in progress$/);
     expect(fault.state).toBe('Nothing was changed.');
     expect(world.standIn.read(jellyfin)?.version).toBe(8);
     expect(JSON.stringify(world.standIn.read(jellyfin))).not.toContain(canary);
@@ -128,7 +128,7 @@ describe('writing', () => {
     await faultOf(world.adapter.vault.patch(missing, values(), 0, call()), 'vault-missing');
     await asRoot('DELETE', 'kv/data/media/jellyfin');
     const deleted = await faultOf(world.adapter.vault.patch(jellyfin, values(), 7, call()), 'vault-deleted');
-    expect(deleted.message).toContain('the latest version (v7) of kv/media/jellyfin was deleted');
+    expect(deleted.message).toContain('the latest version of kv/media/jellyfin (v7) was deleted');
     await faultOf(world.adapter.vault.properties(jellyfin, call()), 'vault-deleted');
     await asRoot('POST', 'kv/destroy/media/jellyfin', { versions: [7] });
     const destroyed = await faultOf(world.adapter.vault.properties(jellyfin, call()), 'vault-deleted');

@@ -17,10 +17,10 @@ test('secret activity lists the visible changes and their authors, newest first'
   await house.ask('secret freeze security --reason audit');
   await house.ask('secret thaw security');
   const text = withoutTimes(shownText(await house.ask('secret activity --since 1m')));
-  expect(text).toContain(`TIME ${admin.id} froze secret changes in security: “audit”`);
-  expect(text).toContain(`TIME ${admin.id} lifted the freeze on secret changes in security`);
-  expect(text).toContain('TIME someone wrote v8 of home/sonarr');
-  expect(text).toContain(`TIME ${mediaPerson.id} wrote v8 of media/jellyfin`);
+  expect(text).toContain(`TIME: ${admin.id} froze changes to secrets in security (reason: “audit”)`);
+  expect(text).toContain(`TIME: ${admin.id} unfroze changes to secrets in security`);
+  expect(text).toContain('TIME: someone wrote v8 of home/sonarr');
+  expect(text).toContain(`TIME: ${mediaPerson.id} wrote v8 of media/jellyfin`);
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/sonarr');
   const own = shownText(await house.ask(`secret activity --by ${mediaPerson.id}`));
   expect(own).toContain('1 change in the last 24h');
@@ -41,7 +41,7 @@ test('lists database password and certificate rotations for users with access', 
   expect(text).toContain('Vault set a new password for database user linkding in home/linkding');
   expect(text).toContain('cert-manager issued the certificate network/wildcard');
   expect(text).not.toContain('media/web');
-  expect(text).toContain('doesn’t include syncs');
+  expect(text).toContain('Not shown: syncs');
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toMatch(/linkding|wildcard/);
 
   house.certificates.fails = fault('kubernetes-unreachable');
@@ -79,6 +79,6 @@ test('lists when incidents were opened and closed', async () => {
   const call = { signal: new AbortController().signal, requestId: 'test' };
   await addToHistory(recordsIn(house.leases), [{ kind: 'incident-seals', number: 1, since, endedAt }], call);
   const text = shownText(await house.ask('secret activity'));
-  expect(text).toContain(`${since} Chatelaine opened an incident about a sealed or unreachable Vault node`);
-  expect(text).toContain(`${endedAt} Chatelaine closed the incident`);
+  expect(text).toContain(`${since}: Chatelaine opened an incident about a sealed or unreachable Vault node`);
+  expect(text).toContain(`${endedAt}: Chatelaine closed the incident`);
 });

@@ -110,7 +110,7 @@ describe('rotating a certificate', () => {
 
   test('rejects options for generating a value', async () => {
     expect(wordsOf(await house().ask('secret rotate media/web --length 20'))).toContain(
-      'Certificates are issued by cert-manager, so you can’t specify length',
+      'cert-manager generates this certificate, so you can’t specify length',
     );
   });
 

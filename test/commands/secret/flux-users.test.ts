@@ -21,11 +21,11 @@ const rotation = 'secret rotate media/sonarr token --location vault-only';
 
 test('uses lists the objects that Flux substitutes the value into, and the effect of a rotation', async () => {
   expect(shownText(await withFlux(apps, release).ask('secret uses media/sonarr'))).toMatchInlineSnapshot(`
-    "· Kustomization media/apps and HelmRelease media/sonarr use media/sonarr
+    "· media/sonarr is used by Kustomization media/apps and HelmRelease media/sonarr
       A rotation wouldn’t restart any workloads.
       Flux would reconcile Kustomization media/apps and HelmRelease media/sonarr.
-      Kustomization media/apps (substituteFrom): Flux would be asked to reconcile it
-      HelmRelease media/sonarr (valuesFrom): Flux would reconcile it automatically
+      Kustomization media/apps (substituteFrom): would be reconciled by Flux
+      HelmRelease media/sonarr (valuesFrom): would be reconciled automatically by Flux
       ExternalSecret media/sonarr (data): would be synced and verified
       Path: kv/media/sonarr
       This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
@@ -42,8 +42,8 @@ test('a rotation triggers a Flux reconciliation, and waits for it', async () => 
     "✓ Rotated token in media/sonarr   asked by @robin
       Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
       Chatelaine found no running workload that uses this secret.
-      ✓ Vault wrote v8, was v7 TOOK
-      ✓ media/sonarr Ready with v8 TOOK
+      ✓ wrote v8 to Vault, replacing v7 TOOK
+      ✓ media/sonarr has v8 TOOK
       ✓ Flux reconciled Kustomization media/apps with the new value TOOK
       ✓ Flux reconciled HelmRelease media/sonarr with the new value TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
@@ -63,10 +63,10 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   house.cluster.rollout = { state: 'failed', reason: 'Flux could not apply it', message };
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
     "▲ Kustomization media/apps still has the old token   asked by @robin
-      Version 8 is in Vault. Kustomization media/apps: Flux could not apply it: variable substitution failed.
+      Version 8 is in Vault. Flux could not apply Kustomization media/apps: variable substitution failed.
       After you fix the problem, run /secret sync media/sonarr to finish the update.
-      ✓ Vault wrote v8, was v7 TOOK
-      ✓ media/sonarr Ready with v8 TOOK
+      ✓ wrote v8 to Vault, replacing v7 TOOK
+      ✓ media/sonarr has v8 TOOK
       ✗ Kustomization media/apps: Flux could not apply it: variable substitution failed TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
@@ -89,10 +89,10 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
 test('a rotation isn’t reported as done while a HelmRelease is waiting for its upgrade', async () => {
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
-      Version 8 is in Vault. HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h.
+      Version 8 is in Vault. Flux will upgrade HelmRelease media/sonarr at the next reconciliation, within 1h.
       To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade the release as soon as the Secret changes.
-      ✓ Vault wrote v8, was v7 TOOK
-      ✓ media/sonarr Ready with v8 TOOK
+      ✓ wrote v8 to Vault, replacing v7 TOOK
+      ✓ media/sonarr has v8 TOOK
       – HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.

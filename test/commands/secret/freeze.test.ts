@@ -11,7 +11,7 @@ describe('secret freeze and thaw', () => {
     const frozen = await house.ask('secret freeze --reason maintenance');
     expect(frozen).toMatchObject({
       state: 'success',
-      title: 'All secret changes are frozen',
+      title: 'Changes to all secrets are frozen',
     });
     expect(wordsOf(frozen)).toContain('To lift the freeze, ask @platform-admins to run /secret thaw');
     for (const line of [
@@ -22,20 +22,20 @@ describe('secret freeze and thaw', () => {
       const card = await house.ask(line);
       expect(card.state, line).toBe('failure');
       expect(wordsOf(card)).toMatch(
-        /^\S.* was not .*\nAll secret changes have been frozen since \S+Z by @robin \(reason: “maintenance”\)/,
+        /^\S.* was not .*\nChanges to all secrets have been frozen by @robin since \S+Z \(reason: “maintenance”\)/,
       );
       expect(wordsOf(card)).toContain('To lift it, ask @platform-admins to run /secret thaw');
     }
     expectUntouched(house);
     const thawed = await house.ask('secret thaw');
-    expect(thawed.title).toBe('All secret changes are allowed again');
+    expect(thawed.title).toBe('Changes to all secrets are allowed again');
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
   });
 
   test('use every word as the reason, so that none becomes the scope', async () => {
     const house = openHouse();
     const frozen = await house.ask('secret freeze --reason moving vault');
-    expect(frozen.title).toBe('All secret changes are frozen');
+    expect(frozen.title).toBe('Changes to all secrets are frozen');
     expect(wordsOf(frozen)).toContain('Reason: “moving vault”.');
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('failure');
   });
@@ -60,7 +60,9 @@ describe('secret freeze and thaw', () => {
     expect(card.state).toBe('warning');
     expect(card.actions?.[0]).toMatchObject({ command: 'secret freeze' });
     house.cluster.problems = [];
-    expect(wordsOf(await house.ask('secret rotate media/jellyfin'))).toContain('have been frozen since');
+    expect(wordsOf(await house.ask('secret rotate media/jellyfin'))).toContain(
+      'have been frozen by @robin since',
+    );
   });
 
   test.each(['staticRoles', 'dynamicRoles'])(
@@ -94,17 +96,21 @@ describe('secret freeze and thaw', () => {
     const house = openHouse();
     await house.ask(`secret freeze ${scope} --reason test`);
     const card = await house.ask(line);
-    expect(wordsOf(card).includes('have been frozen since')).toBe(stopped);
+    expect(wordsOf(card).includes('have been frozen by @robin since')).toBe(stopped);
   });
 
   test('are shown in status commands', async () => {
     const house = openHouse();
     await house.ask('secret freeze media/** --reason "look"');
     for (const line of ['vault status', 'secret list']) {
-      expect(wordsOf(await house.ask(line))).toContain('Frozen: secret changes in media/**, since ');
+      expect(wordsOf(await house.ask(line))).toContain(
+        'Changes to secrets in media/** have been frozen by @robin since ',
+      );
     }
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
-    expect(wordsOf(await house.ask('vault status'))).toContain('Can’t check for freezes');
+    expect(wordsOf(await house.ask('vault status'))).toContain(
+      'Chatelaine can’t check whether a freeze is in effect',
+    );
   });
 
   test('write nothing without the API server, and explain why', async () => {
@@ -112,13 +118,15 @@ describe('secret freeze and thaw', () => {
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
     const card = await house.ask('secret policy media/sonarr token --location external');
     expect(wordsOf(card)).toContain('The policy for media/sonarr was not changed\nIt can’t be reached.');
-    expect(wordsOf(card)).toContain('couldn’t check whether a freeze is in effect, so nothing was changed');
+    expect(wordsOf(card)).toContain(
+      'Nothing was changed, because Chatelaine couldn’t check whether a freeze is in effect',
+    );
     expectUntouched(house);
   });
 
   test.each<[string, Actor, string]>([
-    ['secret freeze --reason x', mediaPerson, 'You don’t have permission to freeze'],
-    ['secret thaw', syncPerson, 'You don’t have permission to unfreeze'],
+    ['secret freeze --reason x', mediaPerson, 'You don’t have permission to freeze secrets'],
+    ['secret thaw', syncPerson, 'You don’t have permission to unfreeze secrets'],
   ])('%s requires its own permission', async (line, actor, title) => {
     const house = openHouse();
     expect((await house.ask(line, actor)).title).toBe(title);
@@ -126,9 +134,9 @@ describe('secret freeze and thaw', () => {
   });
 
   test.each([
-    ['media', '', 'Lifted the freeze, but all secret changes are still blocked by another freeze'],
-    ['', 'media', 'Lifted the freeze, but secret changes in media are still blocked by another freeze'],
-    ['media', 'home', 'Secret changes in media are allowed again'],
+    ['media', '', 'Lifted the freeze, but changes to all secrets are still blocked by another freeze'],
+    ['', 'media', 'Lifted the freeze, but changes to secrets in media are still blocked by another freeze'],
+    ['media', 'home', 'Changes to secrets in media are allowed again'],
   ])('a thaw of “%s” says whether “%s” is still frozen', async (scope, other, title) => {
     const house = openHouse();
     for (const each of [scope, other]) await house.ask(`secret freeze ${each} --reason maintenance`);
@@ -157,7 +165,7 @@ describe('secret freeze and thaw', () => {
     const none = await house.ask('secret thaw');
     expect(none).toMatchObject({
       state: 'failure',
-      title: 'Nothing was thawed: no freeze has the scope everything',
+      title: 'There is no freeze on everything to lift',
     });
     expect(none.actions).toEqual([{ label: 'Thaw media', command: 'secret thaw media' }]);
     expect((await house.ask('secret thaw media')).state).toBe('success');

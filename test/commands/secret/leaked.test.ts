@@ -33,19 +33,19 @@ describe('secret leaked', () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
-      "· Rotate 1 value in home, media/jellyfin?
+      "· Rotate 1 value in home and media/jellyfin?
         Nothing has changed yet. If you confirm, Chatelaine will rotate api-key in media/jellyfin.
         The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.
         Needs manual action:
-        • db-password in home/paperless: Change it in the database or API first, then run /secret set home/paperless db-password.
-        • secret-key in home/paperless: If this value is stored only in Vault, allow its rotation with /secret policy home/paperless secret-key --location vault-only.
-        • smtp-password in home/paperless: Get a new value from its issuer, then run /secret set home/paperless smtp-password.
-        • token in home/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy home/sonarr token --location vault-only.
-        • home/search: It uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
+        • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
+        • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only.
+        • smtp-password in home/paperless: A third party issued this value. Get a new one from them, then run /secret set home/paperless smtp-password.
+        • token in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only.
+        • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         api-key in media/jellyfin
-        Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+        Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
-        Mark the rest as stored only in Vault: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
+        Confirm that the rest are only in Vault: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
     `);
@@ -57,7 +57,7 @@ describe('secret leaked', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     for (const more of ['', ' --location vault-only']) {
       expect(shownText(await house.ask(`secret leaked media/sonarr${more}`))).toContain(
-        'token in media/sonarr: The database server reads token from its Secret only when the database is first initialized. Change it in the database first',
+        'token in media/sonarr: The database only reads token during its initial setup, so it would ignore a new value. Change it in the database first',
       );
     }
   });
@@ -77,8 +77,8 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
-        Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
-        Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+        The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
+        Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
         ✓ api-key in media/jellyfin
         Request ID
       "
@@ -96,15 +96,15 @@ describe('secret leaked', () => {
     expect(lasting).toMatchInlineSnapshot(`
       "Leak report for media, requested by @kim
       Started at TIME UTC (request ID …). Reason: “laptop”
-      • token in media/radarr: Replaced by v2. Old versions deleted as of TIME UTC.
-      Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
+      • token in media/radarr: Replaced with a new value (v2). The old versions were confirmed deleted at TIME UTC.
+      The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
       Needs manual action:
-      • media/jellyfin: Couldn’t verify the new value everywhere. 3 more objects use this value in namespaces that you can’t see. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
-      • token in media/sonarr: If this value is stored only in Vault, allow its rotation with /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
+      • media/jellyfin: Couldn’t verify the new value everywhere. This value is also used by 3 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
+      • token in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
-      Chatelaine can’t fix or verify the following:
-      • 1 more object: Your grants don’t cover the whole scope. Ask an admin to run the same command.
-      Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads."
+      Chatelaine can’t update or verify these:
+      • 1 other resource: You don’t have access to everything in this scope. Ask an admin to run the same command.
+      Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret."
     `);
   });
 
@@ -144,7 +144,7 @@ describe('secret leaked', () => {
     house.vault.fails.set('patch', fault('vault-sealed'));
     const stopped = await house.ask('secret leaked media/jellyfin media/sonarr --confirm');
     expect(stopped.state).toBe('failure');
-    expect(shownText(stopped)).toContain('Rotation was not started for 2 secrets');
+    expect(shownText(stopped)).toContain('2 secrets still need to be rotated');
     house.vault.fails.delete('patch');
     await house.ask('secret rotate media/sonarr');
     const [again] = stopped.actions ?? [];
@@ -190,9 +190,9 @@ describe('secret leaked', () => {
     house.cluster.add({ ...found, reads: [{ how: 'find', path: 'media/found' as VaultPath }] });
     const text = shownText(await house.ask('secret leaked media/pinned media/found --confirm'));
     expect(text).toContain(
-      'Kept v6 of kv/media/pinned, which is still readable. media/pinned pins that version',
+      'Didn’t delete v6 of kv/media/pinned, so it is still readable. media/pinned is pinned to that version',
     );
-    expect(text).toContain('media/found: It uses dataFrom.find');
+    expect(text).toContain('media/found uses dataFrom.find');
     expect(versionsOf(house, 'media/pinned')[5]).toBe('live');
   });
 
@@ -215,7 +215,7 @@ describe('secret leaked', () => {
       const card = await house.ask('secret leaked apps --confirm');
       expect(card.state).not.toBe('success');
       expect(shownText(card)).toContain(
-        'Kept v1 of kv/apps/web, which is still readable. apps/archive reads enc-key, which is missing from the newest version',
+        'Didn’t delete v1 of kv/apps/web, so it is still readable. apps/archive reads enc-key, which is missing from the newest version',
       );
       expect(versionsOf(house, 'apps/web')).toEqual(['live', 'deleted', 'live']);
     });
@@ -240,7 +240,7 @@ describe('secret leaked', () => {
     test('deletes nothing if Vault refuses to list the keys', async () => {
       const house = withDroppedKey();
       house.vault.fails.set('versionKeys', fault('vault-denied'));
-      expect(shownText(await house.ask('secret leaked apps --confirm'))).toContain('Kept v1, v2 of');
+      expect(shownText(await house.ask('secret leaked apps --confirm'))).toContain('Didn’t delete v1, v2 of');
       expect(versionsOf(house, 'apps/web')).not.toContain('deleted');
     });
 
@@ -250,7 +250,7 @@ describe('secret leaked', () => {
       house.vault.overwrite('apps/web', {});
       const card = await house.ask('secret leaked apps media/jellyfin --confirm');
       expect(card.state).toBe('warning');
-      expect(shownText(card)).toContain('kv/apps/web has no key that Chatelaine can rotate');
+      expect(shownText(card)).toContain('Chatelaine can’t rotate any of the keys in kv/apps/web');
     });
   });
 
@@ -259,7 +259,7 @@ describe('secret leaked', () => {
     house.vault.overwrite('media/jellyfin', { 'api-key': canary, 'admin password': canary });
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card.state).not.toBe('success');
-    expect(shownText(card)).toContain('1 unnamed key in media/jellyfin');
+    expect(shownText(card)).toContain('1 unsupported key in media/jellyfin');
   });
 
   test('deletes nothing if a known reader also reads the path through another store', async () => {
@@ -289,8 +289,10 @@ describe('secret leaked', () => {
     house.vault.put('media/sonarr', { token: canary, license: canary }, custom);
     const card = await house.ask('secret leaked media/sonarr media/jellyfin --confirm');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toMatch(/media\/sonarr: .terraform. writes kv\/media\/sonarr/);
-    expect(shownText(card)).toContain('license in media/sonarr: Get a new value');
+    expect(shownText(card)).toMatch(/media\/sonarr: kv\/media\/sonarr is managed by .terraform./);
+    expect(shownText(card)).toContain(
+      'license in media/sonarr: A third party issued this value. Get a new one',
+    );
     expect(versionsOf(house, 'media/sonarr')).toEqual(Array(7).fill('live'));
     expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
   });
@@ -306,7 +308,7 @@ describe('secret leaked', () => {
         Object.assign(house.vault.secrets.get('apps/b')!.custom, { 'managed-by': 'terraform' });
     });
     const card = await house.ask('secret leaked apps --confirm');
-    expect(shownText(card)).toMatch(/apps\/b: .terraform. writes kv\/apps\/b/);
+    expect(shownText(card)).toMatch(/apps\/b: kv\/apps\/b is managed by .terraform./);
     expect(versionsOf(house, 'apps/b')).toEqual(['live']);
     expect(versionsOf(house, 'apps/c')).toEqual(['deleted', 'live']);
   });
@@ -319,8 +321,8 @@ describe('secret leaked', () => {
       const card = await house.ask('secret leaked media/jellyfin media/linkding --confirm');
       expect(shownText(card)).toMatchInlineSnapshot(`
         "✓ Replaced 2 leaked values in media/jellyfin and media/linkding   asked by @robin
-          Vault confirmed that the old versions of the replaced values are deleted. They can still be undeleted until a Vault admin destroys them.
-          Only this cluster was checked. Chatelaine can’t detect Secrets that were created by hand or by Helm, and it skips Vault paths that no ExternalSecret reads.
+          The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
+          Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
           ✓ api-key in media/jellyfin
           ✓ the database password for media/linkding
           Request ID
@@ -357,7 +359,7 @@ describe('secret leaked', () => {
       expect(house.vault.rotations.get('linkding')).not.toBe(first);
       const refreshTime = new Date(Date.now() + 1_000).toISOString();
       house.cluster.add(externalSecret('media/linkding', [], { staticRoles: [role], refreshTime }));
-      expect((await house.ask(again)).title).toBe('Nothing in media/linkding can be rotated automatically');
+      expect((await house.ask(again)).title).toBe('Nothing to rotate in media/linkding');
     });
   });
 

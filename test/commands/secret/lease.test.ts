@@ -64,7 +64,7 @@ describe('secret lease', () => {
     access.approve(one);
     await until('the person is told', () => house.replies.size === 1);
     expect(stable([...house.replies.values()][0] as Card)).toMatchInlineSnapshot(`
-      "○ database/readonly: approved, waiting for login
+      "○ Access to database/readonly was approved
         @kim, fetch your credentials by TIME, using your own Vault login:
         token=$(bao write -field=token auth/lease/database/readonly/login secret_id=TICKET role_id=$(bao read -field=role_id auth/lease/database/readonly/role/kim/role-id)) && export BAO_TOKEN=$token && bao read database/creds/readonly
       "
@@ -73,7 +73,7 @@ describe('secret lease', () => {
     await until('the channel sees it begin', () => JSON.stringify(shown(house)).includes('has access'));
     expect(stable(shown(house))).toMatchInlineSnapshot(`
       "● @kim has access to database/readonly   asked by @kim
-        Vault revokes it at TIME.
+        Vault will revoke the access TIME.
         If you finish early, run this in the same shell: bao token revoke -self
         Reason   invoices are missing
         To revoke it now, a Vault admin can run bao lease revoke auth/lease/database/readonly/login/LOGIN
@@ -83,7 +83,7 @@ describe('secret lease', () => {
     access.logOut(one);
     expect(stable(await ended)).toMatchInlineSnapshot(`
       "✓ @kim no longer has access to database/readonly   asked by @kim
-        Vault has revoked the login, and will remove any credentials that were issued to it.
+        Vault has revoked the token, and will remove any credentials that were issued with it.
         Reason   invoices are missing
         Request ID
       "
@@ -191,7 +191,7 @@ describe('secret lease', () => {
       const ended = house.ask(asks, mediaPerson);
       const own = await asked(house);
       access.approve(own);
-      await saying(house, 'approved, waiting for login');
+      await saying(house, 'was approved');
       access.logIn(own);
       const other = someoneElseLogsIn(house);
       await saying(house, 'has access');
@@ -211,7 +211,7 @@ describe('secret lease', () => {
     await saying(house, 'may already have logged in');
     expect(shownText(shown(house))).toContain('custom-secret-id');
     access.approve(own);
-    await saying(house, 'approved, waiting for login');
+    await saying(house, 'was approved');
     access.logIn(own);
     await saying(house, 'has access');
     access.logOut(own);
@@ -232,12 +232,10 @@ describe('secret lease', () => {
     const ended = house.ask(asks, mediaPerson);
     const own = await asked(house);
     house.vault.access.approve(own);
-    await saying(house, 'approved, waiting for login');
+    await saying(house, 'was approved');
     house.vault.access.logIn(own);
     house.vault.access.logOut(own);
-    expect(shownText(await ended)).toContain(
-      '· @kim has no active session for database/readonly from this request',
-    );
+    expect(shownText(await ended)).toContain('· @kim’s approval for database/readonly is no longer active');
   });
 
   test('continues after Vault is unsealed, and during a global freeze', async () => {
@@ -264,7 +262,7 @@ describe('secret lease', () => {
     await until('the channel is warned', isWarned);
     expect(stable(shown(house))).toMatchInlineSnapshot(`
       "▲ @kim may still have access to database/readonly   asked by @kim
-        The access has expired, but Vault hasn’t confirmed that it was revoked. As soon as Vault is unsealed and can reach the database, it revokes the access.
+        The access has expired, but Vault hasn’t confirmed that it was revoked. The revocation will go through once Vault is unsealed and can reach the database.
         If that doesn’t happen, a Vault admin can run bao lease revoke auth/lease/database/readonly/login/h0
         Reason   invoices
         Vault status: /vault status
@@ -284,7 +282,7 @@ describe('secret lease', () => {
     house.vault.fails.set('accessTicket', fault('vault-denied', 'the policy lacks it'));
     const card = await ended;
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('Vault revokes the access automatically 30 min after the login');
+    expect(shownText(card)).toContain('Vault will revoke the access automatically 30 min after the login');
   });
 
   test.each([

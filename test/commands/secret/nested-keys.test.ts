@@ -123,7 +123,7 @@ describe('secrets with structure', () => {
     });
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('/secret policy wiki/wiki smtp.user --location vault-only');
-    expect(wordsOf(card)).toContain('1 unnamed key in wiki/wiki');
+    expect(wordsOf(card)).toContain('1 unsupported key in wiki/wiki');
   });
 
   test('only a nested key adds a field to the journal, so older releases can read all others', async () => {

@@ -35,17 +35,17 @@ const staticRoles = [first.role, second.role];
 test.each<readonly [string, string, (house: House) => void]>([
   [
     'another secret has one of the passwords in its own way',
-    'home/reports uses the same database users or the same active setting as this secret. It is configured differently',
+    'could lock out home/reports. That secret shares its database users or its active setting with this one, but is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { staticRoles: [second.role] })),
   ],
   [
     'another secret is switched by the same word',
-    'home/reports uses the same database users or the same active setting as this secret. It is configured differently',
+    'could lock out home/reports. That secret shares its database users or its active setting with this one, but is configured differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
     'the template does more than choose',
-    'its template doesn’t choose between them based only on the active setting',
+    'its template doesn’t use the active setting to select one of them in a supported way',
     ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: [] } })),
   ],
   [
@@ -91,7 +91,7 @@ test('never rotates the role that apps are using, through any secret', async () 
   const house = openHouseWith();
   house.cluster.add(externalSecret('home/reports', [], { staticRoles: [first.role] }));
   const card = await house.ask('secret rotate home/reports');
-  expect(wordsOf(card)).toContain('home/reports uses the same database users');
+  expect(wordsOf(card)).toContain('could lock out home/reports. That secret shares its database users');
   expect(house.vault.rotations.size).toBe(0);
 });
 
@@ -174,10 +174,7 @@ test('names the workloads that keep the previous login without a restart, even t
     'A rotation would restart Deployment home/reader',
   );
   const card = await house.ask('secret rotate home/wallabag --no-restart');
-  expect([card.state, card.title]).toEqual([
-    'warning',
-    'Deployment home/reader still runs with the old login',
-  ]);
+  expect([card.state, card.title]).toEqual(['warning', 'Deployment home/reader still uses the old login']);
 });
 
 test('doesn’t revoke a password that apps switched back to while the revoking pod was down', async () => {

@@ -34,7 +34,7 @@ describe('secret policy', () => {
   test('requires its own permission', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/jellyfin api-key --location external', mediaPerson);
-    expect(card.title).toBe('You don’t have permission to change policies');
+    expect(card.title).toBe('You don’t have permission to change rotation policies');
     expectUntouched(house);
   });
 
@@ -66,7 +66,7 @@ describe('secret policy', () => {
     test('requires permission for the role, and the rotate permission for automatic rotation', async () => {
       const house = withRole();
       const refused = await house.ask('secret policy media/linkding every 30d --auto', mediaPerson);
-      expect(refused.title).toBe('You don’t have permission to change policies');
+      expect(refused.title).toBe('You don’t have permission to change rotation policies');
       expect(house.leases.stored.size).toBe(0);
       const card = await house.ask('secret policy media/linkding linkding --location shared');
       expect(wordsOf(card)).toContain('Vault manages this database password');

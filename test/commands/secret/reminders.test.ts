@@ -76,10 +76,12 @@ describe('secret history', () => {
     const house = openHouse();
     await house.ask('secret rotate media/jellyfin');
     const card = await house.ask('secret history media/jellyfin');
-    expect(card.title).toBe('v8 is the newest version of media/jellyfin');
+    expect(card.title).toBe('media/jellyfin is at version 8');
     const [first, second] = (card.lines ?? []).map(plainText);
-    expect(first).toMatch(/^v8: 20\S+ by U0ADMIN \(request [0-9a-f]{8}\), verified$/);
-    expect(second).toMatch(/^v7: 20\S+, author unknown$/);
+    expect(first).toMatch(
+      /^v8: written 20\S+ by U0ADMIN \(request ID [0-9a-f]{8}\)\. This is the last version that was verified in the cluster\.$/,
+    );
+    expect(second).toMatch(/^v7: written 20\S+ by an unknown author$/);
     expect(wordsOf(card)).not.toContain('CANARY');
   });
 });

@@ -13,11 +13,11 @@ describe('secret rotate', () => {
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Rotated api-key in media/jellyfin   asked by @robin
         Version 8 is live in home/homarr and media/jellyfin. Restarted media/jellyfin.
-        ✓ Vault wrote v8, was v7 TOOK
-        ✓ home/homarr Ready with v8 TOOK
-        ✓ media/jellyfin Ready with v8 TOOK
+        ✓ wrote v8 to Vault, replacing v7 TOOK
+        ✓ home/homarr has v8 TOOK
+        ✓ media/jellyfin has v8 TOOK
         – Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes
-        ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
+        ✓ Deployment media/jellyfin was restarted and is ready (1 replica) TOOK
         Value: password, 32 characters, alphanumeric (190 bits)
         Reason: “because”
         The previous version is v7.
@@ -56,7 +56,7 @@ describe('secret rotate', () => {
     expect(first.state).toBe('working');
     expect(shownText(first)).toMatchInlineSnapshot(`
       "● Rotating api-key in media/jellyfin   asked by @robin
-        · write kv/media/jellyfin, currently v7
+        · write a new version to kv/media/jellyfin
         · sync home/homarr
         · sync media/jellyfin
         – Deployment home/homarr doesn’t need a restart, because its mounted file updates within a few minutes
@@ -69,7 +69,7 @@ describe('secret rotate', () => {
   test.each([
     [
       'home/paperless db-password',
-      'It must also be changed in another system, or the app will be locked out.',
+      'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
       '--location vault-only',
     ],
     ['home/paperless smtp-password', 'It was issued by a third party', 'Get a new value from the issuer'],
@@ -83,11 +83,11 @@ describe('secret rotate', () => {
       'kv/home/paperless has no key named api-key',
       '/secret new home/paperless api-key',
     ],
-    ['media/gallery', 'This secret reads from 2 Vault paths', 'Specify a key'],
+    ['media/gallery', 'This secret reads from 2 Vault paths', 'Specify which key you want to change'],
     [
       'home/search',
-      'The ExternalSecret doesn’t refer to any path in kv',
-      'Choose a secret that reads a specific path',
+      'The ExternalSecret doesn’t refer to any path in the Vault mount “kv”',
+      'Choose one that refers to a specific Vault path',
     ],
     ['media/nothing', 'There is no secret with that name, or you don’t have access to it', '/secret list'],
     ['../../sys', '“../../sys” is not a valid name', 'media/jellyfin'],
@@ -99,8 +99,8 @@ describe('secret rotate', () => {
     ['media/jellyfin --kind uuid --length 36', 'A UUID has a fixed length', 'Omit the length'],
     [
       'media/jellyfin --kind hex --alphabet symbols',
-      'An alphabet only applies to passwords',
-      'Omit the alphabet',
+      'You can only choose an alphabet for passwords',
+      'Omit --alphabet',
     ],
   ])('%s is refused: %s', async (line, why, next) => {
     const house = openHouse();
@@ -116,14 +116,14 @@ describe('secret rotate', () => {
     const house = openHouse();
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
-      "· Before rotating media/sonarr: where else is token stored?
-        Chatelaine can safely rotate a value that apps get only from Vault, such as an app’s own API key. If another system, such as a database, also stores the value, changing it only in Vault would lock the app out.
-        If the app encrypts stored data with this value or only reads it during setup, don’t rotate it, because the data could become unreadable. Choose the last option instead.
+      "· Is token in media/sonarr also stored outside Vault?
+        It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
+        Choose the last option if the app encrypts data with this value, or saves its own copy during setup. Rotating such a value could make the data unreadable.
         Nothing has changed yet. Your answer will be saved with the secret.
-        Only in Vault and its Secrets: rotate: /secret rotate media/sonarr token --location vault-only
+        Stored only in Vault, rotate now: /secret rotate media/sonarr token --location vault-only
         Also stored in another system: /secret policy media/sonarr token --location shared
         Issued by a vendor: /secret policy media/sonarr token --location external
-        Used to encrypt data, or stored by the app: /secret policy media/sonarr token --location encryption-key
+        An encryption key or setup value: /secret policy media/sonarr token --location encryption-key
         Request ID
       "
     `);
@@ -178,7 +178,7 @@ describe('secret rotate', () => {
       'smtp',
     ]);
     const first = await house.ask('secret rotate media/plex');
-    expect(shownText(first)).toContain('✓ Vault wrote v1 ');
+    expect(shownText(first)).toContain('✓ wrote v1 to Vault ');
     expect(house.vault.secrets.get('media/plex')?.versions.at(-1)?.get('claim')).toMatch(/^\w{32}$/);
   });
 
@@ -261,7 +261,7 @@ describe('secret rotate', () => {
     house.cluster.add(externalSecret('media/jellyfin', [], { reads: pinned }));
     const card = await house.ask('secret rotate home/homarr api-key');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('– media/jellyfin: it pins version 3');
+    expect(shownText(card)).toContain('– media/jellyfin: it is pinned to version 3');
     expect(house.cluster.marks).toEqual(['home/homarr']);
     expect(house.cluster.restarted).toEqual([]);
   });
@@ -272,7 +272,7 @@ describe('secret rotate', () => {
     for (const command of ['rotate', 'set']) {
       const card = await house.ask(`secret ${command} media/sonarr token`);
       expect(card.state).toBe('failure');
-      expect(wordsOf(card)).toContain('A PushSecret writes kv/media/sonarr');
+      expect(wordsOf(card)).toContain('kv/media/sonarr is managed by a PushSecret');
       expect(wordsOf(card)).toContain('Change the value in the Secret that the PushSecret copies.');
     }
     expectUntouched(house);
@@ -334,7 +334,9 @@ describe('secret rotate', () => {
     const card = await house.ask('secret rotate media/jellyfin', mediaPerson);
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('2 more objects use this value in namespaces that you can’t see');
+    expect(shownText(card)).toContain(
+      'This value is also used by 2 resources in namespaces that you don’t have access to',
+    );
     expect(shownText(card)).not.toContain('homarr');
   });
 
@@ -356,14 +358,14 @@ describe('secret rotate', () => {
     house.cluster.run(workload('media/last'), 'sonarr');
     const card = await house.ask('secret rotate media/sonarr token --location vault-only');
     expect(house.cluster.restarted).toContain('media/last');
-    expect(shownText(card)).toContain('Deployment media/last restarted and ready');
+    expect(shownText(card)).toContain('Deployment media/last was restarted and is ready');
   });
 
   test('explains how to add the first key to an empty secret', async () => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/empty', ['media/empty']));
     const card = await house.ask('secret rotate media/empty');
-    expect(wordsOf(card)).toContain('kv/media/empty has no keys');
+    expect(wordsOf(card)).toContain('kv/media/empty doesn’t have any keys');
     expect(wordsOf(card)).toContain('/secret new media/empty NAME');
   });
 
@@ -376,7 +378,9 @@ describe('secret rotate', () => {
     );
     const card = await house.ask('secret rotate media/sonarr token --location vault-only');
     expect(house.cluster.restarted).toEqual([]);
-    expect(shownText(card)).toContain('not watched: the account may not read Deployments');
+    expect(shownText(card)).toContain(
+      '– Deployment media/sonarr: Chatelaine can’t monitor the restart, because the account may not read Deployments',
+    );
     expect(card.state).toBe('warning');
   });
 
@@ -432,7 +436,9 @@ describe('secret rotate', () => {
     house.cluster.syncs.set('home/homarr', { state: 'unprovable', why: 'its target is immutable' });
     const card = await house.ask('secret rotate media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('home/homarr Ready, but v8 can’t be verified: its target is immutable');
+    expect(shownText(card)).toContain(
+      'home/homarr is Ready, but v8 can’t be verified: its target is immutable',
+    );
   });
 
   test.each(['vault-sealed', 'vault-unreachable', 'vault-denied'] as const)(

@@ -40,7 +40,7 @@ describe('secret set with the one-time page', () => {
       .replace(/[A-Z2-9]{3}-[A-Z2-9]{3}/, 'CHE-CKK');
     expect(text).toMatchInlineSnapshot(`
       "· Enter smtp-password in home/paperless
-        Enter the value on the one-time page. Don’t share the link. It can only be used once, and expires TIME.
+        Open the link below to enter the value. Don’t share the link. It can only be used once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
         Nothing changes until you submit the value. Never paste the value into a message.
         Written to   kv/home/paperless
@@ -74,7 +74,7 @@ describe('secret set with the one-time page', () => {
   test('says what to change first in the other system for a shared key', async () => {
     const house = openHouse({ page: true });
     const text = shownText(await house.ask('secret set home/paperless db-password'));
-    expect(text).toContain('db-password is also stored in a database or an API.');
+    expect(text).toContain('db-password is also stored in another system.');
     expect(text).toContain('Change it there first');
   });
 
@@ -101,7 +101,8 @@ describe('secret set with the one-time page', () => {
     const url = await linkFor(house, 'secret set media/sonarr token');
     house.cluster.add(externalSecret('media/sonarr', ['security/dex#token']));
     await expect(bring(house, url)).rejects.toMatchObject({
-      wrong: 'media/sonarr now reads security/dex, but the value was entered for media/sonarr',
+      wrong:
+        'the Vault path of media/sonarr changed from media/sonarr to security/dex after you started entering the value',
       state: 'Nothing was written.',
     });
     expectUntouched(house);
@@ -120,7 +121,7 @@ describe('secret set with the one-time page', () => {
   test('requires its own permission', async () => {
     const house = openHouse({ page: true });
     expect((await house.ask('secret set media/jellyfin api-key', mediaPerson)).title).toBe(
-      'You don’t have permission to enter values',
+      'You don’t have permission to set secret values',
     );
     expectUntouched(house);
   });
@@ -185,7 +186,7 @@ describe('secret set without a page', () => {
     house.cluster.rollOut(sonarr);
     await written;
     const card = await asked;
-    expect(shownText(card)).toContain('Deployment media/sonarr restarted by Reloader and ready');
+    expect(shownText(card)).toContain('Deployment media/sonarr was restarted by Reloader and is ready');
     expect(house.cluster.restarted).toEqual([]);
   }, 20_000);
 

@@ -113,7 +113,7 @@ describe('an ExternalSecret that reads two paths', () => {
     const answer = async (key: string) =>
       wordsOf(await house.ask(`secret rotate media/recipes ${key}`, mediaPerson));
     const refusal = await answer('MAIL');
-    expect(refusal).toContain('(path common/mail)');
+    expect(refusal).toContain('(Vault path common/mail)');
     expect([await answer('NOWHERE'), await answer('BOTH')]).toEqual([refusal, refusal]);
     await answer('OWN');
     expect(patches(house)).toEqual([`patch ${own} OWN`]);

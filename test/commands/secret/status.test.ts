@@ -11,13 +11,13 @@ describe('secret status', () => {
     const card = await house.ask('secret status jellyfin');
     expect(shownText(card).replace(/\d+ ms ago/, 'AGO')).toMatchInlineSnapshot(`
       "✓ media/jellyfin: every app has the newest version (v8)
-        v8 of kv/media/jellyfin was written AGO at the request of U0ADMIN.
+        Version 8 of kv/media/jellyfin was written AGO at the request of U0ADMIN.
         Keys   api-key
         home/homarr: Ready, synced AGO
         media/jellyfin: Ready, synced AGO
         Store: ClusterSecretStore vault
-        api-key: only in Vault and its Secrets
-        kv/media/jellyfin keeps 10 versions unless the mount sets a different limit.
+        api-key: stored only in Vault
+        kv/media/jellyfin keeps 10 versions by default.
         The last verified version was v8.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
         Show usage: /secret uses media/jellyfin
@@ -42,7 +42,7 @@ describe('secret status', () => {
 
   test('doesn’t report success while the cluster can’t be watched', async () => {
     const house = openHouse();
-    house.cluster.problems = ['externalsecrets: the watch was interrupted'];
+    house.cluster.problems = ['externalsecrets: the connection to the API server was lost'];
     const card = await house.ask('secret status media/jellyfin');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('this information may be out of date');

@@ -21,9 +21,9 @@ describe('secret sync', () => {
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ media/jellyfin is up to date   asked by @robin
         home/homarr and media/jellyfin have the current value from Vault. Restarted media/jellyfin.
-        ✓ home/homarr Ready with the current value TOOK
-        ✓ media/jellyfin Ready with the current value TOOK
-        ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
+        ✓ home/homarr has the current value TOOK
+        ✓ media/jellyfin has the current value TOOK
+        ✓ Deployment media/jellyfin was restarted and is ready (1 replica) TOOK
         Only this cluster was checked: 2 ExternalSecrets, 1 workload.
         Took TOOK.
         Request ID
@@ -81,8 +81,8 @@ describe('secret sync', () => {
   });
 
   test.each([
-    ['waits for a workload that Reloader restarts', false, 'restarted by Reloader and ready'],
-    ['restarts a workload itself that Reloader leaves alone', true, 'restarted and ready'],
+    ['waits for a workload that Reloader restarts', false, 'was restarted by Reloader and is ready'],
+    ['restarts a workload itself that Reloader leaves alone', true, 'was restarted and is ready'],
   ])('%s', async (_, isReloaderAway, words) => {
     const house = openHouse();
     house.cluster.isReloaderAway = isReloaderAway;

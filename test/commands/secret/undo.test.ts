@@ -18,13 +18,13 @@ describe('secret undo', () => {
     const asked = house.ask('secret undo media/jellyfin');
     const shown = (): string => shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
     await expect.poll(shown).toContain('bao kv rollback -mount=kv -version=6 media/jellyfin');
-    expect(shown()).toContain('It restores every key of kv/media/jellyfin to its value in v6.');
+    expect(shown()).toContain('This command restores all keys in kv/media/jellyfin to their values from v6.');
     // This is what the Vault CLI does.
     house.vault.overwrite('media/jellyfin', { 'api-key': 'the value of v6' });
     const card = await asked;
     expect(card).toMatchObject({
       state: 'success',
-      title: 'Delivered v8 of media/jellyfin (intended as a rollback to v6)',
+      title: 'Synced v8 of media/jellyfin, which should be a copy of v6',
     });
     expect(wordsOf(card)).toContain('can’t confirm that v8 matches v6');
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
@@ -52,8 +52,8 @@ describe('secret undo', () => {
   });
 
   test.each([
-    ['secret undo media/jellyfin --version 12', 'Version 12 is not an earlier version of kv/media/jellyfin'],
-    ['secret undo media/sonarr --version 7', 'Version 7 is not an earlier version of kv/media/sonarr'],
+    ['secret undo media/jellyfin --version 12', 'kv/media/jellyfin has no earlier version numbered 12'],
+    ['secret undo media/sonarr --version 7', 'kv/media/sonarr has no earlier version numbered 7'],
   ])('%s is refused', async (line, words) => {
     const house = openHouse();
     expect(shownText(await house.ask(line))).toContain(words);

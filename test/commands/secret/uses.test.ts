@@ -10,7 +10,7 @@ describe('secret uses', () => {
     house.cluster.run(workload('media/sidecar', { restartedBy: { who: 'reloader' } }), 'jellyfin');
     house.cluster.run(workload('media/report', { kind: 'CronJob' }), 'jellyfin');
     expect(shownText(await house.ask('secret uses media/jellyfin'))).toMatchInlineSnapshot(`
-      "· 4 workloads use media/jellyfin
+      "· media/jellyfin is used by 4 workloads
         A rotation would restart Deployment media/jellyfin and Deployment media/sidecar.
         Deployment home/homarr (volume): doesn’t need a restart, because its mounted file updates within a few minutes
         Deployment media/jellyfin (env): would be restarted
@@ -31,7 +31,7 @@ describe('secret uses', () => {
     const house = openHouse();
     house.cluster.takenOnce.push('token' as PropertyName);
     expect(shownText(await house.ask('secret uses media/sonarr'))).toContain(
-      'The key token would not be rotated, because the database only reads it during initial setup.',
+      'The “token” key would not be rotated, because the database only reads it during initial setup.',
     );
   });
 

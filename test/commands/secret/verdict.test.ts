@@ -5,9 +5,13 @@ import { wordsOf } from '../../support/read-card.ts';
 
 describe('a successful rotation with no verified workload', () => {
   test.each([
-    ['mounts the Secret as a file', [workload('media/radarr', { uses: ['volume'] })]],
-    ['doesn’t exist', []],
-  ])('says so if the app %s', async (_case, workloads) => {
+    [
+      'mounts the Secret as a file',
+      [workload('media/radarr', { uses: ['volume'] })],
+      /can’t confirm when they get the new value/,
+    ],
+    ['doesn’t exist', [], /no running workload/i],
+  ])('says so if the app %s', async (_case, workloads, caveat) => {
     const house = openHouse();
     house.vault.put('media/radarr', { token: 'old' });
     house.cluster.add(externalSecret('media/radarr', ['media/radarr#token']));
@@ -18,7 +22,7 @@ describe('a successful rotation with no verified workload', () => {
     ]) {
       const card = await house.ask(command);
       expect(card.state).toBe('success');
-      expect(wordsOf(card)).toMatch(/no running workload/i);
+      expect(wordsOf(card)).toMatch(caveat);
       expect(wordsOf(card)).not.toMatch(/\blive\b|every app/i);
     }
   });
@@ -26,10 +30,10 @@ describe('a successful rotation with no verified workload', () => {
 
 test('a rotation isn’t a success while the cluster can’t be watched', async () => {
   const house = openHouse();
-  house.cluster.problems = ['deployments: the watch was interrupted'];
+  house.cluster.problems = ['deployments: the connection to the API server was lost'];
   const card = await house.ask('secret rotate media/jellyfin');
   expect(card.state).toBe('warning');
-  expect(wordsOf(card)).toContain('may have missed something that uses this value');
+  expect(wordsOf(card)).toContain('other workloads may also be using this value');
   house.cluster.problems = [];
   expect(shownText(await house.ask('secret status media/jellyfin'))).not.toContain('verified version was v8');
 });
@@ -39,7 +43,7 @@ describe('secret status', () => {
     [
       'pins an older version',
       (each) => ({ reads: [{ ...each.reads[0], version: '7' }] }),
-      'it pins version 7',
+      'media/other is pinned to version 7',
     ],
     [
       'can’t be verified',
@@ -60,7 +64,7 @@ describe('secret status', () => {
     const house = openHouse();
     await house.ask('secret rotate media/jellyfin');
     const text = shownText(await house.ask('secret status media/jellyfin', mediaPerson));
-    expect(text).toContain('in namespaces that you can’t see');
+    expect(text).toContain('in namespaces that you don’t have access to');
     expect(text).not.toContain('homarr');
   });
 });

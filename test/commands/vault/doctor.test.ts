@@ -30,12 +30,15 @@ describe('vault doctor', () => {
     expect(card.state).toBe('failure');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✗ This installation has 1 error and 1 warning
-        ✗ Vault: the bot can read secret values (kv/data/a: read)
+        ✗ Vault: the bot can read secret values
+           Details: kv/data/a: read
            → bao policy write chatelaine x.hcl
-        ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
+        ▲ Configuration: grants[0] applies to no one
+           Details: its groups are empty: a
            → Fill it.
-        Chatelaine couldn’t run 1 check. For instructions on checking manually, run /vault doctor --all
-        ? Vault (not checked): whether the audit log records the requester (reading the audit settings requires sudo)
+        1 check couldn’t be run automatically. For manual instructions, run /vault doctor --all
+        ? Vault (not checked): whether the audit log records the requester
+           Details: reading the audit settings requires sudo
         ✓ Checks passed: Vault (1), Kubernetes (1). To list every check, run /vault doctor --all
         Request ID
       "

@@ -33,11 +33,11 @@ describe('vault readiness', () => {
     const card = await house.ask('vault readiness');
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
       "▲ 4 disaster recovery checks need attention
-        These checks don’t affect running apps, but they show whether Vault could be restored after a disaster. Ask a Vault admin to complete and confirm them.
-        ✗ Restore drill: no one has confirmed that a snapshot was restored into an empty cluster and its data was readable. To confirm, run /vault confirm restore-drill
-        ✗ Root token: no one has confirmed that the root token was revoked. To confirm, run /vault confirm root-token
-        ✗ Audit device: no one has confirmed that an audit device is enabled and its log is retained. To confirm, run /vault confirm audit-device
-        ▲ Unseal keys: confirmed by 1 of 2 key holders since TIME. Still waiting for @kim. Each holder should check that they still have their key, then run /vault confirm shares
+        Running apps aren’t affected, but you may not be able to restore Vault after a disaster. Ask a Vault admin to complete these checks.
+        ✗ Restore drill: not confirmed yet. Check that a snapshot can be restored and read in an empty cluster, then run /vault confirm restore-drill
+        ✗ Root token: not confirmed yet. Check that the root token was revoked, then run /vault confirm root-token
+        ✗ Audit device: not confirmed yet. Check that an audit device is enabled and its log is retained, then run /vault confirm audit-device
+        ▲ Unseal keys: confirmed by 1 of 2 key holders (oldest confirmation: TIME). Still waiting for @kim. Each holder should check that they still have their key, then run /vault confirm shares
         ✓ Last snapshot: TIME (AGO)
         ✓ Nodes: 3 of 3 unsealed
         ✓ Age key: confirmed by @robin, TIME (“in the safe”)
@@ -107,7 +107,7 @@ describe('vault readiness', () => {
     }
     const card = await house.ask('vault readiness');
     expect(wordsOf(card)).toContain('▲ Age key: ');
-    expect(shownText(card)).toContain('now expired (valid for 90 days)');
+    expect(shownText(card)).toContain('Repeat this check, because confirmations expire after 90 days');
   });
 });
 

@@ -19,11 +19,11 @@ describe('vault snapshot', () => {
     expect(shownText(card).replace(/asked-[0-9a-f]{8}/, 'asked-ID')).toMatchInlineSnapshot(`
       "✓ Took a Vault snapshot   asked by @robin
         The Job verified the snapshot’s checksums.
-        ✓ Job vault-snapshots-asked-ID created
-        ✓ Snapshot taken and verified
+        ✓ created Job vault-snapshots-asked-ID
+        ✓ took and verified the snapshot
         Snapshots are taken by CronJob vault-snapshots/vault-snapshots, which logs in to Vault with its own identity.
         Took TOOK.
-        Readiness: /vault readiness
+        Show checklist: /vault readiness
         Request ID
       "
     `);

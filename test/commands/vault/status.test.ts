@@ -26,13 +26,13 @@ describe('vault status', () => {
       "▲ vault-2 is sealed, but Vault is still serving secrets
         2 key holders must each run this command to unseal vault-2:
         bao operator unseal -address=http://vault-2:8200
-        Replica  State           Raft
-        vault-0  active          leader
-        vault-1  standby         2 behind
-        vault-2  sealed, 1 of 3
+        Replica  State                 Raft
+        vault-0  active                leader
+        vault-1  standby               2 behind
+        vault-2  sealed (1 of 3 keys)
         Login: as kubernetes, role chatelaine
         Raft: 2 peers, 2 voters; can’t tolerate a node failure
-        ClusterSecretStore vault Ready, used by 8 ExternalSecrets
+        ClusterSecretStore vault is Ready. It is used by 8 ExternalSecrets
         8 ExternalSecrets overdue for a sync
         Versions: 2.3.1
         How to unseal: /vault unseal
@@ -49,7 +49,9 @@ describe('vault status', () => {
     expect(card.state).toBe('failure');
     expect(card.title).toBe('Vault can’t be reached');
     expect(shownText(card)).toContain('vault-0 can’t be reached at http://vault-0:8200: refused.');
-    expect(wordsOf(card)).toContain('If External Secrets can’t reach it either, nothing can sync.');
+    expect(wordsOf(card)).toContain(
+      'If External Secrets can’t reach Vault either, no secrets can be synced.',
+    );
   });
 
   test.each<[what: string, raft: RaftView, words: string]>([
@@ -63,7 +65,7 @@ describe('vault status', () => {
           { name: 'vault-1', role: 'voter', healthy: false, entriesBehind: 5_200, lastContactMs: 12_300 },
         ],
       },
-      'vault-1 is lagging in Raft: 5200 entries behind, last contact with the leader 12.3 s ago.',
+      'vault-1 is 5200 Raft entries behind the leader. Its last contact with the leader was 12.3 s ago.',
     ],
     [
       'a peer that lost its vote',

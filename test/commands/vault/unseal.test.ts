@@ -31,7 +31,7 @@ describe('vault unseal', () => {
         vault-3 (0 of 3 unseal keys entered): bao operator unseal -address=http://vault-3:8200
         A node is unsealed once enough keys have been entered. Never pass a key as an argument or paste it into a chat.
         vault-0 is active.
-        vault-1 is standby.
+        vault-1 is a standby.
         Check again: /vault unseal
         Request ID
       "

@@ -55,7 +55,7 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       await expect(vault.patch(path, values({ password: 'x' }), 1, call)).rejects.toMatchObject({
         code: 'vault-conflict',
         wrong: expect.stringMatching(
-          /^(?:someone else|the Vault user .*) wrote v2 \(.*\), but this request was based on v1$/,
+          /^(?:someone else|the Vault user .*) wrote v2 \(.*\) while this request was in progress$/,
         ),
       });
       await expect(vault.create(path, values({ password: 'x' }), call)).rejects.toMatchObject({

@@ -67,12 +67,16 @@ describe('the policy guard', () => {
       const guard = await adapter.cluster.policyStatus(kind, call());
       return guard.state === 'unknown' ? guard.why : guard.state;
     };
-    expect(await why('DaemonSet')).toBe('there is no DaemonSet to test the admission policy on');
+    expect(await why('DaemonSet')).toBe(
+      'the bot couldn’t test its admission policy, because it found no DaemonSet to run the test on',
+    );
     standIn.faults.down = true;
     expect(await why('ExternalSecret')).toMatch(/API server closed the connection without responding/);
     standIn.faults.down = false;
     standIn.faults.denied = true;
-    expect(await why('ExternalSecret')).toMatch(/doesn’t have permission to patch externalsecrets in media/);
+    expect(await why('ExternalSecret')).toMatch(
+      /doesn’t have permission to patch externalsecrets in the media namespace/,
+    );
   });
 
   test('distinguishes an unreachable API server from a missing policy', async () => {

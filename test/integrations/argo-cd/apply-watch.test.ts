@@ -121,20 +121,20 @@ test.each([
     compared(merge, [outOfSync], { spec: manual, metadata: ownedBySet }),
     { set: argoSet({}, { strategy: { type: 'RollingSync' } }) },
   ],
-  [/^blocked: .* doesn’t sync automatically/, compared(merge, [outOfSync], { spec: manual })],
+  [/^blocked: .* doesn’t have automated sync enabled/, compared(merge, [outOfSync], { spec: manual })],
   [
-    /^blocked: .* doesn’t sync automatically/,
+    /^blocked: .* doesn’t have automated sync enabled/,
     compared(merge, [outOfSync], { spec: { syncPolicy: { automated: { enabled: false } } } }),
   ],
   [
-    /^blocked: .* doesn’t sync automatically/,
+    /^blocked: .* doesn’t have automated sync enabled/,
     compared(merge, [outOfSync], {
       spec: manual,
       ...lastSync('Succeeded', merge, { resources: [synced], operation: { sync: { dryRun: true } } }),
     }),
   ],
   [
-    /^blocked: .* doesn’t sync automatically/,
+    /^blocked: .* doesn’t have automated sync enabled/,
     compared(merge, [synced, { ...database, status: 'OutOfSync' }], { spec: manual }),
     { change: { database } },
   ],

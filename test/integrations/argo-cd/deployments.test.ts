@@ -82,11 +82,11 @@ describe('the unit that covers a file', () => {
     ],
     ['Application argocd/web deploys this directory to another cluster', { destination: { name: 'prod' } }],
     [
-      'no Application has a source in this repository',
+      'no Argo CD Application deploys',
       { source: sourceAt('apps/web', { repoURL: 'https://git.example.org/x/y' }) },
     ],
-    ['no Application has a source in this repository', { source: sourceAt('apps/we') }],
-    ['no Application has a source in this repository', { sources: [sourceAt('apps/other')] }],
+    ['no Argo CD Application deploys', { source: sourceAt('apps/we') }],
+    ['no Argo CD Application deploys', { sources: [sourceAt('apps/other')] }],
   ])('is missing: %s', (why, spec) => {
     expect(deploymentsOf(argoApplication('web', { spec })).coverageOf(file)).toEqual({
       state: 'uncovered',

@@ -99,7 +99,11 @@ const operators: readonly Operator[] = [
     },
     key: 'db-pass',
     outcomes: [
-      [condition('Ready', 'True', { reason: 'Created' }), 'unprovable', 'the status doesn’t show whether'],
+      [
+        condition('Ready', 'True', { reason: 'Created' }),
+        'unprovable',
+        'doesn’t report whether it has set the password',
+      ],
       [
         condition('Ready', 'False', { reason: 'Failed', message: 'ALTER USER … hunter2' }),
         'late',
@@ -128,7 +132,7 @@ const operators: readonly Operator[] = [
           ...condition('PasswordSynced', 'True'),
         },
         'unprovable',
-        'the status doesn’t show whether',
+        'doesn’t report whether it has set the password',
       ],
       [
         { username: 'paperless', ...condition('Ready', 'False', { message: 'hunter2' }) },

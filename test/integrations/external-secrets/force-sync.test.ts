@@ -74,7 +74,7 @@ describe('a sync', () => {
       state: 'failed',
       reason: 'SecretSyncedError',
       message: 'permission denied',
-      fix: expect.stringContaining('role read kv/data/media/jellyfin') as string,
+      fix: expect.stringContaining('role read access to kv/data/media/jellyfin') as string,
     });
   });
 
@@ -201,7 +201,7 @@ describe('a sync', () => {
     [
       'a pinned version',
       { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin', property: 'api-key', version: '1' } }] },
-      /pins kv\/media\/jellyfin to version 1/,
+      /pinned to version 1 of kv\/media\/jellyfin/,
     ],
   ])('with %s is unverifiable', async (_words, spec, why) => {
     const { adapter } = await startCluster({ objects: [manifest('media/jellyfin', spec)] });

@@ -442,7 +442,7 @@ describe('whether a sync is possible and verifiable', () => {
     [{ spec: { target: { creationPolicy: 'None' } } }, /creationPolicy is None/],
     [
       { spec: { data: [{ secretKey: 'k', remoteRef: { key: 'x', version: '3' } }] } },
-      /pins kv\/x to version 3/,
+      /pinned to version 3 of kv\/x/,
     ],
     [ready('SecretMissing'), /Merge/],
     [ready('SecretDeleted'), /the Secret was deleted/],

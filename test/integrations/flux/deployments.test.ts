@@ -32,7 +32,7 @@ describe('the Kustomization of a file in Git is', () => {
     [
       'no folder that only begins the same',
       'kubernetes/apps-old/x',
-      'no Kustomization that uses flux-system/home-ops',
+      'no Flux Kustomization deploys kubernetes/apps-old/x from flux-system/home-ops',
     ],
   ])('%s', (_what, path, expected) => {
     expect(told(fluxDeployments(sight).coverageOf(at(path)))).toContain(expected);

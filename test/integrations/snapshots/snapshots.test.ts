@@ -114,7 +114,9 @@ describe('the snapshot policy guard', () => {
     standIn.faults.denied = true;
     expect(await snapshots.policyStatus(call())).toMatchObject({
       state: 'unknown',
-      why: expect.stringContaining('doesn’t have permission to get cronjobs in vault-snapshots') as string,
+      why: expect.stringContaining(
+        'doesn’t have permission to get cronjobs in the vault-snapshots namespace',
+      ) as string,
     });
   });
 });

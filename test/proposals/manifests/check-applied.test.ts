@@ -169,7 +169,7 @@ describe('a new file under Argo CD', () => {
       'no Application builds the path',
       plain,
       [app({ path: 'apps/jellyfin' }, { namespace: 'other' })],
-      'no Application has a source',
+      'No Argo CD Application deploys',
     ],
     [
       'include leaves it out',
@@ -213,7 +213,7 @@ describe('a new file under Argo CD', () => {
       'the chart is a general one',
       shared,
       [app({ path: 'charts/web', helm: { valueFiles: ['/values/jellyfin.yaml'] } })],
-      'no Application has a source',
+      'No Argo CD Application deploys',
     ],
     [
       'no kustomization includes the directory',
@@ -287,7 +287,7 @@ describe('a new file under Argo CD', () => {
         },
         { name: 'sonarr', source: { path: 'apps/sonarr' } },
       ],
-      'no Application has a source',
+      'No Argo CD Application deploys',
       'new/{app}/app/es.yaml',
     ],
   ])('is refused if %s', async (_what, files, apps, reason, template) => {
@@ -309,7 +309,7 @@ describe('a new file under Argo CD', () => {
   test('warns if an Application deploys the directory to another cluster too', async () => {
     const remote = app({ path: 'apps/jellyfin' }, { name: 'edge', server: 'https://edge.example.com' });
     expect((await create(plain, [app({ path: 'apps/jellyfin' }), remote])).notes).toEqual([
-      'This change also affects another cluster, because apps/jellyfin/externalsecret.yaml is deployed there via Application argocd/edge.',
+      'This change also affects another cluster, which also deploys apps/jellyfin/externalsecret.yaml (see Application argocd/edge).',
     ]);
   });
 
@@ -373,7 +373,7 @@ describe('an existing file under Argo CD', () => {
       app({ path: 'apps/jellyfin/overlays/staging' }, { name: 'staging', applied: [] }),
     ];
     await expect(add(files, apps)).rejects.toMatchObject({
-      wrong: expect.stringContaining('the manifest is shared'),
+      wrong: expect.stringContaining('this change would also affect other deployments of the manifest'),
     });
   });
 
@@ -425,13 +425,13 @@ describe('a new file under Flux', () => {
     const plan = await createWithFlux('media/jellyfin', 'apps/base/{app}/es.yaml');
     expect(plan.object).toMatchObject({ path: 'apps/base/jellyfin/es.yaml', builtBy: { name: 'apps' } });
     expect(plan.notes).toEqual([
-      expect.stringMatching(/is deployed there via apps\/staging\/jellyfin\/kustomization.yaml/),
+      expect.stringMatching(/also deploys \S+ \(see apps\/staging\/jellyfin\/kustomization.yaml/),
     ]);
   });
 
   test('is refused if there is no such app, and nothing builds the configured path', async () => {
     await expect(createWithFlux('media/sonarr')).rejects.toMatchObject({
-      wrong: expect.stringContaining('no Kustomization'),
+      wrong: expect.stringContaining('No Flux Kustomization deploys'),
     });
   });
 });

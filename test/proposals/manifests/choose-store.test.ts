@@ -54,7 +54,7 @@ test('follows the ExternalSecrets in the same directory if the namespace has sev
 });
 
 test.each([
-  [['home/vault'], 'no SecretStore in namespace media'],
+  [['home/vault'], 'none of the secret stores that are available in namespace media'],
   [['media/a', 'media/b'], 'more than one secret store could be used in namespace media: SecretStore a'],
 ])('refuses with the stores %s', async (existing, reason) => {
   await expect(chosen('home/vault', existing)).rejects.toMatchObject({

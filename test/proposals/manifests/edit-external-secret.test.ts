@@ -208,7 +208,7 @@ describe('an ExternalSecret that rewrites key names', () => {
     [
       'a pattern that gives all the same name',
       '[{regexp: {source: ".+", target: x}}]',
-      'another value named x',
+      'already has a key named “x”',
     ],
     ['a pattern that makes no key', '[{regexp: {source: "T", target: "/"}}]', 'into a valid Secret key'],
     ['a pattern that doesn’t compile', '[{regexp: {source: "(", target: ""}}]', 'into a valid Secret key'],
@@ -244,7 +244,7 @@ test('a key is not added or removed if another path of the ExternalSecret provid
     ...change('PASSWORD'),
     existing: new Map([['shared/smtp', ['PASSWORD' as PropertyName]]]),
   };
-  const wrong = 'it already reads another value named PASSWORD, which would conflict with the new one';
+  const wrong = 'it already has a key named “PASSWORD”, which would conflict with the new key';
   await expect(manifests().addProperties(snapshotOf({ [file]: two }), request)).rejects.toMatchObject({
     wrong: expect.stringContaining(wrong),
   });

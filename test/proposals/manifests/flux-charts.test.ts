@@ -80,7 +80,7 @@ test.each([
   [
     'Chart.yaml is not valid YAML',
     { [chartYaml]: 'name: tv\nversion: 1.0.0\nannotations:\n\ta: b\n' },
-    'line 4: invalid YAML',
+    'the YAML is invalid on line 4',
   ],
   [
     'only another cluster installs the chart',

@@ -87,7 +87,7 @@ describe('if each app has a directory', () => {
     const folder = 'kubernetes/apps/media/jellyfin/app';
     expect(files).toEqual([`${folder}/externalsecret-jellyfin-db.yaml`, `${folder}/kustomization.yaml`]);
     expect(notes).toEqual([
-      `jellyfin-db has no directory of its own, so its manifest goes in the jellyfin directory, ${folder}.`,
+      `jellyfin-db has no directory of its own, so its manifest was added next to jellyfin, in ${folder}.`,
     ]);
   });
 
@@ -96,7 +96,7 @@ describe('if each app has a directory', () => {
       code: 'manifest-not-editable',
       doing: 'changing kubernetes/components/common/alerts.yaml',
       wrong:
-        'the manifest is shared, because it belongs to the component kubernetes/components/common, which is used in 2 places',
+        'this change would also affect other deployments of the manifest, because it belongs to the component kubernetes/components/common, which is used in 2 places',
     });
   });
 
@@ -130,7 +130,7 @@ describe('if each app has a directory', () => {
     );
     expect([changes, files]).toEqual([[[]], ['bootstrap/github-deploy-key.sops.yaml']]);
     expect(notes).toEqual([
-      'Flux needs this Secret before it can apply anything, so you must apply the file manually. Chatelaine shows the command after the merge.',
+      'Flux needs this Secret in order to start, so the file must be applied manually after the merge.',
     ]);
   });
 });
@@ -151,13 +151,13 @@ test('if several clusters share a base, the pull request lists the other affecte
   const { changes, notes } = await changesOf(sharedBase, adding('media/jellyfin', 'media/jellyfin'));
   expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
   expect(notes).toEqual([
-    'This change also affects another cluster, because apps/base/jellyfin/externalsecret.yaml is deployed there via clusters/garage/apps.yaml.',
+    'This change also affects another cluster, which also deploys apps/base/jellyfin/externalsecret.yaml (see clusters/garage/apps.yaml).',
   ]);
 });
 
 describe('if each cluster’s apps refer to a shared base', () => {
   const note = (file: string): string =>
-    `This change also affects another cluster, because apps/base/media/${file} is deployed there via apps/garage/kustomization.yaml.`;
+    `This change also affects another cluster, which also deploys apps/base/media/${file} (see apps/garage/kustomization.yaml).`;
 
   test('an existing secret is edited in place, and the pull request lists the other affected clusters', async () => {
     const { changes, notes } = await changesOf(overlays, adding('media/jellyfin', 'media/jellyfin'));
@@ -186,7 +186,7 @@ spec: { path: ./cluster }
   expect((await changesOf({ ...folderPerNamespace, files }, making('media/sonarr'))).notes).toEqual([]);
   const other = { ...files, 'bootstrap/flux.yaml': begin.replace('flux-system,', 'garage,') };
   expect((await changesOf({ ...folderPerNamespace, files: other }, making('media/sonarr'))).notes).toEqual([
-    'This change also affects another cluster, because cluster/media/externalsecret.yaml is deployed there via bootstrap/flux.yaml.',
+    'This change also affects another cluster, which also deploys cluster/media/externalsecret.yaml (see bootstrap/flux.yaml).',
   ]);
 });
 
@@ -200,7 +200,7 @@ describe('if apps include components', () => {
     for (const plan of [adding('media/sonarr-backup', 'shared/backup'), removing('media/sonarr-backup')])
       await expect(changesOf(componentPerApp, plan)).rejects.toMatchObject({
         wrong:
-          'the manifest is shared, because it belongs to the component components/backup, which is used in 2 places',
+          'this change would also affect other deployments of the manifest, because it belongs to the component components/backup, which is used in 2 places',
       });
   });
 });

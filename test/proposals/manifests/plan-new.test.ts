@@ -127,7 +127,7 @@ describe('a new ExternalSecret', () => {
     );
     expect(textIn(plan, above)).toContain('  - ./jellyfin/app/externalsecret.yaml\n');
     expect(plan.notes).toEqual([
-      `${folder} has no kustomization.yaml, so the new manifest is listed in ${above} instead. If you later give the directory its own Flux Kustomization, remove that entry first.`,
+      `${folder} has no kustomization.yaml, so the new manifest was added to ${above} instead. If you later give the directory its own Flux Kustomization, remove the manifest from that file first.`,
     ]);
     expect(parse(textIn(plan, file)).metadata).toEqual({ name: 'jellyfin' });
   });
@@ -135,7 +135,7 @@ describe('a new ExternalSecret', () => {
   test('adds a note if nothing is known to build the directory', async () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
-      `Chatelaine checked for name conflicts only in ${folder}.`,
+      `Chatelaine could only check ${folder} for existing resources with the same name.`,
       `${folder} has no kustomization.yaml and doesn’t appear to be deployed. Make sure that the new file gets applied.`,
     ]);
   });

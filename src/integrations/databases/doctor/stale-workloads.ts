@@ -61,7 +61,7 @@ export function checkStaleAfterRotation(
   if (first === undefined) return [];
   return [
     findings.warning(
-      'some apps will lose database access: Vault rotates their password automatically, and nothing restarts them',
+      'some apps will lose database access, because they aren’t restarted when Vault automatically rotates their password',
       listSome([...new Set(soon.map(({ says }) => says))]),
       [
         'For each role, run: ',
@@ -92,7 +92,7 @@ export function checkStaleAfterExpiry(forgotten: readonly StaleWorkload[]): read
   if (first === undefined) return [];
   return [
     findings.warning(
-      'some apps will lose database access: their dynamic user expires, and nothing restarts them with a new one',
+      'some apps will lose database access, because they aren’t restarted when their dynamic credentials expire',
       listSome([
         ...new Set(ending.map((each) => `${describeWorkload(each)}: ${pathOf(each.role, each.kind)}`)),
       ]),

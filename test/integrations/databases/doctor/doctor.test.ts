@@ -145,7 +145,7 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     [reader(), app()],
     24,
     [
-      'warning: some apps will lose database access: Vault rotates their password automatically, and nothing restarts them (Deployment home/paperless: database/static-roles/paperless has rotation_period 86400s) → For each role, run: bao write database/static-roles/paperless username=paperless_app rotation_period=8760h.',
+      'warning: some apps will lose database access, because they aren’t restarted when Vault automatically rotates their password (Deployment home/paperless: database/static-roles/paperless has rotation_period 86400s) → For each role, run: bao write database/static-roles/paperless username=paperless_app rotation_period=8760h.',
     ],
   ],
   [
@@ -184,7 +184,10 @@ test.each<[what: string, objects: readonly object[], periodHours: number, wanted
     'users that end under an app that nothing restarts',
     [...generated('database/creds/paperless'), app()],
     8760,
-    [unseenToken, 'warning: some apps will lose database access: their dynamic user expires'],
+    [
+      unseenToken,
+      'warning: some apps will lose database access, because they aren’t restarted when their dynamic credentials expire',
+    ],
   ],
   [
     'reads by a standby',

@@ -128,7 +128,8 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     const { server, tokenFile } = world.configuration.kubernetes;
     const fleet = await connect(world, withStaging(world, { server: await aliasOf(server), tokenFile }));
     const staging = fleet.clusterOf('staging', main);
-    const expected = 'the configuration for staging points to the same cluster as production';
+    const expected =
+      'the configured API server is already used for cluster production, so staging is ignored';
     await until(() => problemsOf(fleet) === expected, expected);
     await expect(staging.ready(call().signal)).rejects.toThrow(expected);
     await expect(staging.schemaOf('ExternalSecret', call())).rejects.toThrow(expected);
@@ -142,7 +143,7 @@ test('a second entry for the same Vault is refused, with both names', async () =
   const fleet = await connect(world, { vaults: [{ ...entry, address: await aliasOf(world.vault.url) }] });
   await expect(
     fleet.vaultOf({ vault: 'staging', mount: 'kv' }).vault.metadata('media/jellyfin', call()),
-  ).rejects.toThrow('“staging” and “production” are the same Vault server');
+  ).rejects.toThrow('“staging” and “production” are the same server');
   expect(await fleet.main.vault.metadata('media/jellyfin', call())).toBeDefined();
   const clone = { ...entry, address: await aliasOf(world.vault.url), skipDuplicateCheck: true };
   const allowed = await connect(world, { vaults: [clone] });

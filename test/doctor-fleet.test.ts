@@ -58,7 +58,7 @@ test('names each broken cluster with its own problem', async () => {
   expect(errorsIn(findings, noOperator.name)).toEqual(['External Secrets is not installed']);
   expect(errorsIn(findings, noPolicy.name)).toEqual([expect.stringContaining('policy is not enforced')]);
   expect(errorsIn(findings, duplicate.name)).toEqual([
-    'the configuration for staging-5 points to the same cluster as production',
+    'the configured API server is already used for cluster production, so staging-5 is ignored',
   ]);
   expect([...errorsIn(findings, healthy.name), ...errorsIn(findings, 'production')]).toEqual([]);
   const leases = findings.filter(({ what }) => what.startsWith('Leases can be written'));
@@ -82,7 +82,7 @@ test('finds a second entry for one Vault, and a store of a Vault that its cluste
     expect.stringContaining('Vault production, which isn’t configured for this cluster'),
   ]);
   expect(findings.filter(({ vault }) => vault === 'again').map(({ what }) => what)).toEqual([
-    '“again” and “staging” are the same Vault server, so the bot ignores the “again” entry in the configuration',
+    'the Vaults named “again” and “staging” are the same server, so the bot ignores “again”',
   ]);
   expect(findings).toContainEqual(expect.objectContaining({ vault: 'staging', state: 'ok' }));
 });

@@ -28,14 +28,14 @@ const notListed =
 
 const coverageNote = `${notListed} For database passwords and certificates, only the latest rotation is shown.`;
 
-const coverageNoteForPerson = `${notListed} Rotations of database passwords and certificates are also left out, because there is no record of who requested them.`;
+const coverageNoteForPerson = `${notListed} Rotations of database passwords and certificates can’t be filtered by user, so they are also left out.`;
 
 export const activity = defineCommand({
   name: 'secret activity',
   notDone: () => 'Couldn’t list recent activity',
   summary: 'List recent changes and incidents',
   details: [
-    'Lists new secret versions, removals, open pull requests, freezes and alerts. Changes that were made directly in Vault are listed without an author.',
+    'Lists new secret versions, removals, open pull requests, freezes and alerts. It includes versions that were written directly in Vault.',
     'This list is not a complete audit log. For example, it doesn’t include syncs or restarts.',
   ],
   guide: 'history.md',

@@ -20,7 +20,7 @@ export const adopt = defineCommand({
   summary: 'Set up rotation for an existing database password',
   details: [
     `Opens a pull request that configures CloudNativePG to read a database user’s password from this secret. The password itself doesn’t change. After the pull request is merged, ${commandExample('/secret rotate')} will update the password in both Vault and the database.`,
-    'If you use the Vault database secrets engine instead of CloudNativePG, run this command with --overlap. The pull request then adds a second database user, so that the password can be rotated without downtime.',
+    'If you use the Vault database secrets engine instead of CloudNativePG, run this command with --overlap. The pull request then configures the ExternalSecret to alternate between two database users, so that passwords can be rotated without downtime.',
   ],
   guide: 'databases.md',
   examples: [
@@ -45,11 +45,11 @@ export const adopt = defineCommand({
     user: PostgresUser.optional().meta({
       title: 'User',
       description:
-        'Name of the database user. Only needed if the CloudNativePG Cluster doesn’t list the user yet',
+        'Name of the database user. Only needed if the user isn’t in the Cluster’s spec.managed.roles yet',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
-      description: 'Add a second database user, so that passwords can be rotated without downtime',
+      description: 'Alternate between two database users, so that passwords can be rotated without downtime',
       isAskedLater: true,
     }),
     mount: mountArgument(),

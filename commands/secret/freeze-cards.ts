@@ -72,7 +72,7 @@ export function frozenCard(
           ]
         : []),
       may.text === ''
-        ? 'No one has permission to lift this freeze. To let someone lift it, grant them the `thaw` permission in the configuration.'
+        ? 'No one has permission to lift this freeze. To let someone lift it, grant them the “thaw” permission in the configuration.'
         : [
             'To lift the freeze, ask ',
             ...formatWords(may.text, may.mentions),

@@ -36,7 +36,7 @@ export const history = defineCommand({
         state: 'info',
         title:
           only !== undefined && all.length === 1
-            ? `${secret.name} is at version ${only.metadata.currentVersion}`
+            ? `The newest version of ${secret.name} in Vault is v${only.metadata.currentVersion}`
             : `${secret.name} reads from ${all.length} Vault paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
@@ -97,6 +97,6 @@ function authorParts(record: VersionRecord | undefined, createdBy: string | unde
   const vaultUser = createdBy && ` by the Vault user ${quoted(createdBy)}`;
   if (record === undefined) return [vaultUser ?? ' by an unknown author'];
   const { actor, operation } = record;
-  const who = actor === '?' ? [vaultUser ?? ', possibly by Chatelaine'] : [' by ', ...mentionActor(actor)];
+  const who = actor === '?' ? [vaultUser ?? ' by an unconfirmed author'] : [' by ', ...mentionActor(actor)];
   return [...who, ` (request ID ${operation})`];
 }

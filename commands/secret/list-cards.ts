@@ -35,7 +35,8 @@ export function summaryOf(
   if (notReady > 0)
     return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, and ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
   if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'is', 'are')} waiting for a value`;
-  return all.length === 1 ? `The only secret${where} is Ready` : `All ${secrets} are Ready`;
+  if (all.length === 1) return `The only secret${where} is Ready`;
+  return all.length === 2 ? `Both secrets${where} are Ready` : `All ${secrets} are Ready`;
 }
 
 export function overdueCard({ overdue, checked, unreadable, why }: RotationReport, now: number): Card {

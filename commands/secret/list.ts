@@ -37,7 +37,7 @@ export const list = defineCommand({
     namespace: NamespaceFilter.optional().meta({
       title: 'Namespace',
       description:
-        'Only list secrets in this namespace. If you have several clusters, you can also specify a cluster name followed by a colon, such as `staging:`',
+        'Only list secrets in this namespace. If you have several clusters, you can also specify a cluster name followed by a colon, such as “staging:”',
     }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',

@@ -85,7 +85,7 @@ export const newSecret = defineCommand({
     }),
     target: typedName(3).meta({
       title: 'Name',
-      description: 'Name of the new secret in the form namespace/name, such as media/jellyseerr',
+      description: 'Name of the secret in the form namespace/name, such as media/jellyseerr',
     }),
     properties: z
       .array(PropertyName)
@@ -166,7 +166,8 @@ export const newSecret = defineCommand({
       }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description: 'Vault path for the new keys, if the ExternalSecret already reads from more than one path',
+      description:
+        'Vault path for the new keys. Only needed when adding keys to an existing ExternalSecret that reads from several paths',
       isAskedLater: true,
       onlyWith: { category: ['infrastructure', 'application'] },
     }),

@@ -54,7 +54,12 @@ export function intervalLines(every: string | undefined, auto = false): readonly
   ];
 }
 
-export function sharedDatabaseLines(shared: SharedDatabases = new Map()): readonly Text[] {
+export function sharedDatabaseLines(shared: SharedDatabases | undefined): readonly Text[] {
+  if (shared === undefined) return [];
+  if (shared.size === 0)
+    return [
+      'No shared database was recorded, because Chatelaine found no reachable cluster that needs this confirmation.',
+    ];
   return [...shared].map(
     ([key, clusters]) =>
       `You confirmed that the apps in ${clusters.join(', ')} share the database that ${key} belongs to. If they actually have their own database, a rotation will lock them out. To undo this confirmation, run the command again with --location shared.`,

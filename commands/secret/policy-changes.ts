@@ -4,7 +4,7 @@ import type { Card } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { say, suggest } from '../../src/core/message.ts';
 import type { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { plural } from '../../src/core/text.ts';
+import { plural, quoteIfWord } from '../../src/core/text.ts';
 import { findConfirmableClusters } from '../../src/delivery/cluster-databases.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
@@ -27,7 +27,8 @@ interface LocationChange extends Policy {
   readonly tree: KeyTree;
   readonly properties: readonly PropertyName[];
   readonly location: Location;
-  readonly confirm: boolean | undefined;
+  readonly confirm?: boolean | undefined;
+  readonly sharedDatabase?: boolean | undefined;
 }
 
 /**
@@ -38,7 +39,7 @@ export async function saveLocation(
   context: CommandContext,
   { name: target, target: { namespace } }: Secret,
   change: LocationChange,
-): Promise<{ readonly question?: Card; readonly shared?: SharedDatabases }> {
+): Promise<{ readonly question?: Card; readonly shared?: SharedDatabases | undefined }> {
   const { vault, secretSync, workloads, call, permissions, actor } = context;
   const { path, properties, location, every, auto, confirm } = change;
   permissions.require(actor, 'policy', { namespace, path });
@@ -57,23 +58,25 @@ export async function saveLocation(
     };
   }
   const changes = new Map(properties.map((name) => [name, location]));
-  // If `--confirm` answers the question about an encryption key, it says nothing about databases.
-  const shared: SharedDatabases = names.length === 0 ? await findSharedDatabases(context, change) : new Map();
+  const shared = await findSharedDatabases(context, change);
   const withdrawn = location === 'vault-only' ? [] : properties;
   const patch = {
     ...locationsPatch(custom, changes, names),
-    ...sharedDatabasesPatch(custom, shared, withdrawn),
+    ...sharedDatabasesPatch(custom, shared ?? new Map(), withdrawn),
   };
   await vault.annotate(path, patch, call);
   return { shared };
 }
 
-/** Returns the clusters that this command confirms as sharing a database, for each key that has any. */
+/**
+ * Returns the clusters that `--shared-database` confirms, for each key that has any. Undefined without that flag.
+ * `--confirm` can't serve here, because the button on the question about encryption keys passes it too.
+ */
 async function findSharedDatabases(
   context: CommandContext,
   change: LocationChange,
-): Promise<SharedDatabases> {
-  if (change.location !== 'vault-only' || change.confirm !== true) return new Map();
+): Promise<SharedDatabases | undefined> {
+  if (change.sharedDatabase !== true) return undefined;
   const found = await Promise.all(
     change.properties.map(async (key) => [key, await findConfirmableClusters(context, change, key)] as const),
   );
@@ -175,8 +178,8 @@ function notAutomaticError(
           next: say`If it is stored only in Vault, run ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
-          wrong: `the key ${kept} can’t be rotated automatically, because the password would change in Vault but not in the database`,
-          next: say`For instructions, run ${suggest(`/secret rotate ${target} ${kept}`)}.`,
+          wrong: `${quoteIfWord(kept)} can’t be rotated automatically, because it is a database password, and the database wouldn’t get the new value`,
+          next: say`For details, run ${suggest(`/secret uses ${target} ${kept}`)}.`,
         };
   return new ChatelaineError({
     code: 'not-rotatable',

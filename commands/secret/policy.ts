@@ -1,7 +1,9 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
+import type { CardState } from '../../src/core/card.ts';
 import { commandExample } from '../../src/core/message.ts';
+import { listKeys } from '../../src/core/text.ts';
 import { dayMs } from '../../src/core/time.ts';
 import type { Parsed } from '../../src/core/typed-time.ts';
 import { pathArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
@@ -12,6 +14,7 @@ import { findSecretToChange } from '../../src/secrets/choose-path.ts';
 import { locationMeanings, locations } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { maxDays } from '../../src/secrets/rotation-policy.ts';
+import type { SharedDatabases } from '../../src/secrets/shared-databases.ts';
 import { intervalLines, locationLines, policyTitle, sharedDatabaseLines, undoLines } from './policy-cards.ts';
 import { saveInterval, saveLocation, saveRolePolicy, selectedRoles } from './policy-changes.ts';
 
@@ -29,7 +32,7 @@ const args = z
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
-      description: 'How the value is stored or used',
+      description: 'Location of the value, which determines whether it can be rotated',
       meanings: locationMeanings,
     }),
     every: durationArgument(formatInterval, ['never']).optional().meta({
@@ -45,10 +48,20 @@ const args = z
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Confirm that the value is safe to rotate. Only needed if Chatelaine asks for confirmation, for example because the name suggests an encryption key',
+        'Confirm that the value is not an encryption key. Only needed if Chatelaine suspects that it is one',
+      isAskedLater: true,
+    }),
+    sharedDatabase: z.boolean().optional().meta({
+      title: 'Shared database',
+      description:
+        'Confirm that all clusters that use this password connect to the same database. Requires --location vault-only',
       isAskedLater: true,
     }),
     path: pathArgument(),
+  })
+  .refine(({ sharedDatabase, location }) => sharedDatabase !== true || location === 'vault-only', {
+    path: ['sharedDatabase'],
+    message: 'requires --location vault-only',
   })
   .superRefine(({ location, every, properties, auto }, context) => {
     if (auto === true && (every === undefined || every === 'never'))
@@ -63,6 +76,11 @@ const args = z
     if (location !== undefined && !named)
       context.addIssue({ code: 'custom', path: ['properties'], message: 'are missing' });
   });
+
+/** Warns if a key doesn't exist, or if `--shared-database` found no cluster to confirm. */
+function policyState(unknown: readonly string[], shared: SharedDatabases | undefined): CardState {
+  return unknown.length === 0 && shared?.size !== 0 ? 'success' : 'warning';
+}
 
 /** A policy says how often keys are rotated, and where else their values are stored. */
 export const policy = defineCommand({
@@ -86,7 +104,7 @@ export const policy = defineCommand({
   args,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
-  async handler(context, { target, properties, location, every, auto, confirm, path: chosen }) {
+  async handler(context, { target, properties, location, every, auto, path: chosen, ...confirmations }) {
     const secret = await findSecretToChange(context, {
       target,
       permission: 'policy',
@@ -101,14 +119,22 @@ export const policy = defineCommand({
     const existing = findLeaves(tree).names;
     const unknown = properties.filter((name) => !hasKey(tree, name));
     const { question, shared } = location
-      ? await saveLocation(context, secret, { path, tree, properties, location, every, auto, confirm })
+      ? await saveLocation(context, secret, {
+          path,
+          tree,
+          properties,
+          location,
+          every,
+          auto,
+          ...confirmations,
+        })
       : {};
     if (question !== undefined) return { card: question };
     if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
-    const what = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
+    const what = properties.length === 0 ? secret.name : `${listKeys(properties)} in ${secret.name}`;
     return {
       card: {
-        state: unknown.length === 0 ? 'success' : 'warning',
+        state: policyState(unknown, shared),
         title: policyTitle(what, { location, every, auto }),
         lines: [
           ...(unknown.length === 0

@@ -51,7 +51,8 @@ const args = z.object({
   regenerate: regenerateArgument(),
   location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
-    description: 'How the value is stored or used. Only needed the first time you rotate a key',
+    description:
+      'Location of the value, which determines whether it can be rotated. Only needed the first time you rotate a key',
     meanings: locationMeanings,
     isAskedLater: true,
   }),
@@ -77,7 +78,7 @@ export const rotate = defineCommand({
   summary: 'Rotate a secret and restart its workloads',
   details: [
     'Generates new values for the keys that you specify, syncs them to the cluster, and verifies that the workloads use them. Other keys in the secret are not changed.',
-    'To rotate several secrets at once, list their names or use a pattern such as `media/*`. To renew a certificate, specify the name of its cert-manager Certificate.',
+    'To rotate several secrets at once, list their names or use a pattern such as media/*. To renew a certificate, specify the name of its cert-manager Certificate.',
   ],
   guide: 'rotation.md',
   examples: [

@@ -2,7 +2,7 @@
 
 import type { Action, Card, Field, Text } from '../../src/core/card.ts';
 import { formatObjectName } from '../../src/core/names.ts';
-import { nameOrCount, plural } from '../../src/core/text.ts';
+import { listKeys, nameOrCount, plural } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import { visibilityFor } from '../../src/delivery/visible-state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -89,7 +89,7 @@ function missingLines(name: string, { where, missing }: PathStatus): readonly Te
   const them = plural(missing.length, 'it', 'them');
   return [
     [
-      `${name} needs ${missing.join(', ')}, which ${plural(missing.length, 'is', 'are')} missing from ${where}. To generate ${them}, run `,
+      `${name} needs ${listKeys(missing)}, which ${plural(missing.length, 'is', 'are')} missing from ${where}. To generate ${them}, run `,
       { command: `/secret rotate ${name} ${missing.join(' ')}` },
       `. To enter ${them} yourself, run `,
       { command: `/secret set ${name} ${missing.join(' ')}` },

@@ -169,7 +169,7 @@ export async function readDynamicRole(
     where: newUserPath(role),
     line: Number.isNaN(age)
       ? 'Vault has not created a user for this secret yet.'
-      : `Vault created a user for this secret ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
+      : `Vault created a user for this secret ${describeDuration(age)} ago. That user ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
     fields: [],
     details: [`Vault role: ${role.mount}/${role.name}`],
     newest: newestDynamicCredentials(target),

@@ -60,7 +60,7 @@ export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: r
   const lines = [...others.map((each) => freezeLine(each, context.clock.now())), ...hiddenLines];
   return {
     state: 'failure',
-    title: `There is no freeze on ${describePlace(scope)} to lift`,
+    title: `Couldn’t find a freeze on ${describePlace(scope)}`,
     lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
     actions: others.map((each) => ({
       label: `Thaw ${describePlace(each.scope)}`,
@@ -83,7 +83,7 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     lines: [
       ...others.map((each) => freezeLine(each, context.clock.now())),
       ...hiddenLines,
-      'If the freeze stopped one of your commands, run it again.',
+      ...(overlapping === undefined ? ['If the freeze stopped one of your commands, run it again.'] : []),
     ],
     ...(overlapping === undefined
       ? {}

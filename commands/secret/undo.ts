@@ -47,7 +47,7 @@ export const undo = defineCommand({
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
-      description: 'Roll back the database credentials. Only needed if the secret also contains other values',
+      description: 'Undo a zero-downtime rotation by switching back to the previous database user',
       isAskedLater: true,
     }),
     reason: reasonArgument(),
@@ -59,8 +59,7 @@ export const undo = defineCommand({
       .optional()
       .meta({
         title: 'Request to cancel',
-        description:
-          'Request ID of an earlier undo command to cancel. Chatelaine then stops waiting for you to run the rollback',
+        description: 'Cancel a rollback that you haven’t run yet. Specify its request ID',
         isAskedLater: true,
       }),
   }),
@@ -230,7 +229,11 @@ function findVersion(
     );
     const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: \`${undeleteCommand(where, found.version)}\`.`;
     const next = found.state === 'deleted' ? undelete : history;
-    throw undoError(target, `version ${found.version} of ${where} was ${found.state}`, next);
+    throw undoError(
+      target,
+      `version ${found.version} of ${where} can’t be restored, because it has been ${found.state}`,
+      next,
+    );
   }
   if (version !== undefined)
     throw undoError(target, `${where} has no earlier version numbered ${version}`, history);

@@ -3,7 +3,7 @@
 import type { Card } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
-import { nameOrCount } from '../../src/core/text.ts';
+import { listKeys, nameOrCount } from '../../src/core/text.ts';
 import type { DatabaseUsage } from '../../src/delivery/database-usage.ts';
 import type {
   ConsumerProgress,
@@ -43,7 +43,7 @@ export function usesCard(
   { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes }: Usage,
 ): Card {
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
-  const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} in ${secret.name}`;
+  const subject = properties.length === 0 ? secret.name : `${listKeys(properties)} in ${secret.name}`;
   const readers = readersInUse(secret, { properties, planned });
   return {
     state: 'info',

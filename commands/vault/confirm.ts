@@ -16,7 +16,7 @@ export const confirm = defineCommand({
   notDone: () => 'Couldn’t save your confirmation',
   summary: 'Mark a disaster recovery check as done',
   details: [
-    'Some items on the disaster recovery checklist must be checked manually. Use this command to record that you have completed one of them. For example, if you hold an unseal key, confirm the `shares` check to record that you still have your key.',
+    'Some items on the disaster recovery checklist must be checked manually. Use this command to record that you have completed one of them. For example, if you hold an unseal key, confirm the “shares” check to record that you still have your key.',
     'Never put a key or token in --note. This command works even while changes are frozen.',
   ],
   guide: 'snapshots.md',

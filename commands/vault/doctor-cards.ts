@@ -1,6 +1,7 @@
 /** The card of `vault doctor`. */
 
 import type { Card, Text } from '../../src/core/card.ts';
+import { formatWords } from '../../src/core/card.ts';
 import { count } from '../../src/core/text.ts';
 import type { Finding } from '../../src/ports/doctor.ts';
 import { areas } from '../../src/ports/doctor.ts';
@@ -53,7 +54,10 @@ function subjectOf({ area, cluster, vault }: Finding): string {
 }
 
 function withArrow(fix: Text): Text {
-  return typeof fix === 'string' ? `   → ${fix}` : ['   → ', ...fix];
+  return [
+    '   → ',
+    ...[fix].flat().flatMap((part) => (typeof part === 'string' ? formatWords(part) : [part])),
+  ];
 }
 
 /** Summarises the passed checks in one line, so that the reader can see what was checked. */

@@ -16,7 +16,7 @@ export const doctor = defineCommand({
   summary: 'Check the installation and suggest fixes',
   details: [
     'Checks the configuration, and the bot’s access to Slack, Vault, Kubernetes and the Git host. It also checks the External Secrets Operator, database credentials, your GitOps controller and cert-manager. The report shows any missing or unnecessary permissions, and lists the checks that you need to run manually.',
-    'This command requires a valid configuration. To diagnose a bot that doesn’t start, use `chatelaine doctor` instead.',
+    'This command requires a valid configuration. To diagnose a bot that doesn’t start, use “chatelaine doctor” instead.',
   ],
   guide: 'doctor.md',
   examples: ['vault doctor', 'vault doctor --all'],

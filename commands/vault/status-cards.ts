@@ -95,7 +95,7 @@ function titleOf({ replicas, raft, session, stores, staleCacheNotes, unseen = []
   if (problem !== '') return `${problem}, but Vault is still serving secrets`;
   if (session.state !== 'logged-in') return 'Vault is up, but the bot isn’t logged in';
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
-  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node is out of sync';
+  if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node needs attention';
   if (unseen.length > 0) return `Vault is up, but Chatelaine can’t reach ${joinNames(unseen)}`;
   return staleCacheNotes.length > 0 ? 'Vault is up, but Chatelaine can’t check the cluster' : 'Vault is up';
 }

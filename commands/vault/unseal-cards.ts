@@ -20,7 +20,7 @@ export function isSealed({ state }: Replica): boolean {
 export function autoUnsealCard(replicas: readonly Replica[]): Card {
   return {
     state: 'warning',
-    title: `${describeProblem({ replicas })}, and unseal keys won’t help`,
+    title: `${describeProblem({ replicas })} and can’t auto-unseal`,
     lines: [autoUnsealLine(replicas) ?? []].flat(),
     actions: [checkAgainButton],
   };

@@ -103,7 +103,7 @@ function checkGrant(
       ? [
           findings.warning(
             `${key} gives powerful permissions (${wide.join(', ')}) to every full member of the Slack workspace`,
-            `to: ${to.join(', ')}; namespaces: ${namespaces.join(', ') || 'none'}`,
+            `granted to [${to.join(', ')}] in the namespaces [${namespaces.join(', ')}]`,
             'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
           ),
         ]
@@ -253,7 +253,7 @@ function checkCoverage(
     if (paths !== undefined || foreign.length === 0) return [];
     return [
       findings.warning(
-        `${key} has no \`paths\` setting, so its users can’t change some of the secrets in their namespaces`,
+        `${key} doesn’t list any Vault paths, so its users can’t change some of the secrets in their namespaces`,
         listSome(foreign, 5),
         [
           `${whyNotCovered(deployer)} To allow changes to these secrets, add this to the grant: `,
@@ -388,6 +388,6 @@ export function configurationErrorFindings(faults: readonly string[]): readonly 
 
 function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
   return cannotVerifyReview === true
-    ? 'In this cluster, the bot can’t use Git to determine which team owns a Vault path, so the grant must list its paths.'
+    ? 'In this cluster, the bot can’t tell which team owns a secret, so each grant must list the Vault paths that its users can change.'
     : 'Without that setting, a grant excludes secrets that are shared with other namespaces, and secrets that Flux doesn’t deploy from Git.';
 }

@@ -146,7 +146,7 @@ function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
             {
               key: ['grants', index, 'to', at],
               wrong:
-                'must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
+                'must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”',
             },
           ],
     ),

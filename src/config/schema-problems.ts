@@ -78,7 +78,7 @@ function numberHint(name: string, text: string): string {
   const [unit, unitMs] = Object.entries(unitsBySuffix).find(([suffix]) => name.endsWith(suffix)) ?? [];
   if (unit === undefined || unitMs === undefined) return '';
   const duration = parseTypedDuration(text);
-  return ` of ${unit.toLowerCase()}${'ms' in duration ? `. Write ${duration.ms / unitMs}` : ''}`;
+  return ` of ${unit.toLowerCase()}${'ms' in duration ? `, in this case ${duration.ms / unitMs}` : ''}`;
 }
 
 const typeNames: Readonly<Record<string, string>> = {

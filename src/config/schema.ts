@@ -17,7 +17,10 @@ import { Web } from './schema-web.ts';
 
 const userId = z
   .string()
-  .regex(/^(?:[UW][A-Z0-9]{2,20}|\*|terminal|agent)$/, 'must be a Slack user ID (U…), *, terminal or agent');
+  .regex(
+    /^(?:[UW][A-Z0-9]{2,20}|\*|terminal|agent)$/,
+    'must be a Slack user ID (U…), “*”, “terminal” or “agent”',
+  );
 
 const Limits = z
   .strictObject({

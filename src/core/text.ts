@@ -22,6 +22,24 @@ export function nameOrCount(names: readonly string[], noun: string): string {
 }
 
 /**
+ * Puts quotes around a name that could be read as part of the sentence, such as `session`. Names such as `api-key`
+ * and `media/jellyfin` don't need them, and neither does `password`, which means the same either way.
+ */
+export function quoteIfWord(name: string): string {
+  return /^[a-z]+$/i.test(name) && name !== 'password' ? `“${name}”` : name;
+}
+
+/** Like `nameOrCount`, for the keys of a secret: `api-key and “session”`, `5 values`. */
+export function nameKeys(names: readonly string[], noun = 'value'): string {
+  return nameOrCount(names.map(quoteIfWord), noun);
+}
+
+/** Lists all the given keys: `api-key, “session”`. */
+export function listKeys(names: readonly string[]): string {
+  return names.map(quoteIfWord).join(', ');
+}
+
+/**
  * Removes leading and trailing slashes in linear time. The pattern `/\/+$/` would restart at each slash of a long
  * run.
  */

@@ -37,7 +37,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
       : []),
     ...(state.readers.some(({ isHeldBack }) => isHeldBack)
       ? [
-          'The other clusters read the same Vault path, so they may pick up the new value at their next refresh. Chatelaine hasn’t synced or restarted anything there.',
+          'Chatelaine hasn’t updated the remaining clusters. They read the same Vault path, so they may still pick up the new value at their next refresh.',
         ]
       : []),
     ...(isFrozen && state.readers.some(isUnfinished)

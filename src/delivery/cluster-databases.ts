@@ -73,9 +73,9 @@ export async function assertSetInEveryCluster(context: PlanContext, change: Pass
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
-      wrong: `cluster ${cluster} also uses the database password \`${key}\`, but that cluster has no operator to update a database with it`,
+      wrong: `cluster ${cluster} also uses the database password \`${key}\`, but no database operator manages the password there`,
       state: `If the apps in ${cluster} use their own database, they would be locked out. Nothing was changed.`,
-      next: `Give cluster ${cluster} its own Vault path, or manage the password with an operator there. If the clusters share one database, confirm this by running ${commandExample(`/secret policy ${target} ${key} --location vault-only --confirm`)}.${scope}`,
+      next: `Give cluster ${cluster} its own Vault path, or manage the password with an operator there. If the clusters share one database, confirm this by running ${commandExample(`/secret policy ${target} ${key} --location vault-only --shared-database`)}.${scope}`,
     });
   }
 }

@@ -47,7 +47,7 @@ export function assertNoBlockedStage(
   const later = clusterOfReader(context, waiting);
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: blocked.namespace });
   const why = blocked.why?.replace(/^no sync was requested because /, '');
-  const reason = isVisible ? `. ExternalSecret ${formatObjectName(blocked)} is blocked: ${why}` : '';
+  const reason = isVisible ? `. ${formatObjectName(blocked)} can’t be synced, because ${why}` : '';
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing,

@@ -64,7 +64,7 @@ export function assertNotLockedOut(
   if (initialOnly !== undefined) {
     throw refuse(
       `the database only reads \`${initialOnly}\` during its initial setup, so it would ignore a new value`,
-      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. For a MariaDB root password, you can skip the first step if you use mariadb-operator 26.6 or later.`,
+      say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${initialOnly}`)}. If mariadb-operator 26.6 or later manages this password, you only need to enter the new value.`,
     );
   }
 }
@@ -174,5 +174,5 @@ function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
     ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade the release as soon as the Secret changes.`
-    : say`To rotate the password anyway, add \`--no-restart\`, and restart this workload yourself. Then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the others. If you only lack permission, ask an admin to run the rotation instead.`;
+    : say`If you don’t have permission to restart this workload, ask an admin to rotate the password. Otherwise, rotate it with \`--no-restart\`, restart the workload manually, and then immediately run ${suggest(`/secret sync ${target} --restart`)} to restart the other workloads.`;
 }

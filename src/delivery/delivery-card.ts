@@ -119,7 +119,7 @@ function conclude(
   const problem = findProblem(state, noun) ?? (error && stopProblem(state.target, error, incomplete));
   if (problem === undefined && unverified?.holders.length === verdict.open.length)
     return unverified.conclusion;
-  const hiddenProblem = { title: `Couldn’t verify the new ${noun} everywhere`, why: '' };
+  const hiddenProblem = { title: `Couldn’t fully verify the new ${noun}`, why: '' };
   const shown = withCause(problem ?? hiddenProblem, error);
   return concludeIncomplete(state, shown, error?.code === 'frozen', incomplete);
 }

@@ -24,7 +24,7 @@ export async function findOtherHolders(
   // With a single cluster, a broken watch is reported here. With several (`unseen` is then defined),
   // `workloads.otherHolders` reports each cluster that the bot can't watch.
   if (problem !== undefined && unseen === undefined) {
-    const why = `Chatelaine has no current data from the cluster (${cause ?? problem}), so other workloads may also be using this value.`;
+    const why = `Chatelaine has no current data from the cluster (${cause ?? problem}), so it may have missed some workloads that use this value.`;
     return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
   }
   const found = await workloads.otherHolders(locations, call);

@@ -156,7 +156,7 @@ function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string |
 function describeSkippedSync(reader: SyncedSecret, why: string): string {
   const refresh =
     reader.unsyncable === undefined && Number.isFinite(maxRefreshDelayMs(reader))
-      ? `. External Secrets will pick up the new value on its own within ${shortDuration(reader.refreshInterval)}`
+      ? `. External Secrets will still refresh from Vault within ${shortDuration(reader.refreshInterval)}`
       : '';
   return `no sync was requested because ${why}${refresh}`;
 }

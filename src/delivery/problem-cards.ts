@@ -70,7 +70,7 @@ function findStepProblem(
   if (down.length > 0) {
     const names = nameOrCount(down.map(formatWorkload), 'workload');
     const title = `${names} ${plural(down.length, 'is', 'are')} not ready after the restart`;
-    return { title, why: describeReasons(down, formatWorkload, 'workload', 'Couldn’t restart') };
+    return { title, why: describeReasons(down, formatWorkload, 'workload', 'There is a problem with') };
   }
   const old = consumers.filter((each) =>
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
@@ -112,7 +112,7 @@ function databaseProblem(
   const isReloaded = consumers.some(({ by }) => by === 'reloader');
   return {
     title: `${server} still has the old ${value}`,
-    why: `${capitalise(why)}. Running pods can still log in as ${user}, but new pods will fail to log in until ${server} has the new password.${isReloaded ? ' This includes pods that Reloader has restarted.' : ''}`,
+    why: `${capitalise(why)}. Running pods can still log in as ${user}. New pods can’t log in until ${server} is updated.${isReloaded ? ' This includes pods that Reloader has restarted.' : ''}`,
   };
 }
 

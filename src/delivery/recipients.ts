@@ -130,14 +130,14 @@ function overriddenHolder(
 ): OtherHolder {
   const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
   const source = isVisible ? `${vault.mount}/${path}` : 'another entry';
-  const why = `It also gets this key from ${source}, which takes precedence, so its Secret won’t change.`;
+  const why = `It is not affected, because it overrides this key with a value from ${source}.`;
   return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', why };
 }
 
 function foreignHolder({ namespace, name, storeKind, isStoreMissing }: ForeignReader): OtherHolder {
   const why = isStoreMissing
     ? `It refers to this path, but its ${storeKind} doesn’t exist, so its Secret may still have an old value.`
-    : `It reads the same path through a ${storeKind} that may point to this Vault. If it does, add the store’s URL to \`vault.knownAs\`.`;
+    : `It may also read this value, through a ${storeKind} with an unrecognised URL. If that store uses the same Vault, add the store’s URL to vault.knownAs.`;
   return { kind: 'ExternalSecret', namespace, name, state: 'unverifiable', why };
 }
 

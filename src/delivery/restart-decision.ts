@@ -104,7 +104,7 @@ function reasonNotToRestart(
   workload: Workload,
   { mode, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
 ): string | undefined {
-  if (mode === 'none') return `${skippedLabel(workload)}, as requested`;
+  if (mode === 'none') return `${skippedLabel(workload)} because you used --no-restart`;
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload)) return describeUse(workload);
   if (!allowed(workload.namespace))
     return `${skippedLabel(workload)} because you don’t have permission in ${workload.namespace}`;

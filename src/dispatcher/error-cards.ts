@@ -5,6 +5,7 @@ import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { commandExample } from '../core/message.ts';
 import { quote } from '../core/sanitize.ts';
+import { quoteIfWord } from '../core/text.ts';
 import type { DefaultView } from '../engine/views.ts';
 import type { Command } from './command.ts';
 import { isReadOnly } from './command.ts';
@@ -56,7 +57,9 @@ export function refusedCard(
   requestId: string,
 ): Card {
   const target = String(rawArgs['target'] ?? '');
-  const notDone = command.notDone(/^[a-z0-9.*,:/-]{1,80}$/.test(target) ? target : quote(target));
+  const notDone = command.notDone(
+    /^[a-z0-9.*,:/-]{1,80}$/.test(target) ? quoteIfWord(target) : quote(target),
+  );
   const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
   const card = errorCard(
     error,

@@ -103,11 +103,12 @@ export class HomePages implements Homes {
     ];
     const more = tasks.length - maxTasks;
     const isEmpty = tasks.length === 0;
+    const emptyTitle = notes.length === 0 ? 'Nothing needs your attention' : 'No tasks found';
     return [
       {
         state: isEmpty ? (notes.length === 0 ? 'success' : 'info') : 'waiting',
         title: isEmpty
-          ? 'Nothing needs your attention'
+          ? emptyTitle
           : `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,
         lines: [
           ...tasks.slice(0, maxTasks).map(({ text }) => text),

@@ -9,7 +9,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'Required if the ExternalSecret uses a generator, because every sync permanently replaces its generated values',
+      'Proceed even if the ExternalSecret uses a generator. The generator’s values will be replaced, and can’t be recovered',
     isAskedLater: true,
   });
 }

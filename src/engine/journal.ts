@@ -334,7 +334,7 @@ export class Journal {
 
   #loseUnrenewed(): ChatelaineError {
     return this.#lose(
-      `the operation’s Lease couldn’t be renewed for ${Math.round(this.#msSinceRenewal())} ms`,
+      `the bot hasn’t been able to renew the operation’s Lease in the last ${Math.round(this.#msSinceRenewal() / 1000)} s`,
     );
   }
 
@@ -344,7 +344,7 @@ export class Journal {
       code: 'lease-lost',
       doing: `holding ${this.#lease.name}`,
       wrong: why,
-      state: 'This pod has stopped working on the operation.',
+      state: 'This bot pod is no longer running the operation.',
       next: 'No action is needed.',
     });
     this.#lost.abort(error);

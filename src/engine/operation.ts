@@ -90,7 +90,7 @@ export function whyNotResumable(
 ): string | undefined {
   if (kind === requestKind) return undefined;
   const operation = operations.find((each) => each.kind === kind);
-  if (operation === undefined) return 'describes a type of operation that this release doesn’t support';
+  if (operation === undefined) return 'has a type that this release doesn’t support';
   return safeParseStored(operation.state, state).success
     ? undefined
     : 'contains an operation that this release can’t read';

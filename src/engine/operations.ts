@@ -59,7 +59,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     if (entry.kind === requestKind && options.answer === undefined)
       throw unreadableJournal('this process doesn’t handle requests');
     const reason = whyNotResumable(options.kinds, entry);
-    if (reason !== undefined) throw unreadableJournal(`the operation’s saved progress ${reason}`);
+    if (reason !== undefined) throw unreadableJournal(`the record of this operation ${reason}`);
   }
 
   /** Lets a shutdown wait until the operation is released. */

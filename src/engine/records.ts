@@ -157,7 +157,7 @@ export class RecordStore {
     if (!isTrustedSigner && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
     const { format, content } = parseRecordText(text);
     if (format > newestFormat(kind))
-      return reject('unreadable', `uses format version ${format}, which requires a newer release`);
+      return reject('unreadable', `was written by a newer Chatelaine release (format version ${format})`);
     const parsed = safeParseStored(kind.schema, content);
     if (!parsed.success) return reject('unreadable', 'contains data that this release can’t read');
     if (isTrustedSigner || maySign(kind, parsed.data, signer)) return { lease, record: parsed.data };

@@ -46,7 +46,7 @@ function fleetNotConfigured(name: ViewName, touched: Touched = []): ChatelaineEr
   if (clusters.length === 0) return error;
   const involved = `${plural(clusters.length, 'cluster', 'clusters')} ${clusters.join(', ')}`;
   return amendError(error, {
-    wrong: `the \`clusters\` section was removed from the configuration while this operation was running in ${involved}`,
+    wrong: `the “clusters” section was removed from the configuration while this operation was running in ${involved}`,
   });
 }
 
@@ -57,7 +57,7 @@ export function viewNotConfigured({ vault, mount }: ViewName, cluster?: ClusterN
     doing: `working on ${where}`,
     wrong:
       cluster === undefined
-        ? `the configuration of ${where} has changed since this operation started`
+        ? `the configuration for ${where} has changed since this operation started`
         : `cluster ${cluster} is no longer configured for ${where}`,
     state: 'The operation was not resumed. Completed steps were not undone.',
     next: 'Check the secret’s status, and run a sync if any workload is out of date.',

@@ -59,7 +59,7 @@ function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
     permitted.text === ''
-      ? 'No one has permission to lift it yet, so an admin must first grant the `thaw` permission in the configuration.'
+      ? 'No one has permission to lift it, so an admin must first grant the `thaw` permission in the configuration.'
       : say`To lift it, ask ${permitted} to run ${commandExample(`/${command}`)}`;
   return say`Check with @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

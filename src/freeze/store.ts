@@ -179,7 +179,7 @@ function readError({ code, wrong }: ChatelaineError): ChatelaineError {
     code,
     doing: 'checking for a freeze',
     wrong,
-    state: 'Nothing was changed, because Chatelaine couldn’t check whether a freeze is in effect.',
+    state: 'Chatelaine couldn’t check whether a freeze is in effect. Nothing was changed.',
     next: say`Run ${suggest('/vault doctor')} to check the bot’s access to the API server, where freezes are stored. Then try again.`,
   });
 }

@@ -34,7 +34,7 @@ export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly s
     const freeze = ClaimedFreeze.safeParse(each).data;
     return freeze === undefined
       ? 'One entry in that list can’t be read.'
-      : `According to that list, ${freeze.by.name} froze ${freeze.scope} at ${freeze.since} (reason: ${quoted(freeze.reason)}).`;
+      : `According to that list, ${freeze.by.name} had frozen ${freeze.scope} since ${freeze.since} (reason: ${quoted(freeze.reason)}).`;
   });
   return freezes.length > maxShown ? [...lines, `And ${freezes.length - maxShown} more.`] : lines;
 }

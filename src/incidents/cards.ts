@@ -29,7 +29,7 @@ export function timelineCard(entry: Entry, now: number, lines: readonly Text[] =
     lines: [
       ...lines,
       ...(line === undefined ? [] : [line]),
-      ...(now - Date.parse(at) < lateAfterMs ? [] : [['This happened ', { time: at }, '.']]),
+      ...(now - Date.parse(at) < lateAfterMs ? [] : [['Detected ', { time: at }, '.']]),
     ],
   };
 }

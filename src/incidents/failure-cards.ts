@@ -3,7 +3,7 @@
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
 import { commandExample } from '../core/message.ts';
-import { count } from '../core/text.ts';
+import { count, listKeys } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { duplicateCard, lateLine } from './cards.ts';
 import { FailureIncident, hasOtherCause } from './failure-incidents.ts';
@@ -63,7 +63,7 @@ function openCard(incident: FailureIncident): Card {
 function repairLine({ says, fix, members, beyond, missing }: FailureIncident): Text {
   const [first] = members;
   if (first !== undefined && missing !== undefined) {
-    const names = missing.replaceAll(' ', ', ');
+    const names = listKeys(missing.split(' '));
     return `Vault has no value for ${names}, which ${first.name} needs. Generate a value or enter an existing one.`;
   }
   const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;

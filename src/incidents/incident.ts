@@ -85,7 +85,7 @@ export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, 
   if (entry.mention) return addEntry(changed, entry);
   const suppressed = { ...changed, suppressed: incident.suppressed + 1 };
   if (recent.length > maxEntriesPerWindow) return suppressed;
-  const words = 'The status keeps changing, so Chatelaine will only update the original alert from now on';
+  const words = 'The status keeps changing, so Chatelaine will only update the original alert for now';
   return addEntry(
     { ...suppressed, recent: addRecent(recent, entry.at) },
     { ...entry, words, state: 'warning' },

@@ -141,7 +141,7 @@ export function instructions(
     const where =
       others.length === 0
         ? `to unseal ${first.name}`
-        : `to unseal ${first.name}, then repeat it for the other nodes`;
+        : `to unseal ${first.name}, then do the same for each of the other nodes`;
     return [
       [...names, `${describeHoldersNeeded(first, people.length)} ${where}:`],
       [address === undefined ? { command: '/vault unseal' } : { code: unsealCommand(address) }],
@@ -210,7 +210,7 @@ function troubleshootingLine(
 ): readonly Inline[] {
   const silent = replicas.find(({ state }) => state === 'unreachable') ?? replicas[0];
   const pod = podTarget(addresses.get(silent?.name ?? '') ?? '');
-  const stays = `If ${silent?.name ?? 'Vault'} isn’t back in 10 minutes, a Vault admin should investigate`;
+  const stays = 'If this lasts more than 10 minutes, a Vault admin should investigate';
   return pod === undefined
     ? [`${stays}, starting with the Vault logs.`]
     : [`${stays}: `, { code: `kubectl describe pod -n ${pod.namespace} ${pod.name}` }];
@@ -294,7 +294,7 @@ function describeRecovery({ worst, since, calmSince = since, endedAt }: SealInci
   const impact =
     worst === 'emergency'
       ? 'Vault was temporarily unable to serve secrets'
-      : 'Vault stayed available, although a leader election may have caused a brief interruption';
+      : 'Vault kept serving secrets, apart from a possible brief pause to elect a leader';
   if (endedAt === undefined) return `${impact}.`;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
   return `${impact}. Recovery took ${took}.`;

@@ -184,7 +184,7 @@ function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError
     doing: 'looking for a place for the bot in this repository',
     wrong:
       reasons ||
-      'init couldn’t find a place for the bot’s manifests, because every directory that Flux deploys belongs to another app',
+      'the init command couldn’t find a place for the bot’s manifests, because every directory that Flux deploys belongs to another app',
     state: 'Nothing was written.',
     next: 'Create a new directory, and add a Flux Kustomization named apps that points to it. Don’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
   });

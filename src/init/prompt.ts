@@ -88,12 +88,12 @@ export function openPrompt(options: PromptOptions): Prompt {
   const prepared = ({
     key,
     default: fallback,
-    required = 'this question has no default',
+    required = 'it has no default',
   }: Pick<Question<unknown>, 'key' | 'default' | 'required'>): string | undefined => {
     const answer = answers.values[key];
     if (answer !== undefined || !yes) return answer;
     if (fallback !== undefined) return fallback;
-    throw answers.invalid(key, `an answer is required with --yes, because ${required}`);
+    throw answers.invalid(key, `this key is required with --yes, because ${required}`);
   };
 
   return {

@@ -125,5 +125,5 @@ function findDropped({ units }: SiteContext, [after]: readonly BuiltUnit[]): str
   const before = units.find(({ unit }) => unit === after?.unit);
   const kept = new Set(after?.files.map(({ path }) => path));
   const dropped = before?.files.find(({ path }) => !kept.has(path));
-  return dropped && `if the bot’s manifests were added there, ${dropped.path} would no longer be deployed`;
+  return dropped && `adding the bot’s manifests would drop ${dropped.path} from the build`;
 }

@@ -88,7 +88,7 @@ async function signFreezes(store: RecordStore, { old, sign }: Decision, call: Ca
   for (const record of sign) if (record.kind === 'freeze') state = withFreeze(state, record.freeze) ?? state;
   if (state.freezes.length > maxFreezes)
     throw refused(
-      `migrating this record would exceed the limit of ${maxFreezes} freezes`,
+      `migrating these freezes would exceed the limit of ${maxFreezes} active freezes`,
       'Thaw some existing freezes, then run the command again.',
     );
   const lease = without(old.lease, oldFreezesAnnotation);
@@ -108,8 +108,8 @@ async function signProposal(
     const journal = await store.leases.get(name, call);
     if (journal !== undefined && isOldFormat(journal))
       throw refused(
-        `an unfinished operation for this record (${name}) still exists`,
-        'Delete that operation’s record first.',
+        `this record belongs to an unfinished operation, which is stored in the Lease ${name}`,
+        'Run the command again, and choose to delete that Lease.',
       );
   }
   const lease = without(old, 'chatelaine.dev/proposal');
@@ -156,7 +156,7 @@ function changedMeanwhile(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing: `migrating the Lease ${name}`,
-    wrong: 'the Lease changed after you reviewed it',
+    wrong: 'this record was modified while you were reviewing it',
     state: 'It was not migrated.',
     next: 'Make sure that no pod of the old release is running, then run the command again.',
   });

@@ -27,11 +27,14 @@ export async function assertBotKey(options: RecordStoreOptions, call: Call): Pro
     return store.isSigned({ ...lease, annotations });
   };
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(1))))
-    throw wrongKey('signing.keys contains a terminal key or an agent key, not the bot’s key', runInBotPod);
+    throw wrongKey(
+      'signing.keys contains a key for the CLI or for coding agents, instead of the bot’s own key',
+      runInBotPod,
+    );
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(0, 1)))) return;
   throw wrongKey(
     'can’t confirm that signing.keys contains the bot’s key, because no existing record is signed with it',
-    `${runInBotPod} If you are already in a bot pod, open the app’s Home tab in Slack to create a signed record, then try again.`,
+    `${runInBotPod} If you already ran it there, open Chatelaine’s Home tab in Slack, which makes the bot sign a record. Then try again.`,
   );
 }
 

@@ -221,7 +221,7 @@ function whyNotExclusive(
       .some((source) => !inNamespaces(namespaces, source));
   if (readers.length > 0 && readers.every(isApproved)) return undefined;
   return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are deployed from Git, which Chatelaine can’t verify in this cluster'
+    ? 'secrets that are deployed from Git. Chatelaine can’t verify that in this cluster'
     : 'secrets that Flux deploys from Git';
 }
 

@@ -91,7 +91,7 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
   const [firstUnseen, secondUnseen] = unseen;
   if (firstUnseen === undefined)
     return [
-      `Chatelaine can’t reach the cluster right now (${cause ?? first}), so this information may be out of date.`,
+      `Chatelaine has no current data from the cluster (${cause ?? first}), so this information may be out of date.`,
     ];
   // If several clusters are affected, the problem keeps its prefix, which says which cluster it is about.
   const reason = (secondUnseen === undefined && problemByCluster?.get(firstUnseen)) || first;

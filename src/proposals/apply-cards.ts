@@ -4,7 +4,7 @@ import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { adviceLine } from '../core/error-card.ts';
 import { commandExample } from '../core/message.ts';
-import { listInProse, plural } from '../core/text.ts';
+import { listKeys, plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/value-sources.ts';
 import { isWriteFinished } from '../secrets/write-step.ts';
@@ -80,7 +80,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
     ...(generated.length === 0
       ? []
       : [
-          `Chatelaine may not have written ${listInProse(generated)} to ${progress.where} yet. Once the problem is fixed, run the same ${commandExample('/secret new')} command again. You won’t need a new pull request.`,
+          `${progress.where} may not have a value for ${listKeys(generated)} yet. Once the problem is fixed, run the same ${commandExample('/secret new')} command again. You won’t need a new pull request.`,
         ]),
     ...(missing.length === 0
       ? []

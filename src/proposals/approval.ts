@@ -179,7 +179,7 @@ function ownersOfAccount(login: string, { people, requester, bot, proposal }: Ap
   if (isSameLogin(login, bot) || isSameLogin(login, proposal.author))
     return uncounted(`${login} opened the pull request`);
   if (owners.length === 0) return uncounted(`${login} is not listed in git.people`);
-  if (owners.some(([id]) => id === requester.id)) return uncounted(`${login} is the requester’s own account`);
+  if (owners.some(([id]) => id === requester.id)) return uncounted(`${login} requested the change`);
   return { owners: owners.map(([id]) => id), reason: '' };
 }
 

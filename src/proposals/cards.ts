@@ -3,7 +3,7 @@
 import type { Card, Field, Link, Step, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameKeys, plural } from '../core/text.ts';
 import { withoutMergeWarnings } from './manifests/merge-warnings.ts';
 import type { ProposalProgress, StepProgress } from './proposal.ts';
 
@@ -12,16 +12,20 @@ type CardContent = Pick<Card, 'state' | 'title' | 'lines' | 'fields' | 'actions'
 /** Adds the proposal's steps, notes, details and link to the content of one card. */
 export function proposalCard(progress: ProposalProgress, content: CardContent): Card {
   const { merged, closed, notes } = progress;
-  const isOpen = merged === undefined && closed !== true;
+  const current = merged === undefined && closed !== true ? notes : withoutMergeWarnings(notes);
+  // If the pull request was closed and nothing was written, the notes describe a change that never happened.
+  const isVoid = closed === true && progress.written?.state !== 'done';
+  const [shown, hidden] = isVoid ? [[], current] : [current, []];
   return {
     ...content,
-    lines: [...(content.lines ?? []), ...(isOpen ? notes : withoutMergeWarnings(notes))],
+    lines: [...(content.lines ?? []), ...shown],
     fields: [...(content.fields ?? []), ...publicKeyFields(progress)],
     steps: proposalSteps(progress),
     details: [
       `In Git: ${progress.file} (${progress.kind}, ${progress.category})`,
       ...(progress.where === undefined ? [] : [`In Vault: ${progress.where}`]),
       ...(progress.reason === undefined ? [] : [`Reason: ${quoted(progress.reason)}`]),
+      ...hidden,
     ],
     links: pullRequestLinks(progress),
   };
@@ -30,7 +34,7 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
 /** Describes the change, so that a removal can't be mistaken for an addition: `Remove media/sonarr`. */
 export function describeProposed(progress: ProposalProgress): string {
   const { change, kind, target, properties } = progress;
-  const names = nameOrCount(properties, 'value');
+  const names = nameKeys(properties);
   switch (change) {
     case 'new':
       return `New ${kind === 'Certificate' ? 'certificate' : 'secret'} ${target}`;
@@ -49,9 +53,7 @@ export function describeProposed(progress: ProposalProgress): string {
 
 /** The subject of a sentence about the change: `media/sonarr`, `api-key in media/jellyfin`. */
 export function changedSubject({ change, target, properties }: ProposalProgress): string {
-  return change === 'new' || properties.length === 0
-    ? target
-    : `${nameOrCount(properties, 'value')} in ${target}`;
+  return change === 'new' || properties.length === 0 ? target : `${nameKeys(properties)} in ${target}`;
 }
 
 /** Picks the verb form that agrees with `changedSubject`, such as `is` or `are`. */
@@ -77,7 +79,7 @@ export function describeUndone(progress: ProposalProgress): string {
 function publicKeyFields({ keys = [] }: ProposalProgress): readonly Field[] {
   return keys.map(({ name, text, usage }) => ({
     label: `Public key (${name})`,
-    value: [{ code: text }, ...(usage === undefined ? [] : [`. This key ${usage}.`])],
+    value: [{ code: text }, ...(usage === undefined ? [] : [` (this key ${usage})`])],
   }));
 }
 
@@ -139,7 +141,7 @@ export function approverLines({ approvers, approval }: ProposalProgress): readon
   if (approval?.state === 'skipped') return ['Merging the pull request counts as approval.'];
   if (Array.isArray(approvers) && approvers.length === 0)
     return [
-      'No one can approve this pull request, because you are the only person listed under git.people in the configuration.',
+      'No one can approve this pull request, because git.people in the configuration doesn’t list anyone else.',
     ];
   return [[...namePeople(approvers), ' must approve the pull request. After that, anyone can merge it.']];
 }

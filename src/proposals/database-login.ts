@@ -136,7 +136,7 @@ function loginNotes(
   if (isDeclared) return [taken];
   const role = isInUse
     ? `The operator will also remove any privileges that aren’t declared in Git. If “${user}” needs privileges such as createdb, add them to its role definition.`
-    : `If ${server} already has a user named “${user}”, that user’s password will be replaced. To keep the existing password, use the \`secret adopt\` command instead.`;
+    : `If ${server} already has a user named “${user}”, that user’s password will be replaced. To keep the existing password, use ${commandExample('/secret adopt')} instead.`;
   return [taken, role];
 }
 

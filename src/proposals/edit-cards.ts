@@ -49,7 +49,7 @@ function editCommands({ branch, edit, object, progress }: EditDetails): readonly
   return [
     `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
     `sops edit ${object.path}`,
-    `git commit -m '${describeProposed(progress)}' ${object.path} && git push -u origin ${branch}`,
+    `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${object.path} && git push -u origin ${branch}`,
   ];
 }
 

@@ -34,7 +34,7 @@ export function assertNothingLeaks(
     doing: 'checking the pull request for plaintext values',
     wrong: `the secret value appears in the ${places.join(', in the ')}`,
     state: 'Nothing was sent to the Git host.',
-    next: 'Check that you didn’t include the value in a name or in --reason, then try again. If you didn’t, please report this as a bug in Chatelaine.',
+    next: 'Remove the value from any names and from --reason, then try again. If you can’t find it there, please report this as a bug in Chatelaine.',
   });
 }
 

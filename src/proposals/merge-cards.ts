@@ -4,7 +4,7 @@ import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameKeys, plural } from '../core/text.ts';
 import type { ApplyDelay } from '../ports/deployer.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
@@ -124,7 +124,7 @@ export function awaitingValuesCard(
     { ...progress, written },
     {
       state: 'waiting',
-      title: `${progress.target} needs ${plural(missing.length, 'a value', 'values')} for ${nameOrCount(missing, 'key')}`,
+      title: `${progress.target} needs ${plural(missing.length, 'a value', 'values')} for ${nameKeys(missing, 'key')}`,
       lines: [
         [
           `Enter ${plural(missing.length, 'it', 'them')} with `,
@@ -156,7 +156,7 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
 export function valuesNeededCard(progress: ProposalProgress, missing: readonly PropertyName[]): Card {
   return {
     state: 'waiting',
-    title: `Enter the ${plural(missing.length, 'value', 'values')} for ${nameOrCount(missing, 'key')} in ${progress.target}`,
+    title: `Enter the ${plural(missing.length, 'value', 'values')} for ${nameKeys(missing, 'key')} in ${progress.target}`,
     lines: [
       [
         'The pull request was merged. Run ',

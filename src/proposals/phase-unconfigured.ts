@@ -75,11 +75,11 @@ function givenUpCard(record: ProposalRecord): Card {
 }
 
 function titleOf({ progress, view }: ProposalRecord): string {
-  const what = view?.focus === undefined ? 'its mount' : `cluster ${view.focus} or its mount`;
+  const what = view?.focus === undefined ? 'its mount' : `cluster ${view.focus} or its Vault mount`;
   return `${describeProposed(progress)}: ${what} is no longer configured`;
 }
 
 function describeView({ view }: ProposalRecord): string {
-  const mount = `the “${view?.mount}” mount (on the Vault named “${view?.vault}”)`;
+  const mount = `the Vault mount ${view?.vault}:${view?.mount}`;
   return view?.focus === undefined ? mount : `cluster ${view.focus} and ${mount}`;
 }

@@ -133,7 +133,7 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
   throw new ChatelaineError({
     code: 'path-unclear',
     doing: `choosing a Vault path for ${formatObjectName(secret)}`,
-    wrong: `the secret doesn’t read the Vault path ${path}. It only reads ${paths.join(', ')}`,
+    wrong: `the ExternalSecret doesn’t use the Vault path ${path}. It only uses ${paths.join(', ')}`,
     state: 'Nothing was changed.',
     next: `Specify one of those paths, such as \`--path ${only}\`.`,
     candidates: paths,
@@ -202,13 +202,10 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
 /** The error for a request that changes nothing in Git, which leaves nothing to approve. */
 function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
-    wrong: [
-      'Chatelaine can’t add this key, because new keys require a pull request, and there is nothing to change in Git.',
-      ...notes,
-    ]
+    wrong: ['there is nothing to change in Git, so you need to add this key directly in Vault.', ...notes]
       .join(' ')
       .replace(/\.$/, ''),
-    next: `Someone with write access to the Vault path can add the key directly: ${command}`,
+    next: `If you have write access to the Vault path, run: ${command}`,
   });
 }
 

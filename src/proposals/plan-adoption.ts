@@ -4,6 +4,7 @@ import { clusterOf } from '../core/cluster-names.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
+import { quoteIfWord } from '../core/text.ts';
 import { readersForDatabases } from '../delivery/database-usage.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
@@ -46,7 +47,7 @@ export async function planAdoption(
   // that as the password.
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
-      wrong: `${vault.mount}/${path} has no key named ${property}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
+      wrong: `${vault.mount}/${path} has no key named ${quoteIfWord(property)}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
       next: say`Enter the current password with ${suggest(`/secret set ${secret.name} ${property}`)}.`,
       argument: 'property',
     });

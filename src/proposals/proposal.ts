@@ -18,6 +18,7 @@ import {
   StoredActor,
   VaultPath,
 } from '../core/names.ts';
+import { listKeys } from '../core/text.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
@@ -275,5 +276,5 @@ export function proposalSubject({
   properties,
   target,
 }: Pick<ProposalProgress, 'properties' | 'target'>): string {
-  return properties.length === 0 ? target : `${properties.join(', ')} in ${target}`;
+  return properties.length === 0 ? target : `${listKeys(properties)} in ${target}`;
 }

@@ -4,7 +4,7 @@ import type { Action, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
 import { quoteWord } from '../core/sanitize.ts';
-import { count, listInProse, plural } from '../core/text.ts';
+import { count, listInProse, plural, quoteIfWord } from '../core/text.ts';
 import { textForVault } from '../core/vault-cli.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { OperationStatus } from '../engine/operation.ts';
@@ -39,7 +39,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   const confirmUnknown: Action[] = hasUnknownLocation
     ? [
         {
-          label: 'Confirm that the rest are only in Vault',
+          label: 'Mark unconfirmed values as Vault-only',
           command: commandFor({ ...state, location: 'vault-only' }, ...limit),
         },
       ]
@@ -49,14 +49,14 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   if (values === 0) {
     return {
       state: 'info',
-      title: `Nothing to rotate ${open.length === 0 ? '' : 'automatically '}in ${scope}`,
+      title: `Nothing to rotate ${open.length === 0 ? '' : 'automatically '}in ${describeScope(scope)}`,
       lines: open.length === 0 ? ['There are no values that need to be rotated.'] : open,
       actions: confirmUnknown,
     };
   }
   return {
     state: 'info',
-    title: `Rotate ${count(values, 'value')} in ${listInProse(scope.split(', '))}?`,
+    title: `Rotate ${count(values, 'value')} in ${describeScope(scope)}?`,
     lines: [
       `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', 'these secrets, one at a time: ')}${listSome(names)}.`,
       isLeak
@@ -79,6 +79,10 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: s
   };
 }
 
+function describeScope(scope: string): string {
+  return listInProse(scope.split(', ').map(quoteIfWord));
+}
+
 /** Lists the first few names. The card's details list all of them. */
 function listSome(names: readonly string[]): string {
   const more = names.length - maxNamed;
@@ -93,11 +97,13 @@ function countValues(rotations: readonly ItemRotation[]): number {
 
 export function describeItem(rotation: ItemRotation): string {
   const { target } = rotation;
-  return isRoleItem(rotation) ? describePassword(target) : `${listInProse(rotation.properties)} in ${target}`;
+  return isRoleItem(rotation)
+    ? describePassword(target)
+    : `${listInProse(rotation.properties.map(quoteIfWord))} in ${target}`;
 }
 
 export function leakCoverage({ spansClusters }: BatchState): string {
-  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.`;
+  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.`;
 }
 
 const maxListedLines = 8;
@@ -110,7 +116,7 @@ export function openGroups(
   const unfixable = others.map((each) => ({ what: otherHolder(each).name, next: each.why }));
   return [
     { heading: 'Needs manual action', items: manual },
-    { heading: 'Chatelaine can’t update or verify these', items: unfixable },
+    { heading: 'Can’t be updated or verified', items: unfixable },
   ].filter(({ items }) => items.length > 0);
 }
 
@@ -152,7 +158,7 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
   const written = valuesIn('rotated') + unverified;
   const values = isScheduled(state)
     ? count(all, 'scheduled value')
-    : `${count(all, 'value')} in ${listInProse(state.scope.split(', '))}`;
+    : `${count(all, 'value')} in ${describeScope(state.scope)}`;
   if (unverified > 0) return `Rotated ${written} of ${values}, but ${unverified} couldn’t be verified`;
   return written === all ? `Rotated ${values}` : `Rotated ${written} of ${values}`;
 }
@@ -194,7 +200,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
   });
   const done = rotations.filter((each) => each.state === 'rotated');
   if (phase === 'working') {
-    const title = `Rotating secrets ${isScheduled(state) ? 'that are due' : `in ${scope}`} (${done.length} of ${rotations.length} done)`;
+    const title = `Rotating secrets ${isScheduled(state) ? 'that are due' : `in ${describeScope(scope)}`} (${done.length} of ${rotations.length} done)`;
     return { state: 'working', title, steps };
   }
   const verdict = verdictOf(batchInventory(fullState));
@@ -204,7 +210,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
   return {
     state: cardStateOf(verdict, done.length === 0 ? 'failure' : 'warning'),
     title: isLeak
-      ? leakTitle(listInProse(scope.split(', ')), countValues(done), verdict.open.length)
+      ? leakTitle(describeScope(scope), countValues(done), verdict.open.length)
       : rotationTitle(state, rotations),
     lines: [
       ...stopLines(state, fault),

@@ -5,6 +5,7 @@ import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample } from '../core/message.ts';
 import { formatObjectName, namespaceOf, PropertyName } from '../core/names.ts';
+import { quoteIfWord } from '../core/text.ts';
 import { hasVaultCommand, vaultHint } from '../core/vault-cli.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { shownVaultName } from '../ports/fleet.ts';
@@ -62,7 +63,7 @@ export function stepsForDroppedKeys(
     return [...new Set(propertiesNamedByReaders([reader], path, existing))]
       .filter((key) => !hasKey(tree, key))
       .map((key) => ({
-        what: `${key} in ${name}`,
+        what: `${quoteIfWord(key)} in ${name}`,
         next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
       }));
   });

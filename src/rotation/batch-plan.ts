@@ -7,7 +7,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { toMessage } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
-import { count } from '../core/text.ts';
+import { count, quoteIfWord } from '../core/text.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { hasRoomToGrow } from '../engine/record-text.ts';
@@ -284,7 +284,7 @@ async function planPath(
       existing
         .filter((name) => !properties.includes(name))
         .map(async (name): Promise<PlannedManualStep> => {
-          const what = `${name} in ${target}`;
+          const what = `${quoteIfWord(name)} in ${target}`;
           const protection = found.protections.get(name);
           if (protection !== undefined)
             return { what, next: `${capitalise(protection.wrong)}. ${toMessage(protection.next).text}` };

@@ -5,6 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
+import { quoteIfWord } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { appliesInCluster } from '../permissions/freeze-scope.ts';
@@ -41,7 +42,7 @@ export function emptyScopeError(scope: FreezeScope): ChatelaineError {
   return new ChatelaineError({
     code: 'no-such-secret',
     doing: `selecting the secrets in ${scope}`,
-    wrong: `none of the secrets that you can access match ${scope}`,
+    wrong: `none of the secrets that you can access match ${quoteIfWord(scope)}`,
     state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('/secret list')}.`,
   });

@@ -99,7 +99,7 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
   const skipped = readers.find(({ state }) => state === 'skipped');
   if (skipped === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(skipped)} would keep using ${oldUser}. ${capitalise(skipped.why ?? 'it can’t be synced')}`,
+    wrong: `${formatObjectName(skipped)} can’t be switched away from the database user ${oldUser}. ${capitalise(skipped.why ?? 'it can’t be synced')}`,
     next: `Try again once ${formatObjectName(skipped)} can be synced.`,
   });
 }
@@ -111,7 +111,7 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
 function assertIdlePasswordWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLogin): void {
   if (!isIdlePasswordUncertain) return;
   throw dualLoginError(target, {
-    wrong: `Vault never confirmed that it set a new password for ${idle.role.name}`,
+    wrong: `the apps can’t switch to ${idle.role.name}, because Vault never confirmed that it set a new password for that user`,
     next: say`Rotate the password again: ${suggest(`/secret rotate ${target} --overlap`)}.`,
   });
 }
@@ -127,7 +127,7 @@ function assertUsernameSwitches(
 ): void {
   if (text === undefined || (text.includes(user) && text !== other.text)) return;
   throw dualLoginError(target, {
-    wrong: `the Kubernetes Secret would get the password for ${user}, but not the username`,
+    wrong: `switching to the database user ${user} would update the password in the Secret, but not the username`,
     next: 'Update the ExternalSecret’s template to select the username too. See docs/databases.md for an example.',
   });
 }

@@ -20,8 +20,8 @@ import { DynamicRoleState } from './dynamic-role.ts';
  */
 export function describeExpiry(longestMs: number | undefined): string {
   const latest =
-    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after the user was created`;
-  return `will expire together with its Vault token${latest}`;
+    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after it was created`;
+  return `will expire automatically${latest}`;
 }
 
 export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {

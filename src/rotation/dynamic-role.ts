@@ -43,7 +43,7 @@ async function planDynamicRoleRotation(
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating the database user for ${name}`,
-      wrong: `the ExternalSecret would never request a new user because ${target.updateBlocker.why}`,
+      wrong: `the ExternalSecret can’t fetch new database credentials, because ${target.updateBlocker.why}`,
       state: 'Nothing was changed.',
       next: `In Git, ${target.updateBlocker.fix}. Then try again.`,
     });

@@ -124,7 +124,7 @@ export function unverifiedResult(
   const canSee = requesterVisibility(context);
   const problem = findProblem(visibleState(context.state, canSee), noun);
   const sentences = [
-    `${problem?.title ?? `Couldn’t verify the new ${noun} everywhere`}.`,
+    `${problem?.title ?? `Couldn’t fully verify the new ${noun}`}.`,
     problem?.why,
     ...hiddenHolderLines(inventory, canSee),
   ];

@@ -65,7 +65,7 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   throw new ChatelaineError({
     code: 'location-unknown',
     doing: `rotating ${target}`,
-    wrong: `\`${unclassified.join(', ')}\` might also be stored outside Vault`,
+    wrong: `\`${unclassified.join(', ')}\` might also be stored outside Vault, so it may not be safe to rotate`,
     state: 'Nothing was changed.',
     next: 'Confirm where the value is stored. The answer is saved with the secret, so you only need to do this once.',
     candidates: unclassified,
@@ -82,7 +82,7 @@ function notRotatable(
     doing: `rotating ${target}`,
     wrong: `\`${property}\` can’t be rotated automatically`,
     state: `${reason} Nothing was changed.`,
-    next: say`${next} If this value is actually stored only in Vault, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then try again.`,
+    next: say`${next} If you are sure that no other system checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then try again.`,
   });
 }
 

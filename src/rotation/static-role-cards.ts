@@ -75,7 +75,7 @@ function rotatedConclusion(state: StaticRoleState, verdict: Verdict): Omit<Concl
     return {
       title: `Revoked the old database password for ${target}`,
       lines: [
-        `Vault set a new password for ${user}. No app currently logs in as that user, so nothing was restarted.`,
+        `Vault replaced the password for ${user}, so the old one no longer works. No app currently logs in as that user, so nothing was restarted.`,
       ],
     };
   }

@@ -157,7 +157,7 @@ export async function assertStillIdle(
   const record = readLoginRecord(custom);
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
   throw dualLoginError(target, {
-    wrong: `an app may have started logging in as ${user} since you ran the command`,
+    wrong: `the password for ${user} is no longer safe to change, because an app may have just started using it`,
     next: say`To check which user the apps log in as, run ${suggest(`/secret status ${target}`)}.`,
   });
 }

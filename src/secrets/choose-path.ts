@@ -4,6 +4,7 @@ import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor, PropertyName, VaultPath } from '../core/names.ts';
+import { listKeys } from '../core/text.ts';
 import type { Permission, Permissions } from '../permissions/permissions.ts';
 import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
@@ -113,7 +114,7 @@ function undecided(
   return pathQuestion(
     secret,
     choices,
-    `the value of ${properties.join(', ')} could come from ${listPaths(choices, mount)}${note}`,
+    `the value of ${listKeys(properties)} could come from ${listPaths(choices, mount)}${note}`,
   );
 }
 
@@ -204,7 +205,7 @@ function noSuchKey(secret: Secret, names: readonly PropertyName[]): ChatelaineEr
   return new ChatelaineError({
     code: 'no-such-property',
     doing: `looking for ${secret.name}`,
-    wrong: `this secret doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
+    wrong: `this secret doesn’t read ${listKeys(names)} from any of its paths (${secret.where})`,
     state: 'Nothing was changed.',
     next: say`To list its keys, run ${suggest(`/secret get ${secret.name}`)}`,
     argument: 'properties',

@@ -1,10 +1,12 @@
 /** Makes sure that a new value reaches the Secret intact when an ExternalSecret decodes what it reads. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
+import { quoteIfWord } from '../core/text.ts';
 import type { Decoding, SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import { anyName, extractedAs } from '../ports/secret-sync.ts';
 import type { KeyTree } from '../ports/vault.ts';
@@ -173,7 +175,7 @@ function notIntact(doing: string, { reader, key, decoding }: KeyDecoding, next: 
   return new ChatelaineError({
     code: 'not-rotatable',
     doing,
-    wrong: `${formatObjectName(reader)} decodes ${key} ${how}, so the new value ${decoding === 'unknown' ? 'could' : 'would'} be corrupted`,
+    wrong: `${formatObjectName(reader)} decodes ${quoteIfWord(key)} ${how}, so the new value ${decoding === 'unknown' ? 'could' : 'would'} be corrupted`,
     state: 'Nothing was changed.',
     next: decoding === 'unknown' ? `To change this key, ${stopDecoding}.` : next,
   });

@@ -1,5 +1,7 @@
 /** The questions that are asked before a key is rotated for the first time. Each answer is a command. */
+
 import { type Card, capitalise } from '../core/card.ts';
+import { listKeys } from '../core/text.ts';
 import { type Location, locations, locationWords } from './locations.ts';
 
 /**
@@ -9,10 +11,10 @@ import { type Location, locations, locationWords } from './locations.ts';
 export function locationQuestion(target: string, unknown: readonly string[], rotate: string): Card {
   return {
     state: 'info',
-    title: `Is ${unknown.join(', ')} in ${target} also stored outside Vault?`,
+    title: `Is ${listKeys(unknown)} in ${target} also stored outside Vault?`,
     lines: [
       'It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.',
-      'Choose the last option if the app encrypts data with this value, or saves its own copy during setup. Rotating such a value could make the data unreadable.',
+      'Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.',
       'Nothing has changed yet. Your answer will be saved with the secret.',
     ],
     actions: locations.map((location) =>

@@ -192,7 +192,7 @@ export function unansweredNestedKey(target: string, name: PropertyName): Protect
 }
 
 export function changeInVault(target: string): Message {
-  return say`Change it in Vault with your own login, then run ${suggest(`/secret sync ${target}`)}.`;
+  return say`Change the value in Vault with your own login, then run ${suggest(`/secret sync ${target}`)}.`;
 }
 
 /** Throws if a new top-level key would hide a nested one: External Secrets would read the new key instead. */
@@ -202,7 +202,7 @@ export function assertNoneHidesNested(tree: KeyTree, names: readonly PropertyNam
   throw new ChatelaineError({
     code: 'bad-argument',
     doing,
-    wrong: `\`${name}\` refers to a key inside the object \`${name.split('.')[0]}\``,
+    wrong: `a new key can’t be named \`${name}\`, because the secret already has a nested object named \`${name.split('.')[0]}\``,
     state: 'Nothing was changed.',
     next: say`Choose another name for the new key. To change a nested key, use ${suggest('/secret rotate')} or ${suggest('/secret set')}.`,
     argument: 'properties',

@@ -5,6 +5,7 @@ import { withoutCluster } from '../core/cluster-names.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { commandExample, say, suggest } from '../core/message.ts';
 import { formatObjectName, namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
+import { listKeys } from '../core/text.ts';
 import { assertNoQuotes } from '../delivery/database-refusals.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { StepContext } from '../engine/operation.ts';
@@ -185,12 +186,12 @@ function locationWarnings(
     ...(shared.length === 0
       ? []
       : [
-          `The value of ${shared.join(', ')} is also stored in another system. Change it there first, or the app will be locked out.`,
+          `The value of ${listKeys(shared)} is also stored in another system. Change it there first, or the app will be locked out.`,
         ]),
     ...(unknown.length === 0
       ? []
       : [
-          `If the value of ${unknown.join(', ')} is also stored in a database or another system, change it there first. To record where the value is stored, run ${commandExample(`/secret policy ${target}`)}.`,
+          `If ${listKeys(unknown)} is also stored in a database or another system, that system must get the new value first. To record where the value is stored, run ${commandExample(`/secret policy ${target}`)}.`,
         ]),
   ];
 }

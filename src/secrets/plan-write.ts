@@ -236,7 +236,7 @@ function assertSomeReaderUpdates(
   );
   if (visible.length < reasons.length) {
     const hidden = `${count(reasons.length - visible.length, 'ExternalSecret')} that you don’t have access to`;
-    problems.push(`The new value would not be synced to ${hidden}`);
+    problems.push(`A sync setting would block the new value in ${hidden}`);
     fixes.push('ask an admin to fix any ExternalSecrets that you can’t access');
   }
   throw new ChatelaineError({

@@ -80,7 +80,7 @@ function suspectedKey(target: string, name: PropertyName): Protection {
   return {
     code: 'location-unknown',
     wrong: `\`${name}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
-    next: say`Run ${suggest(`/secret rotate ${target} ${name}`)} to confirm whether it is an encryption key.`,
+    next: say`If it isn’t one, run ${suggest(`/secret rotate ${target} ${name}`)}. Chatelaine will ask you to confirm before it changes anything.`,
   };
 }
 

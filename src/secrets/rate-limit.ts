@@ -59,7 +59,7 @@ export function assertWithinLimits(check: {
   throw limitError(
     check,
     `this secret was ${check.words.done} ${recent.length} times in the last 24 hours`,
-    `The daily limit is ${limit}. Vault only keeps ${describeMaxVersions(metadata)}, so more changes could discard the last working version.${good} Find out why this secret is being ${check.words.done} so often.`,
+    `The daily limit is ${limit}. Vault keeps ${describeMaxVersions(metadata)}, and too many changes could push out the last working one.${good} Find out why this secret is being ${check.words.done} so often.`,
   );
 }
 

@@ -7,6 +7,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { commandExample, joinMessages, say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
+import { listKeys } from '../core/text.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Vault } from '../ports/vault.ts';
@@ -109,7 +110,7 @@ function unknownProperties(
   all: readonly PropertyName[],
 ): MissingChoice {
   return {
-    wrong: `${where} has no ${unknown.length === 1 ? 'key' : 'keys'} named ${unknown.join(', ')}`,
+    wrong: `${where} has no ${unknown.length === 1 ? 'key' : 'keys'} named ${listKeys(unknown)}`,
     next: say`${suggestProperties(unknown, all)}To add a new key, run ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
   };
 }

@@ -32,7 +32,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
       }
     : {
         state: 'done',
-        text: `someone wrote v${write.version}${before === 0 ? '' : `, replacing v${before}`}`,
+        text: `detected v${write.version} in Vault${before === 0 ? '' : `, replacing v${before}`}`,
       };
   return versionCard(state, status, {
     ...cardWords,
@@ -44,9 +44,9 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ['Run this command with your own Vault login: ', { code: state.command }],
           commandHelpLine(state.properties),
           [
-            'Chatelaine will wait for the new version until ',
+            'This request expires ',
             { time: state.until },
-            '. Other people can still change the secret while Chatelaine is waiting.',
+            '. Until then, other people can still change the secret.',
           ],
           ...state.warnings,
         ]

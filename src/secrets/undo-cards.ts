@@ -33,7 +33,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     return { ...card, title, actions: [{ label: 'Show history', command: `secret history ${target}` }] };
   }
   return card.state === 'success'
-    ? { ...card, title: `Synced v${write.version} of ${target}, which should be a copy of v${restores}` }
+    ? { ...card, title: `Synced v${write.version} of ${target} (requested as a rollback to v${restores})` }
     : card;
 }
 
@@ -43,7 +43,7 @@ function cancelledCard({ target }: SetByHandState): Card {
     title: `Cancelled the rollback of ${target}`,
     lines: [
       [
-        'Nothing was changed. If you still run the Vault rollback command, follow it with ',
+        'Nothing was changed. If you run the Vault rollback command anyway, follow it with ',
         { command: `/secret sync ${target}` },
         '.',
       ],
@@ -54,7 +54,7 @@ function cancelledCard({ target }: SetByHandState): Card {
 function writeStep({ mount, path, before, write }: SetByHandState): Step {
   return write.version === undefined
     ? { state: 'working', text: `waiting for a new version of ${mount}/${path} (currently v${before})` }
-    : { state: 'done', text: `someone wrote v${write.version}, replacing v${before}` };
+    : { state: 'done', text: `detected v${write.version} in Vault, replacing v${before}` };
 }
 
 /** The rollback command is only shown while the bot is waiting for it, because nothing would deliver it afterwards. */
@@ -67,7 +67,7 @@ function instructions({ mount, path, command, until }: SetByHandState, restores:
   return [
     ['Run this command with your own Vault login: ', { code: command }],
     `This command restores all keys in ${mount}/${path} to their values from v${restores}.`,
-    ['Chatelaine will wait for the new version until ', { time: until }, '.'],
+    ['This request expires ', { time: until }, '.'],
   ];
 }
 

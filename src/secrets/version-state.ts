@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { VaultPath } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
-import { nameOrCount } from '../core/text.ts';
+import { nameKeys } from '../core/text.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { deliveryFields, touchedByDelivery } from '../delivery/state.ts';
@@ -50,12 +50,9 @@ export function describeSubject(state: Pick<VersionState, 'properties' | 'target
   return `${describeProperties(state)} in ${state.target}`;
 }
 
-/** `api-key`, `user and password`, `5 values`. */
+/** `api-key`, `“user” and password`, `5 values`. */
 export function describeProperties({ properties }: Pick<VersionState, 'properties'>): string {
-  return nameOrCount(
-    properties.map(({ name }) => name),
-    'value',
-  );
+  return nameKeys(properties.map(({ name }) => name));
 }
 
 /** Everything that the operation changes, so that it can be checked against freezes. */

@@ -12,7 +12,7 @@ export interface Report extends Card {
 
 const takenOver: Card = {
   state: 'warning',
-  title: 'The Chatelaine bot in the cluster has taken over this operation',
+  title: 'The CLI has handed this operation over to a bot pod',
   lines: ['It will continue in the background. Run /secret status to check its progress.'],
 };
 

@@ -8,7 +8,7 @@ export const playgroundSpec: CommandSpec = {
   summary: 'Try the bot against simulated servers',
   details: [
     'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page where you can chat with the bot as you would in Slack. No data leaves your machine. Requires Git 2.38 or later.',
-    'If you pass --say or --git, the playground prints the conversation instead of serving the web page. In this mode, the exit code is 1 unless every command succeeds.',
+    'If you pass --say or --git, the playground prints the conversation instead of serving the web page. In this mode, the exit code is 1 if any command doesn’t succeed.',
   ],
   flags: [
     { name: 'port', value: 'N', description: 'Port of the web page (default: 4400)' },
@@ -18,7 +18,7 @@ export const playgroundSpec: CommandSpec = {
       value: 'ACTION',
       choices: ['show', 'approve', 'push', 'merge', 'close'],
       description:
-        "Action to perform on the newest pull request: show, approve, push, merge or close. Can be repeated. To specify the pull request and the simulated user, use the form 'merge #2 as sam'",
+        "Action to perform on the newest pull request: show, approve, push, merge or close. Can be repeated. You can also specify a pull request and a user, as in 'merge #2 as ada'",
     },
     {
       name: 'as',
@@ -101,7 +101,7 @@ export const initVaultSpec: CommandSpec = {
   name: 'init vault',
   summary: 'Create the bot’s Vault policy and role',
   details: [
-    'Prints the commands that set up Vault for the bot. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, Chatelaine can also set up Vault for you. It shows the planned changes and applies them after you confirm.',
+    'Prints the commands that set up Vault for the bot. If you export VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN), Chatelaine can also run the commands for you. It shows the planned changes and applies them after you confirm.',
   ],
   flags: [
     {
@@ -149,9 +149,9 @@ export const terminalCommands: readonly CommandSpec[] = [
   initClusterSpec,
   {
     name: 'doctor',
-    summary: 'Check the installation and suggest fixes',
+    summary: 'Check the installation, even if the bot can’t start',
     details: [
-      'This command works even if the bot isn’t running or its configuration is invalid. The exit code is 1 if there are errors, and 3 if there are only warnings.',
+      'Runs the same checks as `chatelaine vault doctor`, but also works if the configuration is invalid. The exit code is 1 if there are errors, and 3 if there are only warnings.',
     ],
     flags: [
       { name: 'all', description: 'Also list the checks that passed' },

@@ -21,7 +21,9 @@ export function hiddenHolderLines(inventory: Inventory, canSee: Visibility): rea
   const users = `This value is also used by ${count(hidden.length, 'resource')} in ${plural(hidden.length, 'a namespace', 'namespaces')} that you don’t have access to.`;
   const unverified = plural(hidden.length, 'that resource', `${open} of them`);
   return [
-    open === 0 ? users : `${users} Chatelaine couldn’t verify ${unverified}, so ask an admin to check.`,
+    open === 0
+      ? users
+      : `${users} Chatelaine couldn’t verify ${unverified}, so ask an admin to check the secret’s status.`,
   ];
 }
 

@@ -66,7 +66,7 @@ describe('with Argo CD', () => {
 
   test('a value is requested once an ApplicationSet has deployed the new directory', async () => {
     await proposeAndMerge('/secret new media/ombi token --kind typed --category application');
-    await message(/Enter the value for token in media\/ombi/);
+    await message(/Enter the value for “token” in media\/ombi/);
     expect(world.kubernetes.object('Application', 'argocd', 'media-ombi')).toBeDefined();
   });
 
@@ -77,10 +77,10 @@ describe('with Argo CD', () => {
 
   test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
     const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
-    expect(text).toContain('which Chatelaine can’t verify in this cluster');
+    expect(text).toContain('deployed from Git. Chatelaine can’t verify that in this cluster');
     const doctor = await ask(world, '/vault doctor --all', { about: 'grants[1]' });
     expect(doctor.text).toMatch(
-      /grants\[1\] has no ˋpathsˋ setting.*can’t use Git to determine which team owns a Vault path/s,
+      /grants\[1\] doesn’t list any Vault paths.*each grant must list the Vault paths that its users can change/s,
     );
     expect(doctor.text).toContain('Argo CD is deploying to this cluster');
   });

@@ -78,7 +78,7 @@ test('a password that an init container sets reaches production although staging
   await restart(world, { limits: { rolloutSeconds: 2, syncSeconds: 2 } });
   await untilShown(world, '/secret uses media/wiki', 'Deployment staging:media/wiki');
   const rotation = await ask(world, '/secret rotate media/wiki api-key');
-  expect(rotation.text).not.toContain('hasn’t synced or restarted anything');
+  expect(rotation.text).not.toContain('hasn’t updated the remaining clusters');
 
   world.production.kubernetes.faults.frozenExternalSecrets.clear();
   await ask(world, '/secret sync media/wiki');
@@ -178,7 +178,7 @@ test('a database password isn’t rotated if another cluster reads it without se
   expect(world.vault.read('home/paperless')?.version).toBe(5);
 
   await readInStaging('db-password');
-  await ask(world, '/secret policy home/paperless db-password --location vault-only --confirm');
+  await ask(world, '/secret policy home/paperless db-password --location vault-only --shared-database');
   await ask(world, line);
   expect(world.vault.read('home/paperless')?.version).toBe(6);
 });

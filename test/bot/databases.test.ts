@@ -128,7 +128,7 @@ test('needs no manual step after a leak or when it is due', async () => {
 test.each([
   [
     'databaseDown',
-    'CloudNativePG has the new password, but PostgreSQL hasn’t applied it. Check that the database is up.',
+    'CloudNativePG has received the new password, but hasn’t set it in PostgreSQL yet. Check that the database is up.',
   ],
   [
     'databaseOperatorAway',
@@ -297,7 +297,7 @@ test('is written only after someone agrees to restart a server that needs a manu
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
   );
   expect(refused.text).toContain(
-    'To rotate the password anyway, add --no-restart, and restart this workload yourself. Then immediately run /secret sync home/immich --restart to restart the others.',
+    'Otherwise, rotate it with --no-restart, restart the workload manually, and then immediately run /secret sync home/immich --restart to restart the other workloads.',
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
@@ -522,7 +522,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
   test('is listed with its workloads and what revokes it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
     expect(text).toMatch(
-      /Vault created a user for this secret .* ago. It will expire together with its Vault token, at most 2 h after the user was created/,
+      /Vault created a user for this secret .* ago. That user will expire automatically, at most 2 h after it was created/,
     );
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
@@ -534,7 +534,7 @@ describe('of a dynamic user that Vault creates on each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire together with its Vault token',
+      '✅ Rotated the database user for home/reports\n  The new value is live in home/reports. Restarted the workload. The old user will expire automatically',
     );
     expect(card.text).toContain(
       'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',

@@ -139,10 +139,10 @@ describe('two entries that are the same cluster', () => {
       (await ask(world, '/secret status preview:media/jellyfin')).text;
     await expect
       .poll(status, patiently)
-      .toContain('configuration for preview points to the same cluster as staging');
+      .toContain('configured API server is already used for cluster staging, so preview is ignored');
     expectProblem(
       await ask(world, rotate),
-      'configuration for preview points to the same cluster as staging',
+      'configured API server is already used for cluster staging, so preview is ignored',
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
     await ask(world, '/secret rotate staging:media/jellyfin api-key');

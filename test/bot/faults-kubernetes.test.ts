@@ -296,9 +296,9 @@ describe('without the admission policy', () => {
       for (const words of [
         'home/loose and media/loose still have the old api-key',
         'Version 2 is in Vault. Chatelaine didn’t sync home/loose and media/loose',
-        'because the admission policy that restricts the bot (annotations-only) is not enforced for ExternalSecret',
-        'External Secrets will pick up the new value on its own within 1h.',
-        'Deployment media/loose was not restarted because the admission policy that restricts the bot (annotations-only) is not enforced',
+        'because the bot’s required admission policy (annotations-only) is not enforced for ExternalSecret',
+        'External Secrets will still refresh from Vault within 1h.',
+        'Deployment media/loose was not restarted because the bot’s required admission policy (annotations-only) is not enforced',
       ]) {
         expect(card.text).toContain(words);
       }

@@ -59,7 +59,7 @@ describe('Vault', () => {
       'failure',
       'Vault is sealed and can’t serve secrets',
       'Running apps keep their current secrets.',
-      '3 key holders must each run this command to unseal vault-0, then repeat it for the other nodes:',
+      '3 key holders must each run this command to unseal vault-0, then do the same for each of the other nodes:',
       'sealed (0 of 3 keys)',
     );
     await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing was changed');
@@ -186,8 +186,8 @@ describe('Vault', () => {
 describe('names', () => {
   test.each([
     ['/secret rotate media/nothing', 'media/nothing was not rotated', '/secret list'],
-    ['/secret status nothing', 'Can’t show the status of nothing', '/secret list'],
-    ['/secret sync jelly', 'jelly was not synced', 'Did you mean media/jellyfin?'],
+    ['/secret status nothing', 'Can’t show the status of “nothing”', '/secret list'],
+    ['/secret sync jelly', '“jelly” was not synced', 'Did you mean media/jellyfin?'],
     ['/secret uses home/jellyfin', 'Can’t show what uses home/jellyfin', 'Did you mean media/jellyfin?'],
   ])('%s', async (line, why, next) => {
     await expectCard(

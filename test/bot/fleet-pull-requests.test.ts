@@ -84,7 +84,7 @@ test('writes nothing for a cluster that was removed from the configuration', asy
   const number = await propose('/secret new staging:media/ombi token');
   await world.restart({ clusters: world.clusterEntries.slice(1) });
   await approveAndMerge(number);
-  await shown(/cluster staging or its mount is no longer configured/);
+  await shown(/cluster staging or its Vault mount is no longer configured/);
   expect(stored(world.production, 'media/ombi')).toBeUndefined();
   await world.restart({ clusters: world.clusterEntries });
   await shown(/staging:media\/ombi has been created/);
@@ -93,12 +93,12 @@ test('writes nothing for a cluster that was removed from the configuration', asy
 test('a typed value goes to the Vault of its cluster, and other commands name that cluster', async () => {
   await open({ shape: 'vault-per-cluster' });
   await approveAndMerge(await propose('/secret new staging:media/ombi token --kind typed'));
-  expect(await shown(/Enter the value for token in staging:media\/ombi/)).toContain(
+  expect(await shown(/Enter the value for “token” in staging:media\/ombi/)).toContain(
     'secret set staging:media/ombi token',
   );
   expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
   expect((await world.say('/secret activity')).text).toContain(
-    'opened a pull request to create token in staging:media/ombi',
+    'opened a pull request to create “token” in staging:media/ombi',
   );
   world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');
   await shown(/staging:media\/ombi has been created\./);

@@ -50,13 +50,13 @@ test('opens a form for /secret rotate without arguments, validates it and rotate
   expect(Object.keys(short.view?.errors ?? {})).toEqual(['field:length']);
 
   const before = world.vault.read('media/formed');
-  const answer = nextCard(world, { about: 'second in media/formed' });
+  const answer = nextCard(world, { about: '“second” in media/formed' });
   await world.slack.submit({
     user: people.admin,
     values: { 'field:length': '24' },
   });
   const card = await answer('the form');
-  expect(card.text).toContain('✅ Rotated second in media/formed');
+  expect(card.text).toContain('✅ Rotated “second” in media/formed');
   expect(world.vault.read('media/formed')?.data['first']).toBe(before?.data['first']);
   expect(world.vault.read('media/formed')?.data['second']).toMatch(/^[A-Za-z0-9]{24}$/);
   expect(world.slack.modal(people.admin)).toBeUndefined();

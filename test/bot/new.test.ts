@@ -67,8 +67,8 @@ async function approveAndMerge(number: number): Promise<void> {
 
 test('the doctor doesn’t flag a merged secret that is waiting for its value', async () => {
   await approveAndMerge(await propose('/secret new media/ombi token --kind typed --category application'));
-  await until(/Enter the value for token in media\/ombi/);
-  await until(/media\/ombi needs a value for token/);
+  await until(/Enter the value for “token” in media\/ombi/);
+  await until(/media\/ombi needs a value for “token”/);
   const { text } = await world.say('/vault doctor --all');
   expect(text.split('\n').filter((line) => line.includes('ombi'))).toEqual([
     expect.stringContaining('media/ombi is waiting for its value'),
@@ -127,7 +127,7 @@ describe('a new secret goes from the command to live', () => {
     await world.gitHost.as('ada').push('main', { [path]: takesAll });
     const line = '/secret remove media/maintainerr old --confirm';
     await approveAndMerge(await propose(line));
-    await until(/^✅ old in media\/maintainerr has been removed/);
+    await until(/^✅ “old” in media\/maintainerr has been removed/);
     const secret = world.kubernetes.object('Secret', 'media', 'maintainerr-secret');
     expect(Object.keys(secret?.data ?? {})).toEqual(['TOKEN']);
     const blocks = world.slack.history.flatMap(({ versions }) => versions.at(-1)?.blocks ?? []);
@@ -147,7 +147,7 @@ describe('a new secret goes from the command to live', () => {
     const path = 'kubernetes/apps/media/kometa/app/externalsecret.yaml';
     await world.gitHost.as('ada').push('main', { [path]: renaming + rewrite });
     await approveAndMerge(await propose('/secret new media/kometa session --category application'));
-    await until(/^✅ session in media\/kometa has been added/);
+    await until(/^✅ “session” in media\/kometa has been added/);
     expect(world.kubernetes.secretValue('media', 'kometa-secret', 'session')).toBe(
       world.vault.read('media/kometa')?.data['session'],
     );

@@ -134,7 +134,7 @@ describe('a rotation', () => {
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still uses the old api-key');
     expect(quiet.text).toContain(
-      'Version 2 is in Vault. Deployment media/quiet was not restarted, as requested.',
+      'Version 2 is in Vault. Deployment media/quiet was not restarted because you used --no-restart.',
     );
     expect(quiet.text).toContain('✓ home/quiet has v2');
     expect(quiet.text).toContain('✓ media/quiet has v2');
@@ -167,7 +167,7 @@ describe('a rotation', () => {
       world,
       '/secret rotate media/reasoned first second --reason "laptop lost, <!channel> *now*"',
     );
-    expect(card.text).toContain('✅ Rotated first and second in media/reasoned');
+    expect(card.text).toContain('✅ Rotated “first” and “second” in media/reasoned');
     expect(card.text).toContain('Synced v2 to media/reasoned.');
     expect(card.text).toContain('Reason: “laptop lost, @channel ∗now∗');
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain('<!channel>');
@@ -201,12 +201,12 @@ describe('keys that can’t be rotated directly', () => {
 
   test('asks once for an unknown location, then rotates and remembers the answer', async () => {
     const question = await ask(world, '/secret rotate unsaid');
-    expect(question.text).toContain('Is key in media/unsaid also stored outside Vault?');
+    expect(question.text).toContain('Is “key” in media/unsaid also stored outside Vault?');
     expect(question.text).toContain('Nothing has changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 
     const card = await pressAndSee(world, question.entry, 'Stored only in Vault, rotate now');
-    expect(card.text).toContain('✅ Rotated key in media/unsaid');
+    expect(card.text).toContain('✅ Rotated “key” in media/unsaid');
     expect(card.text).toContain('Synced v2 to media/unsaid.');
     expect(world.vault.custom('media/unsaid')['chatelaine-locations']).toBe('key=vault-only');
     expect((await ask(world, '/secret rotate unsaid')).text).toContain('Synced v3 to media/unsaid.');

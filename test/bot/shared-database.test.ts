@@ -55,9 +55,9 @@ test('a location that a rotation saved confirms nothing, but the suggested comma
   expect(version(world)).toBe(6);
 });
 
-test('a policy confirms nothing without --confirm, or before the other cluster reads the password', async () => {
+test('a policy confirms nothing without --shared-database, or before the other cluster reads the password', async () => {
   const world = await start();
-  await ask(world, `${policy} vault-only --confirm`);
+  await ask(world, `${policy} vault-only --shared-database`);
   await readInStaging(world);
   await ask(world, `${policy} vault-only`);
   expect((await ask(world, rotate)).text).toContain('locked out');
@@ -67,7 +67,7 @@ test('a policy confirms nothing without --confirm, or before the other cluster r
 test('another location withdraws the confirmation', async () => {
   const world = await start();
   await readInStaging(world);
-  for (const location of ['vault-only --confirm', 'shared', 'vault-only'])
+  for (const location of ['vault-only --shared-database', 'shared', 'vault-only'])
     await ask(world, `${policy} ${location}`);
   expect((await ask(world, rotate)).text).toContain('locked out');
   expect(version(world)).toBe(4);
@@ -76,16 +76,20 @@ test('another location withdraws the confirmation', async () => {
 test('confirming that a password is not an encryption key says nothing about databases', async () => {
   const world = await start();
   await readInStaging(world);
-  for (const location of ['encryption-key', 'vault-only --confirm'])
+  // The button that answers the question stays on the message, so it can be pressed twice.
+  for (const location of ['encryption-key', 'vault-only --confirm', 'vault-only --confirm'])
     await ask(world, `${policy} ${location}`);
   expect((await ask(world, rotate)).text).toContain('locked out');
 });
 
 test('nothing is confirmed for a key that is not a database password yet', async () => {
   const world = await start();
-  const answer = await ask(world, '/secret policy media/jellyfin api-key --location vault-only --confirm');
-  expect(answer.state).toBe('success');
-  expect(answer.text).not.toContain('database');
+  const answer = await ask(
+    world,
+    '/secret policy media/jellyfin api-key --location vault-only --shared-database',
+  );
+  expect(answer.state).toBe('warning');
+  expect(answer.text).toContain('No shared database was recorded');
 });
 
 test('a confirmation doesn’t cover a cluster that was unreachable', async () => {
@@ -93,9 +97,14 @@ test('a confirmation doesn’t cover a cluster that was unreachable', async () =
   await readInStaging(world);
   world.staging.link.cut('refused');
   await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
-  const answer = await ask(world, `${policy} vault-only --confirm`);
-  expect(answer.state).toBe('success');
-  expect(answer.text).not.toContain('staging');
+  const answer = await ask(world, `${policy} vault-only --shared-database`);
+  expect(answer.state).toBe('warning');
+  expect(answer.text).toContain('No shared database was recorded');
+});
+
+test('--shared-database is refused with any other location', async () => {
+  const answer = await ask(await start(), `${policy} shared --shared-database`);
+  expect(answer.text).toContain('--shared-database requires --location vault-only');
 });
 
 test.each([
@@ -112,7 +121,7 @@ test.each([
 
 test.each([
   ['a rotation', `${rotate} --location vault-only`, `${policy} vault-only`],
-  ['a confirmation', `${policy} vault-only`, `${policy} vault-only --confirm`],
+  ['a confirmation', `${policy} vault-only`, `${policy} vault-only --shared-database`],
 ])('naming a cluster doesn’t skip the search for a database that %s recorded', async (_, first, second) => {
   const world = await start();
   await ask(world, first);

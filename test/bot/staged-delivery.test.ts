@@ -39,7 +39,7 @@ describe('a path that both clusters read', () => {
     expect(stuck.state).toBe('warning');
     expect(changedServers()).toEqual(['kubernetes-staging']);
     expect(stuck.text).toMatch(/^.*Deployment staging:media\/jellyfin is not ready/);
-    expect(stuck.text).toContain('they may pick up the new value at their next refresh');
+    expect(stuck.text).toContain('they may still pick up the new value at their next refresh');
 
     expect((await ask(world, '/secret sync media/jellyfin')).state).toBe('warning');
     expect(changedServers()).toEqual(['kubernetes-staging']);

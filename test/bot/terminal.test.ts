@@ -95,7 +95,7 @@ describe.concurrent('exit codes and output', () => {
   });
 
   test('reports an unreachable cluster', async () => {
-    const over = { kubernetes: { server: 'http://127.0.0.1:9' } };
+    const over = { kubernetes: { server: `http://127.0.0.1:${await freePort()}` } };
     const [list, status] = await Promise.all([
       // Ctrl-C ends the wait before the timeout.
       run('secret list', { over, env: { CHATELAINE_LOG: 'trace' }, interruptAt: 'ECONNREFUSED' }),
@@ -103,7 +103,7 @@ describe.concurrent('exit codes and output', () => {
     ]);
     expect(list.code).toBe(1);
     expect(list.err).toMatch(/The bot (?:is still loading|can’t load) Kubernetes resources/);
-    expect(status.out).toContain('reach the cluster right now');
+    expect(status.out).toContain('has no current data from the cluster');
   });
 });
 

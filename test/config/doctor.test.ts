@@ -66,7 +66,7 @@ describe('the configuration inspector', () => {
     [
       'rotations by everybody',
       { grants: [{ ...grants[0], to: ['*'] }] },
-      'warning: grants[0] gives powerful permissions (rotate) to every full member of the Slack workspace (to: *; namespaces: media, home-*)',
+      'warning: grants[0] gives powerful permissions (rotate) to every full member of the Slack workspace (granted to [*] in the namespaces [media, home-*])',
     ],
     [
       'everybody in a group',

@@ -58,7 +58,7 @@ test.each([
   ['grants: [{ to: [U01], may: [read], namespaces: ["media, home"] }]', 'not a valid namespace pattern'],
   ['grants: [{ to: [U01], may: [read], namespaces: [*] }]', "Put the value in quotes: '*'"],
   ['slack: { bot_token: { env: A } }', 'line 2: slack.bot_token is not a known key. Did you mean botToken?'],
-  ['limits: { pauseSeconds: 30s }', 'must be a number of seconds. Write 30'],
+  ['limits: { pauseSeconds: 30s }', 'must be a number of seconds, in this case 30'],
 ])('the configuration %j is refused', (text, error) => {
   expect(() => load(`${vault}${text}`)).toThrow(error);
 });

@@ -158,7 +158,7 @@ surprise: 1
       'line 8: vault.mount must not contain two dots in a row',
       'line 9: vault.auth must be `kubernetes: { mount, role, tokenFile }` (each key is optional) or `tokenFile: /path`',
       'line 11: groups.Admins is not a valid name. It must start with a lowercase letter and contain only lowercase letters, digits, - and _, such as platform-admins',
-      'line 12: groups.media[0] must be a Slack user ID (U…), *, terminal or agent',
+      'line 12: groups.media[0] must be a Slack user ID (U…), “*”, “terminal” or “agent”',
       'line 14: grants[0].to must have at least 1 item',
       `line 15: grants[0].may[0] must be one of ${permissionNames.join(', ')}`,
       'line 16: limits.rotationsPerDay must be at least 1',
@@ -177,9 +177,9 @@ ${vault}grants:
     expect(errorsIn(text)).toEqual([
       'line 2: slack.botToken refers to a file that can’t be read: unknown I/O error',
       'line 3: slack.appToken refers to an environment variable that is empty or not set',
-      'line 8: grants[0].to[0] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
-      'line 8: grants[0].to[2] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
-      'line 8: grants[0].to[3] must be a group name from the groups section, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[0] must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”',
+      'line 8: grants[0].to[2] must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”',
+      'line 8: grants[0].to[3] must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”',
     ]);
   });
 

@@ -91,7 +91,7 @@ async function expectSame(tale: Tale, undisturbed: Told, each: Case): Promise<vo
   expect(withoutDoubt(await endOf(told, tale.path), each)).toEqual(await endOf(undisturbed, tale.path));
   const { house } = told;
   // No message may claim that a value is missing if Vault has it.
-  expect(JSON.stringify(lastCards(house))).not.toMatch(/may not have (?:been )?written/);
+  expect(JSON.stringify(lastCards(house))).not.toMatch(/may not have (?:been written|a value for)/);
   const versionsOf = (one: Told): number => one.house.vault.secrets.get(tale.path)?.versions.length ?? 0;
   expect(versionsOf(told) - versionsOf(undisturbed)).toBeLessThanOrEqual(isWrittenAgain(each) ? 1 : 0);
   expect(house.messages.length).toBeLessThanOrEqual(leavesMessage(each) ? 2 : 1);
@@ -165,7 +165,9 @@ describe('a bot pod that crashes while requesting a value after the merge', asyn
   const cases = casesOf(undisturbed);
 
   test('asks once, and continues with the provided value', () => {
-    expect(undisturbed.ended.join('\n')).toMatch(/done wrote v9 of \S+ to Vault[^]*Enter the value for smtp/);
+    expect(undisturbed.ended.join('\n')).toMatch(
+      /done wrote v9 of \S+ to Vault[^]*Enter the value for “smtp”/,
+    );
     expect(undisturbed.house.messages).toHaveLength(2);
     expect(cases.length).toBeGreaterThan(30);
   });

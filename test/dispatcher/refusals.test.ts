@@ -18,9 +18,12 @@ function textOf({ lines = [] }: Card): string {
 }
 
 describe('mentions', () => {
-  test.each(['USERNAME', 'WORKER0001'])('the key %s is not a person', async (key) => {
+  test.each([
+    ['USERNAME', '“USERNAME”'],
+    ['WORKER0001', 'WORKER0001'],
+  ])('the key %s is not a person', async (key, shown) => {
     const card = await openHouse().ask(`secret rotate media/jellyfin ${key}`);
-    expect(textOf(card)).toContain(`has no key named ${key}.`);
+    expect(textOf(card)).toContain(`has no key named ${shown}.`);
     expect(markupIn(card.lines).filter((part) => typeof part === 'object' && 'person' in part)).toEqual([]);
   });
 

@@ -107,7 +107,7 @@ it('takes a new secret from the command to live after a second person approves',
   await pull(page).getByRole('radio', { name: 'robin' }).check();
   await pressKey(page, 'Approve');
   await pull(page)
-    .getByText(/robin is the requester’s own account/)
+    .getByText(/robin requested the change/)
     .waitFor(patience);
 
   // An approval applies to one commit, so a new commit dismisses it.

@@ -21,7 +21,7 @@ describe('an unsigned freeze', () => {
         expect(shownText(await house.ask(line))).toContain('chatelaine migrate');
       expect(house.vault.writes).toEqual([]);
       expect(shownText(await house.ask('secret thaw'))).toMatch(
-        /According to that list, ada froze media .*moving Vault/,
+        /According to that list, ada had frozen media since .*moving Vault/,
       );
       expect(await house.freezes.read()).toEqual({ freezes: [], thawed: [] });
       expect(Object.values(house.leases.stored.get('freeze')!.annotations)).toContain(text);

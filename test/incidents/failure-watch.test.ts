@@ -46,7 +46,7 @@ test('failing ExternalSecrets get one message per cause, which is edited in plac
 test('a value that Vault lacks can be generated or entered from the alert', async () => {
   world.startReplica('first');
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];
-  await saying('Vault has no value for api-key, token, which media/jellyfin needs');
+  await saying('Vault has no value for api-key, “token”, which media/jellyfin needs');
   expect(world.messages[0]?.cards.at(-1)?.actions?.map(({ command }) => command)).toEqual([
     'secret rotate media/jellyfin api-key token',
     'secret set media/jellyfin api-key token',

@@ -384,5 +384,5 @@ test('a kustomization file isn’t added where it would hide a manifest that Flu
     'apps/media/wiki/release.yaml': release('wiki'),
     'apps/chatelaine/chatelaine/ns.yaml': namespace('own'),
   };
-  await expect(plan(files, fluxOf(['apps']))).rejects.toThrow('ns.yaml would no longer be deployed');
+  await expect(plan(files, fluxOf(['apps']))).rejects.toThrow('ns.yaml from the build');
 });

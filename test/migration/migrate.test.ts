@@ -259,7 +259,7 @@ describe('concurrent changes', () => {
       return acceptAll(shown);
     });
     expect(result.code).toBe(exitCodes.partial);
-    expect(result.text).toContain(`✗ ${name}: the Lease changed after you reviewed it`);
+    expect(result.text).toContain(`✗ ${name}: this record was modified while you were reviewing it`);
     expect(cluster.get(name)).toEqual(forged);
     expect(await cluster.confirmations()).toHaveLength(name === 'attestations' ? 0 : 2);
   });
@@ -318,7 +318,7 @@ describe('records of the new release', () => {
       cluster,
       Array.from({ length: maxFreezes }, (_, index) => `app-${index}`),
     );
-    expect((await cluster.run(acceptAll)).text).toContain('the limit of 50 freezes');
+    expect((await cluster.run(acceptAll)).text).toContain('the limit of 50 active freezes');
     expect(cluster.get('freeze')).toEqual(before);
   });
 
@@ -373,7 +373,11 @@ test('Leases with an unknown key or an unknown role are named, but not offered',
 
 describe('the signing key', () => {
   test.each<[string, SigningKeys, RegExp]>([
-    ['the terminal key', { bot: botKeys.terminal, terminal: [], agent: [] }, /terminal key or an agent key/],
+    [
+      'the terminal key',
+      { bot: botKeys.terminal, terminal: [], agent: [] },
+      /key for the CLI or for coding agents/,
+    ],
     ['an unrelated key', { ...botKeys, bot: ['another-key'] }, /no existing record is signed with it/],
   ])('%s in place of the bot key is refused', async (_what, keys, message) => {
     const cluster = await upgraded();
@@ -483,7 +487,7 @@ test('a proposal is signed only after its compressed old journal is deleted', as
   await cluster.put('op-4fd9c68da', 'journal', { 'chatelaine.dev/journal-gzip': compressed });
   const { text } = await cluster.run(except({ 'rollout after the merge of media/prowlarr': 'skip' }));
   expect(text).toContain(
-    `✗ ${addition}: an unfinished operation for this record (op-4fd9c68da) still exists`,
+    `✗ ${addition}: this record belongs to an unfinished operation, which is stored in the Lease op-4fd9c68da`,
   );
   await cluster.run(acceptAll);
   await expectFullyMigrated(cluster);

@@ -42,7 +42,7 @@ describe('approval by a second person', () => {
       'the requester approved by another account',
       [approved('Ann-Work')],
       {},
-      'still needs an approval. The existing review doesn’t count, because Ann-Work is the requester’s own account',
+      'still needs an approval. The existing review doesn’t count, because Ann-Work requested the change',
     ],
     [
       'an account is nobody’s',
@@ -66,7 +66,7 @@ describe('approval by a second person', () => {
       'the requester shares the account',
       [approved('shared')],
       { requester: { id: 'U3', surface: 'slack' } },
-      'still needs an approval. The existing review doesn’t count, because shared is the requester’s own account',
+      'still needs an approval. The existing review doesn’t count, because shared requested the change',
     ],
     [
       'a terminal asked and nobody has looked',

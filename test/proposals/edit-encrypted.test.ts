@@ -86,7 +86,7 @@ describe('a change to an existing encrypted file', () => {
     const card = await house.ask(`${ask} --reason mail`);
     const text = shownText(card);
     expect(plainText(card.title)).toBe(
-      'Change smtp in media/jellyseerr: waiting for someone to edit the file',
+      'Change “smtp” in media/jellyseerr: waiting for someone to edit the file',
     );
     expect(text).toMatch(
       /git fetch origin && git switch -c (chatelaine\/edit-media-jellyseerr-\w+) origin\/main/,
@@ -111,7 +111,7 @@ describe('a change to an existing encrypted file', () => {
     await house.follow(() => titleOf(house).includes('approved by kim'));
     house.gitHost.merge(1);
     applied(house);
-    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr has been updated'));
+    await house.follow(() => titleOf(house).startsWith('“smtp” in media/jellyseerr has been updated'));
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual([]);
     expect(house.vault.writes).toEqual([]);
   });
@@ -129,7 +129,7 @@ describe('a change to an existing encrypted file', () => {
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'warning');
     expect(titleOf(house)).toBe(
-      'The change to smtp in media/jellyseerr is merged, but hasn’t taken effect yet',
+      'The change to “smtp” in media/jellyseerr is merged, but hasn’t taken effect yet',
     );
     expect(shownText(lastOf(house))).toContain('confirm that Flux applied the change');
   });
@@ -186,7 +186,7 @@ describe('a change to an existing encrypted file', () => {
     const house = await withFile({ expiryDays: 0 });
     await house.ask(ask);
     await house.follow(async () => (await house.proposals.list(call)).length === 0);
-    expect(titleOf(house)).toBe('smtp in media/jellyseerr was not changed');
+    expect(titleOf(house)).toBe('“smtp” in media/jellyseerr was not changed');
   });
 
   test('is refused if the file was never encrypted', async () => {

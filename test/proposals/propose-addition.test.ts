@@ -51,7 +51,7 @@ describe('a new key for an existing secret', () => {
     const house = openProposingHouse();
     house.vault.put('media/jellyfin', { 'api-key': 'a', smtp: { password: 'b' } });
     const card = await house.ask('secret new media/jellyfin smtp.password --category application');
-    expect(wordsOf(card)).toContain('a key inside the object smtp');
+    expect(wordsOf(card)).toContain('already has a nested object named smtp');
     expect(house.gitHost.did).toEqual([]);
   });
 
@@ -263,7 +263,7 @@ describe('a key that can’t be added is refused before a pull request is opened
     house.gitHost.put(fileOf('plex'), readWhole.replace(/ {4}template:\n.*\n.*\n/, ''));
     const text = shownText(await house.ask('secret new media/plex token --category application'));
     expect(text).toContain(
-      'Chatelaine can’t add this key, because new keys require a pull request, and there is nothing to change in Git',
+      'There is nothing to change in Git, so you need to add this key directly in Vault',
     );
     // A mount with cas_required refuses commands without -cas.
     expect(text).toContain('bao kv patch -cas=7 -mount=kv media/plex token=-');
@@ -295,7 +295,7 @@ describe('a value that was approved but can’t be written', () => {
       (house: ProposingHouse) =>
         house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it')),
       'the policy does not allow it',
-      'may not have written another-key',
+      'may not have a value for another-key',
     ],
   ])('is reported if %s', async (_what, change, why, now) => {
     const house = openProposingHouse();

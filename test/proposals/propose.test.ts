@@ -83,7 +83,7 @@ describe('a new secret', () => {
     house.gitHost.approve('ada');
     await house.follow(() =>
       stepsOf(lastOf(house)).includes(
-        'working still needs an approval. The existing review doesn’t count, because ada is the requester’s own account',
+        'working still needs an approval. The existing review doesn’t count, because ada requested the change',
       ),
     );
     house.gitHost.approve('kim');
@@ -250,7 +250,7 @@ describe('a key pair', () => {
       await house.follow(() => lastOf(house).state === 'success');
       expect([...dataOf(house).keys()]).toEqual(names);
       const shown = (lastOf(house).fields ?? []).filter(({ label }) => label.startsWith('Public key'));
-      expect(shown.map(({ value }) => plainText(value).split('. This key must be added to ')[0])).toEqual(
+      expect(shown.map(({ value }) => plainText(value).split(' (this key must be added to ')[0])).toEqual(
         shows ? [dataOf(house).get('identity.pub')] : [],
       );
     },

@@ -242,7 +242,7 @@ describe('removing a key', () => {
     house.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', both);
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key', 'media/jellyfin#old']));
     const card = await house.ask('secret remove media/jellyfin old --confirm');
-    expect(plainText(card.title)).toBe('Remove old from media/jellyfin: waiting for approval');
+    expect(plainText(card.title)).toBe('Remove “old” from media/jellyfin: waiting for approval');
     expect(
       house.gitHost.fileAt(branchOf(house), 'kubernetes/apps/media/jellyfin/app/externalsecret.yaml'),
     ).toBe(readByName);

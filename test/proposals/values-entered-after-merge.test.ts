@@ -59,7 +59,7 @@ describe('a user-supplied value for an existing secret', () => {
     expect(house.messages).toHaveLength(1);
     house.cluster.changedByHand.clear();
     await house.follow(() => house.messages.length === 2);
-    expect(titles(house)[1]).toBe('Enter the value for smtp in media/jellyfin');
+    expect(titles(house)[1]).toBe('Enter the value for “smtp” in media/jellyfin');
   });
 
   test('is requested after the merge, and not before', async () => {
@@ -67,12 +67,12 @@ describe('a user-supplied value for an existing secret', () => {
     const card = await house.ask(ask);
     expect(stepsOf(card)).toContain('waiting ask you to enter smtp, then write smtp to kv/media/jellyfin');
     expect(house.gitHost.texts.join()).toContain('entered manually');
-    expect(shownText(await house.ask(bring))).toContain('has no key named smtp');
+    expect(shownText(await house.ask(bring))).toContain('has no key named “smtp”');
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(titles(house)).toEqual([
-      'media/jellyfin needs a value for smtp',
-      'Enter the value for smtp in media/jellyfin',
+      'media/jellyfin needs a value for “smtp”',
+      'Enter the value for “smtp” in media/jellyfin',
     ]);
     const command = expect.objectContaining({ command: bring });
     expect(house.messages.map((each) => each.at(-1)?.actions)).toEqual([[command], [command]]);
@@ -104,7 +104,7 @@ describe('a user-supplied value for an existing secret', () => {
     applied(house, 'smtp');
     expect(await giveByPage(house)).toMatchObject({
       state: 'written',
-      title: 'smtp in media/jellyfin was written as v8',
+      title: '“smtp” in media/jellyfin was written as v8',
     });
     await house.follow(() => cardOf(house).state === 'success');
     expect(stepsOf(cardOf(house)).slice(3)).toEqual([
@@ -126,7 +126,7 @@ describe('a user-supplied value for an existing secret', () => {
     const values = new Map([[PropertyName.parse('smtp'), new SecretValue(brought)]]);
     await house.vault.patch(path, values, 7);
     await house.follow(() => cardOf(house).state === 'success');
-    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin has been added');
+    expect(plainText(cardOf(house).title)).toContain('“smtp” in media/jellyfin has been added');
     expect(everywhere(house)).not.toContain(brought);
   });
 
@@ -331,7 +331,7 @@ describe('while a value is awaited', () => {
 
 describe('a key that is not awaited', () => {
   test.each([
-    ['if nothing reads it', 'secret set media/jellyfin other', 'has no key named other'],
+    ['if nothing reads it', 'secret set media/jellyfin other', 'has no key named “other”'],
     [
       'if it is only part of the name of another property',
       'secret set media/jellyfin api-key.inner',

@@ -173,8 +173,8 @@ describe('an existing encrypted file', () => {
     const turns = await throughReview(homelab, card);
     expect(turns.number).toBe(number);
     expectStory(turns, {
-      change: 'Change token and webhook-token in media/unpackerr',
-      outcome: 'token and webhook-token in media/unpackerr have been updated',
+      change: 'Change “token” and webhook-token in media/unpackerr',
+      outcome: '“token” and webhook-token in media/unpackerr have been updated',
       seen: 'Secret media/unpackerr is in the inventory of flux-system/apps',
     });
     expect(await noted.keysOf('unpackerr')).toEqual(['kept', 'token', 'webhook-token']);
@@ -219,7 +219,7 @@ describe('an existing encrypted file', () => {
     await person.type(pushing);
     await card(/^⏳.*waiting for approval/);
     const { live } = await throughReview(homelab, card);
-    expect(live).toMatch(/^✅ token in media\/tautulli has been updated/);
+    expect(live).toMatch(/^✅ “token” in media\/tautulli has been updated/);
     expect(live).toContain('treat it as leaked');
     expect(await noted.inSecret('tautulli', 'token')).toBe(after);
   });
@@ -296,7 +296,7 @@ describe('a key with a user-provided value', () => {
     expect(ended).toContain(
       '✅ Set smtp-user and smtp-password in media/kavita\n  Synced v2 to media/kavita.',
     );
-    expect(ended).toContain('✓ someone wrote v2, replacing v1');
+    expect(ended).toContain('✓ detected v2 in Vault, replacing v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);
     expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita have been added/);
     expect(live).toContain(`as ${commit}`);

@@ -263,7 +263,7 @@ describe('the Vault login is flagged if it', () => {
     broken(
       () => writeRole({ token_no_default_policy: false }),
       () => writeRole({}),
-      /^warning: Vault: the token has the `default` policy/,
+      /^warning: Vault: the token has the “default” policy/,
     ));
 
   test('uses the root token', async () => {
@@ -487,7 +487,7 @@ describe('other checks', () => {
       ),
       expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
       expect.stringContaining(
-        'grants[0] has no `paths` setting, so its users can’t change some of the secrets in their namespaces',
+        'grants[0] doesn’t list any Vault paths, so its users can’t change some of the secrets in their namespaces',
       ),
     ]);
   });

@@ -266,12 +266,12 @@ test('asks for a user-provided value after the merge, and creates the path', asy
   await card(/waiting for approval/);
   const question = asker.followNext();
   await approveAndMerge(homelab, card);
-  expect(await question(/^⏳ Enter the value for token in media\/sonarr/)).toContain(
+  expect(await question(/^⏳ Enter the value for “token” in media\/sonarr/)).toContain(
     '/secret set media/sonarr token',
   );
   const shown = await asker.ask('/secret set media/sonarr token');
-  const url = pageLinkIn(await shown(/token in media\/sonarr/));
-  expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
+  const url = pageLinkIn(await shown(/“token” in media\/sonarr/));
+  expect(await bring(url, typed)).toContain('“token” in media/sonarr was written as v1');
   expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr has been created/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);

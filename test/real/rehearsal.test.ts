@@ -124,9 +124,7 @@ describe.each([
     const { sharedBy }: ClusterRepository = clusterRepositories[kind];
     if (sharedBy === undefined) expect(proposed).not.toContain('also affects another cluster');
     else
-      expect(proposed).toMatch(
-        new RegExp(`also affects another cluster, which also deploys .* \\(see ${sharedBy}`),
-      );
+      expect(proposed).toMatch(new RegExp(`also affects another cluster that deploys .* \\(see ${sharedBy}`));
     await mergeProposal(homelab, proposed);
     expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr has been created/);
 

@@ -163,7 +163,7 @@ test('a cluster without the policy gets no write, and the error names it', async
   await expect(workloads.restart(workload, 'mark', call())).rejects.toMatchObject({
     code: 'policy-not-enforced',
     wrong: expect.stringContaining(
-      'in cluster staging, the admission policy that restricts the bot (annotations-only) is not enforced',
+      'in cluster staging, the bot’s required admission policy (annotations-only) is not enforced for Deployment objects',
     ),
   });
   expect((await admin.need('GET', deploymentPath)).spec).toEqual(before.spec);

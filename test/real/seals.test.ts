@@ -101,7 +101,7 @@ function threadOf(number: number): readonly { readonly at: number; readonly word
     .filter(({ threadTs }) => threadTs !== undefined && threadTs === ts)
     .map((entry) => {
       const words = textOf(entry);
-      const [, at = ''] = /This happened (\d{4}-\S+Z)/.exec(words) ?? [];
+      const [, at = ''] = /Detected (\d{4}-\S+Z)/.exec(words) ?? [];
       return { at: Date.parse(at), words };
     });
 }
@@ -155,7 +155,7 @@ describe('one Vault node', () => {
     await inThread(1, `${sealed.name} was unsealed`);
     await inThread(1, 'All Vault nodes are up again');
     expect(await saying(1, 'Vault has recovered', 'Recovery took')).toContain(
-      'Vault stayed available, although a leader election may have caused a brief interruption. Recovery took ',
+      'Vault kept serving secrets, apart from a possible brief pause to elect a leader. Recovery took ',
     );
     expect(JSON.stringify(site.slack.history)).not.toContain(first);
   });
@@ -195,7 +195,11 @@ describe('all Vault nodes', () => {
     for (const { name } of vault.replicas)
       expect(text).toContain(`${name} is sealed: 0 of 3 unseal keys entered.`);
     await vault.unseal(first);
-    await saying(3, 'vault-0 is a standby.', 'to unseal vault-1, then repeat it for the other nodes:');
+    await saying(
+      3,
+      'vault-0 is a standby.',
+      'to unseal vault-1, then do the same for each of the other nodes:',
+    );
     await vault.unseal(second);
     await inThread(3, 'Vault is serving secrets again');
     await vault.unseal(third);

@@ -14,7 +14,7 @@ async function previewLeak(paths: number, keyOf = (): string => 'token'): Promis
 }
 
 test('a batch can have 1,000 paths', async () => {
-  expect(await previewLeak(1_000)).toMatch(/Rotate 1,?000 values in shop/);
+  expect(await previewLeak(1_000)).toMatch(/Rotate 1,?000 values in “shop”/);
 });
 
 test('a batch of more paths is refused', async () => {

@@ -33,7 +33,7 @@ function addSopsSecret(house: House): void {
 test('is green if everything was replaced, and says that deleted versions can be undeleted', async () => {
   const house = withShop();
   const card = await house.ask('secret leaked shop --confirm');
-  expect(card).toMatchObject({ state: 'success', title: 'Replaced 1 leaked value in shop' });
+  expect(card).toMatchObject({ state: 'success', title: 'Replaced 1 leaked value in “shop”' });
   expect(wordsOf(card)).toContain('can still be recovered');
   expect(isReadable(house)).toBe(false);
 });
@@ -63,12 +63,12 @@ test.each([
   [
     'an ExternalSecret of another store',
     (house: House) => house.cluster.otherOwners.push(objectName('shop/stripe') as never),
-    'Chatelaine can’t update or verify these:\n• ExternalSecret shop/stripe',
+    'Can’t be updated or verified:\n• ExternalSecret shop/stripe',
   ],
   [
     'a SOPS file',
     addSopsSecret,
-    'Chatelaine can’t update or verify these:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
+    'Can’t be updated or verified:\n• Secret shop/deploy-key: Flux applies it through flux-system/shop. Replace the values in its SOPS file',
   ],
   [
     'certificates that can’t be listed',

@@ -20,7 +20,7 @@ const good: Evidence = {
     },
   ],
   asked: [{ by: 'U1', what: 'rotate', names: ['media/app'], at: 10, firstAt: 10, seen: 'acknowledged' }],
-  messages: [card('✅ Rotated key in media/app. Version 2 is live in media/app-secret.')],
+  messages: [card('✅ Rotated “key” in media/app. Version 2 is live in media/app-secret.')],
   received: [written('11111111', value)],
   versions: [
     { path: 'media/app', version: 1, state: 'live', data: { key: 'the first of all values' } },
@@ -112,7 +112,7 @@ test.each<[string, Partial<Evidence>, string]>([
   ],
   [
     'a change that the card denies',
-    { messages: [card('🔴 key in media/app was not rotated')] },
+    { messages: [card('🔴 “key” in media/app was not rotated')] },
     'a card says that nothing changed',
   ],
   [

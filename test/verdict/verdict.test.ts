@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Holder } from '../../src/verdict/inventory.ts';
-import { hiddenHolderLines, reasonsOf } from '../../src/verdict/inventory-cards.ts';
+import { describeHolder, hiddenHolderLines, reasonsOf } from '../../src/verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../src/verdict/verdict.ts';
 
 const holder = (state: Holder['state'], more: Partial<Holder> = {}): Holder => ({
@@ -38,8 +38,16 @@ test('counts hidden holders without naming them', () => {
     holder('stale', { namespace: 'home' }),
   ];
   expect(hiddenHolderLines(inventory, (namespace) => namespace === 'home')).toEqual([
-    'This value is also used by 2 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check.',
+    'This value is also used by 2 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check the secret’s status.',
   ]);
+});
+
+test.each([
+  ['it was not restarted', 'Deployment media/web was not restarted.'],
+  ['its rollout failed', 'Deployment media/web: Its rollout failed.'],
+  ['the sync timed out', 'Deployment media/web: The sync timed out.'],
+])('names the holder in place of a leading “it”, or else in front of the reason: %s', (why, described) => {
+  expect(describeHolder('Deployment media/web', why)).toBe(described);
 });
 
 test('groups holders by reason, and counts those beyond three reasons', () => {

@@ -27,7 +27,7 @@ export function unexpectedResponseError(
 ): ChatelaineError {
   return gitHostError(request, {
     code: 'forge-unexpected',
-    wrong: `the Git host returned an unexpected response (HTTP ${status})`,
+    wrong: `Chatelaine couldn’t parse the Git host’s response (HTTP ${status})`,
     state: request.writes ? outcomeUnknown : unchanged,
     next: 'Check `git.host` and `git.address`, and any proxy between the bot and the Git host.',
     status,

@@ -5,6 +5,7 @@ import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Wording } from '../../core/message.ts';
 import { say, suggest } from '../../core/message.ts';
+import { quoteIfWord } from '../../core/text.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { retryAfterMs } from '../http.ts';
 import type { ResourceKind, ResourceRef } from './resources.ts';
@@ -133,7 +134,7 @@ function resourceOf({ where }: RequestSummary): string {
 
 function missingReason({ where }: RequestSummary): string {
   if (where === 'version') return 'the API server doesn’t serve that endpoint';
-  if (where.name !== undefined) return `there is no ${where.kind} with that name`;
+  if (where.name !== undefined) return `the ${where.kind} ${quoteIfWord(where.name)} doesn’t exist`;
   return `the cluster doesn’t have the resource type “${resources[where.kind].plural}”${installHint(where.kind)}`;
 }
 

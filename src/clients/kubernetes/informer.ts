@@ -129,7 +129,7 @@ export class SupervisedInformer<T> {
       permanent: this.#permanent,
       isStarting,
       gotNoResponse: this.#gotNoResponse,
-      problem: isStarting ? 'not listed yet' : this.#problem,
+      problem: isStarting ? 'still loading' : this.#problem,
     };
   }
 

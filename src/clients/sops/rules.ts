@@ -158,7 +158,7 @@ function findRule(
       throw unreadable(rules, `${at}.${issuePath(parsed.error)} has the wrong type`);
     }
     const pattern = parsed.data.path_regex ?? '';
-    const name = `${at} in ${rules.path} (${pattern === '' ? 'for every path' : `path_regex ${oneLine(pattern)}`})`;
+    const name = `${at} in ${rules.path} (${pattern === '' ? 'for every path' : `path_regex “${oneLine(pattern)}”`})`;
     const matches =
       pattern === '' ||
       compilePattern(pattern, () => unreadable(rules, `${name} has an invalid regular expression`));
@@ -264,12 +264,12 @@ function assertRecipient(recipient: string, refuse: Refuse): void {
   const shown = recipient.slice(0, 12).replace(/[^\w-]/g, '?');
   if (recipient.startsWith('ssh-'))
     refuse(
-      `the recipient ${shown}… is an SSH key, but Chatelaine supports only native age recipients, which start with age1`,
+      `the recipient “${shown}…” is an SSH key, but Chatelaine supports only native age recipients, which start with age1`,
     );
   try {
     new Encrypter().addRecipient(recipient);
   } catch {
-    refuse(`the recipient ${shown}… is not a supported age recipient`);
+    refuse(`“${shown}…” is not a valid age public key`);
   }
 }
 
@@ -301,7 +301,7 @@ const defaultIndent = 4;
 
 /** Follows `sops`: 0 selects the default, and unsupported values become 2. */
 function readIndent(rules: SopsRules, indent: number): number {
-  if (indent < 0) throw unreadable(rules, 'stores.yaml.indent must not be negative');
+  if (indent < 0) throw unreadable(rules, 'the indent setting under stores.yaml must not be negative');
   if (indent === 0) return defaultIndent;
   return indent < 2 || indent > 9 ? 2 : indent;
 }

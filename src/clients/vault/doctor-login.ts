@@ -66,7 +66,7 @@ function checkPolicies({ policies }: IssuedToken): readonly Finding[] {
     ...(policies.includes('default')
       ? [
           findings.warning(
-            'the token has the `default` policy, which grants more than the bot needs',
+            'the token has the “default” policy, which grants more than the bot needs',
             evidence,
             fix,
           ),

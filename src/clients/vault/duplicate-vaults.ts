@@ -73,9 +73,9 @@ export class DuplicateVaults {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `connecting to Vault ${name}`,
-      wrong: `“${name}” and “${same.name}” are the same Vault server, so the bot ignores the “${name}” entry in the configuration`,
+      wrong: `the Vaults named “${name}” and “${same.name}” are the same server, so the bot ignores “${name}”`,
       state: 'Nothing was changed.',
-      next: `Remove “${name}” from \`vaults\`, and add its URL to the \`knownAs\` list of “${same.name}”. In \`clusters\`, replace “${name}” with “${same.name}”.`,
+      next: `Remove “${name}” from \`vaults\`, and add its URL to the \`knownAs\` list of “${same.name}”. Then update any cluster that uses the “${name}” Vault to use “${same.name}”.`,
     });
   }
 

@@ -69,7 +69,8 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing was changed. The bot won’t write to the cluster until the policy is enforced.',
+      state:
+        'Nothing was changed. The bot only writes to the cluster after confirming that this policy restricts it.',
       next:
         advice ??
         say`Reapply the policy from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`,
@@ -96,7 +97,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     for (const { where, body } of probes) {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
-        const why = `the admission policy that restricts the bot (${this.#options.policy}) is not enforced for ${kind} objects`;
+        const why = `the bot’s required admission policy (${this.#options.policy}) is not enforced for ${kind} objects`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;

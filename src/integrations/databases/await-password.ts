@@ -79,6 +79,6 @@ function outcomeOf(
   }
   if (problem !== undefined) return { state: 'failed', why: problem };
   if (set === seen) return { state: 'set' };
-  const why = `${operator} has the new password, but ${server} hasn’t applied it. Check that the database is up`;
+  const why = `${operator} has received the new password, but hasn’t set it in ${server} yet. Check that the database is up`;
   return { state: 'late', why };
 }

@@ -36,7 +36,7 @@ export async function awaitStandbys(
   checks.set(call, check);
   const standbys = await check;
   if (standbys === 'no-standby-reads') return undefined;
-  const fix = 'To avoid this, point the secret store at the active Service, such as `openbao-active`';
+  const fix = 'To avoid this, point the secret store at the active Service, such as openbao-active';
   // If `force-sync` already has this request's value, the sync started before this check, when a standby may still
   // have been behind.
   if (secret.mark === mark)

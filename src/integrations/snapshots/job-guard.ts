@@ -52,7 +52,8 @@ export class SnapshotGuard {
       code: 'policy-not-enforced',
       doing,
       wrong: guard.why,
-      state: 'Nothing was changed. The bot won’t start a snapshot until the policy is enforced.',
+      state:
+        'Nothing was changed. The bot only starts a snapshot after confirming that this policy restricts it.',
       next:
         guard.state === 'not-enforced'
           ? say`Reapply the policy from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`
@@ -79,7 +80,7 @@ export class SnapshotGuard {
       await api.tryJob(where, forbidden, 'testing the admission policy on Jobs', call);
       return {
         state: 'not-enforced',
-        why: `the admission policy that restricts the bot’s Jobs (${policy}) is not enforced`,
+        why: `the bot’s required admission policy (${policy}) is not enforced`,
       };
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-refused-by-policy')) throw error;

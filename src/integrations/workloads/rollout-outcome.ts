@@ -34,8 +34,8 @@ function describeProgress(rollout: RolloutStatus): string {
   const { desired, updated, available } = rollout;
   const oldPods = oldPodCount(rollout);
   return oldPods === 0
-    ? `${updated} of ${desired} pods replaced, ${available} available`
-    : `${updated} of ${desired} pods replaced, ${oldPods} old ${plural(oldPods, 'pod', 'pods')} still running`;
+    ? `${updated} of ${desired} new pods created, ${available} available`
+    : `${updated} of ${desired} new pods created, ${oldPods} old ${plural(oldPods, 'pod', 'pods')} still running`;
 }
 
 /**

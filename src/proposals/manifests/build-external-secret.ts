@@ -149,7 +149,7 @@ function propertiesProblem(properties: NewExternalSecret['properties']): string 
   const twice =
     names.find((each, at) => names.indexOf(each) !== at) ??
     keys.find((each, at) => keys.indexOf(each) !== at);
-  if (twice !== undefined) return `${twice} is listed twice`;
+  if (twice !== undefined) return `the key “${twice}” is listed twice`;
   const wrong = keys.find((each) => !isSecretKey(each));
   return wrong === undefined ? undefined : 'one of the names isn’t a valid Secret key';
 }

@@ -38,7 +38,7 @@ export async function checkApplied(
     code: 'manifest-refused',
     doing: `checking ${folder}`,
     wrong: `can’t add ${path}. ${capitalise(wrong)}`,
-    next: 'The directory is chosen based on the secret’s name. Make sure that the name starts with the name of an app that is already deployed. To use a different directory, set gitops.paths in the configuration.',
+    next: `${covering === undefined ? 'If the secret belongs to an existing app, start its name with the app’s name. ' : ''}To use a different directory, set gitops.paths in the configuration.`,
   });
 }
 
@@ -54,7 +54,7 @@ async function uncoveredProblem(
   const units = await snapshot.units();
   if (units.length === 0) return undefined;
   const builders = await sharedWith(snapshot, survey, { path });
-  if (builders !== undefined) return `other deployments would also get the file, because ${builders}`;
+  if (builders !== undefined) return `that directory is shared, because ${builders}`;
   // With Flux, accept a directory that looks like it is meant to be deployed. Flux may get it from an artifact that
   // `git.artifacts` doesn't list, or it may be a new app whose Kustomization will be added later.
   const isPlausible =
@@ -181,5 +181,5 @@ async function sharingProblem(
       5,
     )}`;
   const shared = await sharedWith(snapshot, survey, { path });
-  return shared && `other deployments would also get the file, because ${shared}`;
+  return shared && `that directory is shared, because ${shared}`;
 }

@@ -22,8 +22,8 @@ export function checkEncrypted(
     throw planRefused({
       code: 'manifest-refused',
       doing: `checking the encrypted file ${path}`,
-      wrong,
-      next: 'Check `encrypted_regex` in .sops.yaml. If that setting is correct, report this as a bug in Chatelaine.',
+      wrong: `${path} failed validation, because ${wrong}`,
+      next: 'Check that `encrypted_regex` in .sops.yaml matches only data and stringData. If it does, report this as a bug in Chatelaine.',
     });
   }
   return substituted && isRecord(secret) && 'stringData' in secret

@@ -119,14 +119,14 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
     if (!isRecord(regexp))
       throw notEditable(
         target.file,
-        `Chatelaine can’t predict how its rewrite rule (${Object.keys(step).join(', ')}) would affect a new key`,
+        `it has a rewrite rule (${Object.keys(step).join(', ')}) whose effect on a new key is unknown`,
       );
     const [source, replacement] = [regexp['source'], regexp['target']].map((each) =>
       afterSubstitution(target, textOf(each)),
     );
     const renamed = replaceAllAsGo(name, source ?? '', replacement ?? '');
     if (renamed !== undefined && isSecretKey(renamed)) return renamed;
-    throw notEditable(target.file, `its rewrite rules don’t turn ${property} into a valid Secret key`);
+    throw notEditable(target.file, `its rewrite rules would rename ${property} to an invalid Secret key`);
   }, property);
 }
 
@@ -303,7 +303,7 @@ export function removeTemplateLines(text: string, target: EditTarget, name: stri
   if (combined !== undefined) {
     throw notEditable(
       target.file,
-      `its template combines ${name} with other values to build the key ${combined[0]}`,
+      `its template combines ${name} with other values to build the “${combined[0]}” key`,
     );
   }
   if (users.length > 0 && users.length === lines.length) throw lastPropertyRefused(target, name);

@@ -39,7 +39,7 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
         : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined
-        ? 'If the resource exists in the cluster, it may have been created by another tool. For example, resources from Helm charts have the annotation meta.helm.sh/release-name.'
+        ? 'If the resource exists in the cluster, check its annotations to see whether another tool, such as Helm, created it.'
         : 'Check which file is deployed, and edit it in your own pull request.',
   });
 }

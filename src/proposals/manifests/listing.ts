@@ -56,7 +56,7 @@ function listedAboveNote({ folder, covering }: Survey, { path }: TextFile): stri
   const unit = covering && (isFluxUnit(covering) ? 'Flux Kustomization' : 'Application');
   const change =
     unit === undefined ? 'deploy the directory separately' : `give the directory its own ${unit}`;
-  return `${folder} has no kustomization.yaml, so the new manifest was added to ${path} instead. If you later ${change}, remove the manifest from that file first.`;
+  return `${folder} has no kustomization.yaml, so an entry for the new manifest was added to ${path}. Remove that entry if you later ${change}.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */

@@ -132,7 +132,7 @@ function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): 
             : 'Make the change in that source.',
         ]
       : [
-          `${applier}, but its name doesn’t appear in any manifest there. It probably comes from a generator, a patch, a variable or Helm values`,
+          `${applier}, but Chatelaine found no manifest with that name. It probably comes from a generator, a patch, a variable or Helm values`,
           `Look for it in ${cleanPath(covering.path) || 'the repository root'}, and make the change in your own pull request.`,
         ];
   return planRefused({

@@ -43,7 +43,7 @@ export async function otherClusterNotes(
   if (others.length === 0) return [];
   const names = listInProse(others.slice(0, 5));
   return [
-    `This change also affects ${plural(others.length, 'another cluster, which also deploys', 'other clusters, which also deploy')} ${path} (see ${names}).`,
+    `This change also affects ${plural(others.length, 'another cluster that deploys', 'other clusters that deploy')} ${path} (see ${names}).`,
   ];
 }
 

@@ -162,7 +162,7 @@ export async function planWrittenFile(
   if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
     throw notEditable(
       path,
-      'the file now belongs to a Helm chart, and Helm would misinterpret the template expressions in it',
+      'it has been moved into a Helm chart, and its External Secrets template isn’t escaped for Helm',
     );
   checkNameIsFree(survey, kind, target, secret);
   if (dirname(path) !== bootstrapFolder) await checkApplied(snapshot, survey, path, target);
@@ -176,7 +176,7 @@ export async function planWrittenFile(
 
 function incompleteNote({ folder, covering }: Survey): string {
   return covering === undefined
-    ? `Chatelaine could only check ${folder} for existing resources with the same name.`
+    ? `Make sure that this name isn’t already used elsewhere in the repository. Chatelaine only searched ${folder}.`
     : `${covering.path} builds too many files to check all of them for name conflicts.`;
 }
 
@@ -218,7 +218,7 @@ function checkDecryption({ covering, isInChart }: Survey, path: string): void {
       code: 'manifest-refused',
       doing: `planning the encrypted file ${path}`,
       wrong: `${isInChart ? 'Helm' : describeUnit(covering)} doesn’t decrypt SOPS files, so the Secret would contain the encrypted text instead of the real value`,
-      next: 'Store the secret in Vault with --category infrastructure. If the Secret is needed before Vault starts, create it with kubectl.',
+      next: 'To store the secret in Vault instead, run the command again with --category infrastructure. If the Secret is needed before Vault starts, create it with kubectl.',
     });
   }
   throw planRefused({

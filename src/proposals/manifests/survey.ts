@@ -279,7 +279,7 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
       code: 'manifest-refused',
       doing,
       wrong: `everything in ${folder} is deployed to the namespace ${namespace}, not ${target.namespace}`,
-      next: 'Use that namespace, or set gitops.paths in the configuration to a different location.',
+      next: 'Create the secret in the namespace that the directory is deployed to, or set gitops.paths in the configuration to a different location.',
     });
   }
   if (kustomization === undefined) return;

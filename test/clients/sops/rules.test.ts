@@ -41,7 +41,7 @@ stores:
     indent: 2
 `);
     expect(rule).toEqual({
-      name: 'creation_rules[1] in .sops.yaml (path_regex kubernetes/.*\\.sops\\.ya?ml)',
+      name: 'creation_rules[1] in .sops.yaml (path_regex “kubernetes/.*\\.sops\\.ya?ml”)',
       text: expect.stringContaining('encrypted_regex: ^(data|stringData)$') as unknown,
       recipients: [alice],
       selection: { by: 'encrypted_regex', pattern: '^(data|stringData)$' },

@@ -249,7 +249,7 @@ describe('the login', () => {
 
   test('with additional policies', async () => {
     expect(await withToken(['chatelaine', 'external-secrets', 'default'], 60)).toEqual([
-      expect.stringContaining('warning: the token has the `default` policy'),
+      expect.stringContaining('warning: the token has the “default” policy'),
       expect.stringContaining(
         'warning: the token has several policies, so it gets the permissions of all of them',
       ),

@@ -28,7 +28,7 @@ test('finds a duplicate that was sealed at the start', async () => {
   duplicates.start();
   await check();
   Object.assign(ids, { main: 'a', second: 'a' });
-  await expect(check()).rejects.toThrow('“second” and “main” are the same Vault server');
+  await expect(check()).rejects.toThrow('“second” and “main” are the same server');
 });
 
 test('waits before retrying an unreachable Vault', async () => {
@@ -40,7 +40,7 @@ test('waits before retrying an unreachable Vault', async () => {
   ids.main = 'a';
   advance(30_000);
   await check().catch(() => undefined);
-  await expect(check()).rejects.toThrow('the same Vault');
+  await expect(check()).rejects.toThrow('the same server');
 });
 
 test.for([

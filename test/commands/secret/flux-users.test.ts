@@ -39,7 +39,7 @@ test('a rotation triggers a Flux reconciliation, and waits for it', async () => 
   const house = withFlux(apps, release);
   const card = await house.ask(rotation);
   expect(shownText(card)).toMatchInlineSnapshot(`
-    "✓ Rotated token in media/sonarr   asked by @robin
+    "✓ Rotated “token” in media/sonarr   asked by @robin
       Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
       Chatelaine found no running workload that uses this secret.
       ✓ wrote v8 to Vault, replacing v7 TOOK
@@ -62,7 +62,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   const message = 'variable substitution failed';
   house.cluster.rollout = { state: 'failed', reason: 'Flux could not apply it', message };
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
-    "▲ Kustomization media/apps still has the old token   asked by @robin
+    "▲ Kustomization media/apps still has the old “token”   asked by @robin
       Version 8 is in Vault. Flux could not apply Kustomization media/apps: variable substitution failed.
       After you fix the problem, run /secret sync media/sonarr to finish the update.
       ✓ wrote v8 to Vault, replacing v7 TOOK
@@ -88,7 +88,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
 
 test('a rotation isn’t reported as done while a HelmRelease is waiting for its upgrade', async () => {
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
-    "▲ HelmRelease media/sonarr still has the old token   asked by @robin
+    "▲ HelmRelease media/sonarr still has the old “token”   asked by @robin
       Version 8 is in Vault. Flux will upgrade HelmRelease media/sonarr at the next reconciliation, within 1h.
       To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade the release as soon as the Secret changes.
       ✓ wrote v8 to Vault, replacing v7 TOOK
@@ -141,6 +141,8 @@ test('disabling restarts also disables reconciliation', async () => {
   const house = withFlux(apps);
   const card = await house.ask(`${rotation} --no-restart`);
   expect(card.state).toBe('warning');
-  expect(shownText(card)).toContain('Kustomization media/apps was not reconciled, as requested');
+  expect(shownText(card)).toContain(
+    'Kustomization media/apps was not reconciled because you used --no-restart',
+  );
   expect(house.cluster.restarted).toEqual([]);
 });

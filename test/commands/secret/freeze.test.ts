@@ -119,7 +119,7 @@ describe('secret freeze and thaw', () => {
     const card = await house.ask('secret policy media/sonarr token --location external');
     expect(wordsOf(card)).toContain('The policy for media/sonarr was not changed\nIt can’t be reached.');
     expect(wordsOf(card)).toContain(
-      'Nothing was changed, because Chatelaine couldn’t check whether a freeze is in effect',
+      'Chatelaine couldn’t check whether a freeze is in effect. Nothing was changed.',
     );
     expectUntouched(house);
   });
@@ -145,6 +145,16 @@ describe('secret freeze and thaw', () => {
     expect(card.state).toBe(other === 'home' ? 'success' : 'warning');
   });
 
+  test('a thaw tells people to rerun their commands only if no overlapping freeze remains', async () => {
+    const house = openHouse();
+    await house.ask('secret freeze --reason maintenance');
+    await house.ask('secret freeze media --reason audit');
+    const blocked = wordsOf(await house.ask('secret thaw media'));
+    expect(blocked).toContain('still blocked by another freeze');
+    expect(blocked).not.toContain('run it again');
+    expect(wordsOf(await house.ask('secret thaw'))).toContain('run it again');
+  });
+
   test('a thaw that is redelivered to another pod doesn’t end a later freeze', async () => {
     const house = openHouse();
     await house.ask('secret freeze --reason first');
@@ -165,7 +175,7 @@ describe('secret freeze and thaw', () => {
     const none = await house.ask('secret thaw');
     expect(none).toMatchObject({
       state: 'failure',
-      title: 'There is no freeze on everything to lift',
+      title: 'Couldn’t find a freeze on everything',
     });
     expect(none.actions).toEqual([{ label: 'Thaw media', command: 'secret thaw media' }]);
     expect((await house.ask('secret thaw media')).state).toBe('success');

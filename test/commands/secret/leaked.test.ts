@@ -33,19 +33,19 @@ describe('secret leaked', () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
-      "· Rotate 1 value in home and media/jellyfin?
+      "· Rotate 1 value in “home” and media/jellyfin?
         Nothing has changed yet. If you confirm, Chatelaine will rotate api-key in media/jellyfin.
         The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
         • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only.
         • smtp-password in home/paperless: A third party issued this value. Get a new one from them, then run /secret set home/paperless smtp-password.
-        • token in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only.
+        • “token” in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only.
         • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         api-key in media/jellyfin
-        Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
+        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
-        Confirm that the rest are only in Vault: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
+        Mark unconfirmed values as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
     `);
@@ -57,7 +57,7 @@ describe('secret leaked', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     for (const more of ['', ' --location vault-only']) {
       expect(shownText(await house.ask(`secret leaked media/sonarr${more}`))).toContain(
-        'token in media/sonarr: The database only reads token during its initial setup, so it would ignore a new value. Change it in the database first',
+        '“token” in media/sonarr: The database only reads token during its initial setup, so it would ignore a new value. Change it in the database first',
       );
     }
   });
@@ -78,7 +78,7 @@ describe('secret leaked', () => {
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
         The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
-        Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
+        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
         ✓ api-key in media/jellyfin
         Request ID
       "
@@ -96,15 +96,15 @@ describe('secret leaked', () => {
     expect(lasting).toMatchInlineSnapshot(`
       "Leak report for media, requested by @kim
       Started at TIME UTC (request ID …). Reason: “laptop”
-      • token in media/radarr: Replaced with a new value (v2). The old versions were confirmed deleted at TIME UTC.
+      • “token” in media/radarr: Replaced with a new value (v2). The old versions were confirmed deleted at TIME UTC.
       The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
       Needs manual action:
-      • media/jellyfin: Couldn’t verify the new value everywhere. This value is also used by 3 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check. The old versions are still readable.
-      • token in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
+      • media/jellyfin: Couldn’t fully verify the new value. This value is also used by 3 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check the secret’s status. The old versions are still readable.
+      • “token” in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
-      Chatelaine can’t update or verify these:
+      Can’t be updated or verified:
       • 1 other resource: You don’t have access to everything in this scope. Ask an admin to run the same command.
-      Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret."
+      Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses."
     `);
   });
 
@@ -266,7 +266,7 @@ describe('secret leaked', () => {
     const house = openHouse();
     house.cluster.otherReaders.push(objectName('home/homarr'));
     const card = await house.ask('secret leaked media/jellyfin --confirm');
-    expect(shownText(card)).toContain('home/homarr reads the same path through a SecretStore');
+    expect(shownText(card)).toContain('home/homarr may also read this value, through a SecretStore');
     expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   });
 
@@ -291,7 +291,7 @@ describe('secret leaked', () => {
     expect(card.state).toBe('warning');
     expect(shownText(card)).toMatch(/media\/sonarr: kv\/media\/sonarr is managed by .terraform./);
     expect(shownText(card)).toContain(
-      'license in media/sonarr: A third party issued this value. Get a new one',
+      '“license” in media/sonarr: A third party issued this value. Get a new one',
     );
     expect(versionsOf(house, 'media/sonarr')).toEqual(Array(7).fill('live'));
     expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
@@ -322,7 +322,7 @@ describe('secret leaked', () => {
       expect(shownText(card)).toMatchInlineSnapshot(`
         "✓ Replaced 2 leaked values in media/jellyfin and media/linkding   asked by @robin
           The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
-          Only this cluster was checked. The check doesn’t cover Secrets that were created by hand or by Helm, or Vault paths that aren’t used by any ExternalSecret.
+          Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
           ✓ api-key in media/jellyfin
           ✓ the database password for media/linkding
           Request ID
@@ -384,7 +384,7 @@ describe('secret leaked', () => {
   test('selects only secrets that the user may see', async () => {
     const house = openHouse();
     const card = await house.ask('secret leaked home', mediaPerson);
-    expect(wordsOf(card)).toContain('None of the secrets that you can access match home');
+    expect(wordsOf(card)).toContain('None of the secrets that you can access match “home”');
     expect(shownText(await house.ask('secret leaked @U0MEDIA'))).not.toContain('home/paperless');
   });
 });

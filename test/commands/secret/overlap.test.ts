@@ -50,7 +50,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'the name stays with the password of the other user',
-    'the Kubernetes Secret would get the password for wallabag-b, but not the username',
+    'switching to the database user wallabag-b would update the password in the Secret, but not the username',
     ({ cluster }) => {
       const fixed = [first, { ...second, text: first.text }] as const;
       cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: fixed } }));
@@ -58,7 +58,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'an ExternalSecret would never follow',
-    'home/wallabag would keep using wallabag-a. Its refreshPolicy is CreatedOnce',
+    'home/wallabag can’t be switched away from the database user wallabag-a. Its refreshPolicy is CreatedOnce',
     ({ cluster }) => {
       const updateBlocker = {
         why: 'its refreshPolicy is CreatedOnce',
@@ -132,7 +132,7 @@ test('never switches back to a user whose password Vault may have lost', async (
   vault.fails.clear();
   vault.rotateRole = rotate;
   expect(wordsOf(await house.ask('secret undo home/wallabag'))).toContain(
-    'Vault never confirmed that it set a new password for wallabag-a',
+    'The apps can’t switch to wallabag-a, because Vault never confirmed that it set a new password for that user',
   );
   expect((await house.ask('secret rotate home/wallabag')).state).toBe('success');
   expect((await house.ask('secret undo home/wallabag')).state).toBe('success');

@@ -8,7 +8,7 @@ describe('secret policy', () => {
   test('stores a location, and explains what it means', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token --location external');
-    expect(card.title).toBe('Marked token in media/sonarr as issued by a vendor');
+    expect(card.title).toBe('Marked “token” in media/sonarr as issued by a vendor');
     expect(wordsOf(card)).toContain('Chatelaine won’t rotate this key');
     expect(house.vault.writes).toEqual(['annotate media/sonarr chatelaine-locations']);
     expect(wordsOf(await house.ask('secret rotate media/sonarr'))).toContain(
@@ -27,7 +27,7 @@ describe('secret policy', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     await house.ask('secret policy media/sonarr token --location vault-only');
     expect(wordsOf(await house.ask('secret policy media/sonarr every 30d --auto'))).toContain(
-      'The key token can’t be rotated automatically, because the password would change in Vault but not in the database. Nothing was changed.\nFor instructions, run /secret rotate media/sonarr token.',
+      '“token” can’t be rotated automatically, because it is a database password, and the database wouldn’t get the new value. Nothing was changed.\nFor details, run /secret uses media/sonarr token.',
     );
   });
 

@@ -79,7 +79,7 @@ describe('encryption keys', () => {
   test('the location question covers them for any name, and the answer is enforced', async () => {
     const house = houseWith('key');
     const question = await house.ask('secret rotate flows/app key');
-    expect(wordsOf(question)).toContain('encrypts data with this value');
+    expect(wordsOf(question)).toContain('Never rotate a value that the app uses to encrypt data');
     await house.ask(question.actions?.at(-1)?.command ?? '');
     expect(house.vault.secrets.get('flows/app')?.custom).toEqual(marked);
   });

@@ -24,7 +24,7 @@ describe('rotation policies', () => {
   test('are stored for a key, next to its location', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token every 4w --location external');
-    expect(card.title).toBe('token in media/sonarr should now be rotated every 28 days');
+    expect(card.title).toBe('“token” in media/sonarr should now be rotated every 28 days');
     expect(house.vault.secrets.get('media/sonarr')?.custom).toMatchObject({
       'chatelaine-every': 'token=28d',
       'chatelaine-locations': 'token=external',
@@ -76,7 +76,7 @@ describe('secret history', () => {
     const house = openHouse();
     await house.ask('secret rotate media/jellyfin');
     const card = await house.ask('secret history media/jellyfin');
-    expect(card.title).toBe('media/jellyfin is at version 8');
+    expect(card.title).toBe('The newest version of media/jellyfin in Vault is v8');
     const [first, second] = (card.lines ?? []).map(plainText);
     expect(first).toMatch(
       /^v8: written 20\S+ by U0ADMIN \(request ID [0-9a-f]{8}\)\. This is the last version that was verified in the cluster\.$/,

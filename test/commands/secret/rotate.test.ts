@@ -116,9 +116,9 @@ describe('secret rotate', () => {
     const house = openHouse();
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
-      "· Is token in media/sonarr also stored outside Vault?
+      "· Is “token” in media/sonarr also stored outside Vault?
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
-        Choose the last option if the app encrypts data with this value, or saves its own copy during setup. Rotating such a value could make the data unreadable.
+        Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
         Nothing has changed yet. Your answer will be saved with the secret.
         Stored only in Vault, rotate now: /secret rotate media/sonarr token --location vault-only
         Also stored in another system: /secret policy media/sonarr token --location shared
@@ -137,7 +137,7 @@ describe('secret rotate', () => {
     const house = openHouse();
     house.vault.fails.set('patch', fault('vault-sealed'));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
-    expect(card.title).toBe('token in media/sonarr was not rotated');
+    expect(card.title).toBe('“token” in media/sonarr was not rotated');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -240,7 +240,9 @@ describe('secret rotate', () => {
     const words = wordsOf(await house.ask('secret rotate media/sonarr --location vault-only', mediaPerson));
     expect(words).not.toContain('home/hidden');
     expect(words).toContain('media/sonarr would not sync a new value');
-    expect(words).toContain('would not be synced to 1 ExternalSecret that you don’t have access to');
+    expect(words).toContain(
+      'A sync setting would block the new value in 1 ExternalSecret that you don’t have access to',
+    );
     expectUntouched(house);
   });
 
@@ -250,7 +252,7 @@ describe('secret rotate', () => {
     const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
     house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles, updateBlocker }));
     expect(wordsOf(await house.ask('secret rotate apps/reports'))).toContain(
-      'would never request a new user',
+      'can’t fetch new database credentials',
     );
     expectUntouched(house);
   });

@@ -130,7 +130,7 @@ describe('secret set with the one-time page', () => {
     const house = openHouse({ page: true });
     const card = await house.ask('secret set media/jellyfin other');
     expect(card.state).toBe('failure');
-    expect(shownText(card)).toContain('has no key named other');
+    expect(shownText(card)).toContain('has no key named “other”');
   });
 });
 
@@ -149,7 +149,7 @@ describe('secret set without a page', () => {
       known.currentVersion,
     );
     const card = await asked;
-    expect(shownText(card)).toContain('someone wrote v8, replacing v7');
+    expect(shownText(card)).toContain('detected v8 in Vault, replacing v7');
     expect(card.state).toBe('success');
     const { custom } = await house.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/^v8=\?\|/);
@@ -166,7 +166,7 @@ describe('secret set without a page', () => {
       (name) => [name as PropertyName, new SecretValue(brought)] as const,
     );
     await house.vault.patch('home/paperless' as never, new Map(values), currentVersion);
-    expect(shownText(await asked)).toContain(`someone wrote v${currentVersion + 1}, replacing`);
+    expect(shownText(await asked)).toContain(`detected v${currentVersion + 1} in Vault, replacing`);
   }, 20_000);
 
   test('counts restarts by Reloader from before the version was detected', async () => {
@@ -207,7 +207,7 @@ describe('secret set without a page', () => {
     await expect.poll(shown).toContain('-cas=9');
     const values = new Map([['smtp' as PropertyName, new SecretValue(brought)]]);
     await house.vault.patch('media/jellyfin' as never, values, 9);
-    expect(shownText(await asked)).toContain('someone wrote v10, replacing');
+    expect(shownText(await asked)).toContain('detected v10 in Vault, replacing');
     const { custom } = await house.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/v10=\?\|.*v9=U0ADMIN\|.*v8=U0ADMIN\|/);
   }, 20_000);

@@ -79,7 +79,7 @@ describe('an ExternalSecret that reads two paths', () => {
     ['kv/media/recipes BOTH', 'gets this value from kv/common/mail'],
     ['media/recipes OWN --path media/jellyfin', 'not from kv/media/jellyfin'],
     ['media/recipes OWN MAIL', 'keys are in different paths'],
-    ['media/recipes NOWHERE', 'doesn’t read NOWHERE from any of its paths'],
+    ['media/recipes NOWHERE', 'doesn’t read “NOWHERE” from any of its paths'],
   ])('refuses to rotate %s', async (line, why) => {
     const house = houseWith();
     expect(wordsOf(await house.ask(`secret rotate ${line}`))).toContain(why);

@@ -194,7 +194,7 @@ describe('secret sync', () => {
     const house = openHouse();
     const card = await house.ask('secret sync media/jellyfin', syncPerson);
     expect(card.state).toBe('warning');
-    expect(card.title).toBe('Couldn’t verify the new value everywhere');
+    expect(card.title).toBe('Couldn’t fully verify the new value');
     expect(shownText(card)).not.toContain('homarr');
     expect(house.cluster.marks).toEqual(['media/jellyfin']);
     expect(card.actions).toEqual([]);

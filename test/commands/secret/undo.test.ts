@@ -24,7 +24,7 @@ describe('secret undo', () => {
     const card = await asked;
     expect(card).toMatchObject({
       state: 'success',
-      title: 'Synced v8 of media/jellyfin, which should be a copy of v6',
+      title: 'Synced v8 of media/jellyfin (requested as a rollback to v6)',
     });
     expect(wordsOf(card)).toContain('can’t confirm that v8 matches v6');
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);

@@ -33,7 +33,7 @@ test('a rotation isn’t a success while the cluster can’t be watched', async 
   house.cluster.problems = ['deployments: the connection to the API server was lost'];
   const card = await house.ask('secret rotate media/jellyfin');
   expect(card.state).toBe('warning');
-  expect(wordsOf(card)).toContain('other workloads may also be using this value');
+  expect(wordsOf(card)).toContain('it may have missed some workloads that use this value');
   house.cluster.problems = [];
   expect(shownText(await house.ask('secret status media/jellyfin'))).not.toContain('verified version was v8');
 });

@@ -87,7 +87,7 @@ describe('vault unseal', () => {
       { name: 'vault-1', address: 'http://vault-1:8200', state: 'sealed', unsealKey: 'transit key' },
     ];
     expect(shownText(await house.ask('vault unseal'))).toMatchInlineSnapshot(`
-      "▲ vault-1 is sealed, and unseal keys won’t help
+      "▲ vault-1 is sealed and can’t auto-unseal
         Auto-unseal failed: vault-1 can’t use the transit key. Unseal keys won’t help.
         Check again: /vault unseal
         Request ID

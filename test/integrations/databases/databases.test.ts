@@ -58,7 +58,7 @@ const operators: readonly Operator[] = [
     outcomes: [
       [managed('694', '694'), 'set'],
       [managed('646', '646'), 'late', 'hasn’t picked up the new password'],
-      [managed('694', '646'), 'late', 'PostgreSQL hasn’t applied it'],
+      [managed('694', '646'), 'late', 'hasn’t set it in PostgreSQL yet'],
       [
         managed('694', '646', { paperless: ['the username does not match'] }),
         'failed',

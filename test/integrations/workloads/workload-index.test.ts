@@ -347,7 +347,7 @@ describe('a rollout', () => {
     expect(timedOutRollout(workload('DaemonSet', 'agent', { status }).rollout, 2)).toMatchObject({
       ready: 0,
       wanted: 3,
-      message: '1 of 3 pods replaced, 2 old pods still running',
+      message: '1 of 3 new pods created, 2 old pods still running',
     });
   });
 
@@ -358,7 +358,7 @@ describe('a rollout', () => {
     expect(timedOutRollout({ ...done, updated: 1, available: 1 }, 3)).toMatchObject({
       ready: 1,
       wanted: 2,
-      message: '1 of 2 pods replaced, 1 old pod still running',
+      message: '1 of 2 new pods created, 1 old pod still running',
     });
   });
 });

@@ -309,7 +309,7 @@ describe('a new file under Argo CD', () => {
   test('warns if an Application deploys the directory to another cluster too', async () => {
     const remote = app({ path: 'apps/jellyfin' }, { name: 'edge', server: 'https://edge.example.com' });
     expect((await create(plain, [app({ path: 'apps/jellyfin' }), remote])).notes).toEqual([
-      'This change also affects another cluster, which also deploys apps/jellyfin/externalsecret.yaml (see Application argocd/edge).',
+      'This change also affects another cluster that deploys apps/jellyfin/externalsecret.yaml (see Application argocd/edge).',
     ]);
   });
 
@@ -425,7 +425,7 @@ describe('a new file under Flux', () => {
     const plan = await createWithFlux('media/jellyfin', 'apps/base/{app}/es.yaml');
     expect(plan.object).toMatchObject({ path: 'apps/base/jellyfin/es.yaml', builtBy: { name: 'apps' } });
     expect(plan.notes).toEqual([
-      expect.stringMatching(/also deploys \S+ \(see apps\/staging\/jellyfin\/kustomization.yaml/),
+      expect.stringMatching(/that deploys \S+ \(see apps\/staging\/jellyfin\/kustomization.yaml/),
     ]);
   });
 

@@ -203,15 +203,15 @@ describe('an ExternalSecret that rewrites key names', () => {
   });
 
   test.each([
-    ['transform', '[{transform: {template: "{{ .value }}"}}]', 'its rewrite rule (transform)'],
-    ['merge', '[{merge: {}}]', 'its rewrite rule (merge)'],
+    ['transform', '[{transform: {template: "{{ .value }}"}}]', 'it has a rewrite rule (transform)'],
+    ['merge', '[{merge: {}}]', 'it has a rewrite rule (merge)'],
     [
       'a pattern that gives all the same name',
       '[{regexp: {source: ".+", target: x}}]',
       'already has a key named “x”',
     ],
-    ['a pattern that makes no key', '[{regexp: {source: "T", target: "/"}}]', 'into a valid Secret key'],
-    ['a pattern that doesn’t compile', '[{regexp: {source: "(", target: ""}}]', 'into a valid Secret key'],
+    ['a pattern that makes no key', '[{regexp: {source: "T", target: "/"}}]', 'to an invalid Secret key'],
+    ['a pattern that doesn’t compile', '[{regexp: {source: "(", target: ""}}]', 'to an invalid Secret key'],
   ])('is left alone for %s', async (_, rewrite, wrong) => {
     const existing = new Map([['media/jellyfin', ['API_KEY' as PropertyName]]]);
     const adding = manifests().addProperties(snapshotOf({ [file]: renaming(rewrite) }), {

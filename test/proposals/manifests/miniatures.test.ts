@@ -151,13 +151,13 @@ test('if several clusters share a base, the pull request lists the other affecte
   const { changes, notes } = await changesOf(sharedBase, adding('media/jellyfin', 'media/jellyfin'));
   expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
   expect(notes).toEqual([
-    'This change also affects another cluster, which also deploys apps/base/jellyfin/externalsecret.yaml (see clusters/garage/apps.yaml).',
+    'This change also affects another cluster that deploys apps/base/jellyfin/externalsecret.yaml (see clusters/garage/apps.yaml).',
   ]);
 });
 
 describe('if each cluster’s apps refer to a shared base', () => {
   const note = (file: string): string =>
-    `This change also affects another cluster, which also deploys apps/base/media/${file} (see apps/garage/kustomization.yaml).`;
+    `This change also affects another cluster that deploys apps/base/media/${file} (see apps/garage/kustomization.yaml).`;
 
   test('an existing secret is edited in place, and the pull request lists the other affected clusters', async () => {
     const { changes, notes } = await changesOf(overlays, adding('media/jellyfin', 'media/jellyfin'));
@@ -186,7 +186,7 @@ spec: { path: ./cluster }
   expect((await changesOf({ ...folderPerNamespace, files }, making('media/sonarr'))).notes).toEqual([]);
   const other = { ...files, 'bootstrap/flux.yaml': begin.replace('flux-system,', 'garage,') };
   expect((await changesOf({ ...folderPerNamespace, files: other }, making('media/sonarr'))).notes).toEqual([
-    'This change also affects another cluster, which also deploys cluster/media/externalsecret.yaml (see bootstrap/flux.yaml).',
+    'This change also affects another cluster that deploys cluster/media/externalsecret.yaml (see bootstrap/flux.yaml).',
   ]);
 });
 

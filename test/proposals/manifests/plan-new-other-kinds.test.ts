@@ -173,7 +173,10 @@ describe('a new encrypted Secret', () => {
     ],
   ])('refuses %s without quoting it', async (_, text, wrong) => {
     const refused = manifests().newEncryptedSecret(snapshotOf({}), ask(text));
-    await expect(refused).rejects.toMatchObject({ code: 'manifest-refused', wrong });
+    await expect(refused).rejects.toMatchObject({
+      code: 'manifest-refused',
+      wrong: `kubernetes/apps/media/jellyfin/app/secret.sops.yaml failed validation, because ${wrong}`,
+    });
     await expect(refused).rejects.not.toMatchObject({ message: expect.stringContaining('planted') });
   });
 });

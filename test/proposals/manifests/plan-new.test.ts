@@ -127,7 +127,7 @@ describe('a new ExternalSecret', () => {
     );
     expect(textIn(plan, above)).toContain('  - ./jellyfin/app/externalsecret.yaml\n');
     expect(plan.notes).toEqual([
-      `${folder} has no kustomization.yaml, so the new manifest was added to ${above} instead. If you later give the directory its own Flux Kustomization, remove the manifest from that file first.`,
+      `${folder} has no kustomization.yaml, so an entry for the new manifest was added to ${above}. Remove that entry if you later give the directory its own Flux Kustomization.`,
     ]);
     expect(parse(textIn(plan, file)).metadata).toEqual({ name: 'jellyfin' });
   });
@@ -135,7 +135,7 @@ describe('a new ExternalSecret', () => {
   test('adds a note if nothing is known to build the directory', async () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
-      `Chatelaine could only check ${folder} for existing resources with the same name.`,
+      `Make sure that this name isn’t already used elsewhere in the repository. Chatelaine only searched ${folder}.`,
       `${folder} has no kustomization.yaml and doesn’t appear to be deployed. Make sure that the new file gets applied.`,
     ]);
   });
@@ -233,12 +233,12 @@ describe('a new ExternalSecret is refused', () => {
     [
       'with a duplicate property',
       [{ property: 'a' }, { property: 'a', secretKey: 'b' }],
-      'a is listed twice',
+      'the key “a” is listed twice',
     ],
     [
       'with two properties for one key',
       [{ property: 'a' }, { property: 'b', secretKey: 'a' }],
-      'a is listed twice',
+      'the key “a” is listed twice',
     ],
     [
       'with a key that climbs out of its directory',

@@ -149,9 +149,9 @@ export const newSecret = defineCommand({
       .max(50)
       .default([])
       .meta({
-        title: 'Entered by you',
+        title: 'Additional key names',
         description:
-          'Additional keys whose values you will enter manually. Use this flag to combine generated and manual values in one secret',
+          'Names of additional keys that shouldn’t get a generated value. You will be asked for their values later',
         onlyWith: { category: categoriesWithValues },
       }),
     user: z

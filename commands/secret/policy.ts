@@ -54,7 +54,7 @@ const args = z
     sharedDatabase: z.boolean().optional().meta({
       title: 'Shared database',
       description:
-        'Confirm that all clusters that use this password connect to the same database. Requires --location vault-only',
+        'Allow rotating a database password that several clusters use, by confirming that they all connect to the same database. Use it together with --location vault-only',
       isAskedLater: true,
     }),
     path: pathArgument(),

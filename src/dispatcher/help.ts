@@ -110,10 +110,8 @@ export function hasExplainedChoices({ choices, meanings }: FormField): boolean {
 function describeConditions(field: FormField, fields: readonly FormField[]): string {
   const conditions = Object.entries(field.onlyWith).map(([key, choices]) => {
     const lead = fields.find((each) => each.key === key);
-    const name = lead === undefined ? key : argumentName(lead);
-    const [excluded, another] = (lead?.choices ?? []).filter((each) => !choices.includes(each));
-    if (excluded !== undefined && another === undefined) return `if ${name} is not ${excluded}`;
-    return `if ${name} is ${choices.join(', ').replace(/, ([^,]+)$/, ' or $1')}`;
+    const listed = choices.join(', ').replace(/, ([^,]+)$/, ' or $1');
+    return `if ${lead === undefined ? key : argumentName(lead)} is ${listed}`;
   });
   return conditions.join(' and ');
 }

@@ -173,5 +173,5 @@ export const locationMeanings: Readonly<Record<Location, string>> = {
   'vault-only': 'the value is stored only in Vault, so it is safe to rotate',
   shared: 'another system, such as a database, also stores the value',
   external: 'a third party issued the value',
-  'encryption-key': 'an encryption key or initial setup value, which must never be rotated',
+  'encryption-key': 'the value must never change, for example because it encrypts an app’s data',
 };

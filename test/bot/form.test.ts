@@ -122,7 +122,7 @@ describe('/secret new', () => {
       'Kind',
       'Length',
       'Alphabet',
-      'Entered by you',
+      'Additional key names',
       'Reason',
     ];
     expect(labels(opened)).toEqual(ofApplication);
@@ -146,7 +146,7 @@ describe('/secret new', () => {
       'Name',
       'Keys',
       'Kind',
-      'Entered by you',
+      'Additional key names',
       'Reason',
     ]);
     await choose('kind', 'hex');

@@ -14,7 +14,7 @@ export const leaked = defineCommand({
   summary: 'Replace leaked values and delete their old versions',
   details: [
     'Use this command if secret values may have been exposed. It first shows a preview of the keys that Chatelaine can rotate and the keys that you must change yourself. After you confirm, it rotates the keys and deletes their old versions from Vault.',
-    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, specify the Slack user. Chatelaine will select all the secrets that this user can manage or view.',
+    'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, specify the Slack user. Chatelaine will select all the secrets that this user has permissions for.',
   ],
   guide: 'leaks.md',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],

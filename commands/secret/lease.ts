@@ -37,7 +37,7 @@ export const lease = defineCommand({
   notDone: (target) => `Couldn’t request access to ${target}`,
   summary: 'Request temporary credentials from Vault',
   details: [
-    'Asks for temporary credentials from a Vault role, such as a read-only database login. Chatelaine posts a command that a teammate must run to approve the request. Once the request is approved, you get a command that fetches the credentials. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
+    'Asks for temporary credentials from a Vault role, such as a read-only database login. Chatelaine posts the request in Slack, and a teammate approves it by running a Vault command. Once the request is approved, you get a command that fetches the credentials. Chatelaine never sees the credentials, and Vault revokes them when they expire.',
     'If several Vaults are configured, you can only request credentials from the main Vault.',
     'This command works even while changes are frozen.',
   ],

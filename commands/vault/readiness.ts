@@ -17,7 +17,7 @@ export const readiness = defineCommand({
   summary: 'Show the disaster recovery checklist for Vault',
   details: [
     `Chatelaine checks that a recent snapshot exists and that the Vault nodes are unsealed. The other items on the checklist are manual checks, such as restoring a snapshot to a test cluster. When you complete a manual check, record it with ${commandExample('/vault confirm')}.`,
-    'Repeat the root token and audit device checks every 180 days, and the other manual checks every 90 days.',
+    'Most confirmations expire after 90 days. The checks of the root token and the audit device expire after 180 days.',
   ],
   guide: 'snapshots.md',
   examples: ['vault readiness'],

@@ -79,7 +79,7 @@ export function assertNoQuotes(target: string, { atStart }: DatabaseUsage, value
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: `setting ${target}`,
-    wrong: `\`${quoted}\` contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
+    wrong: `the value of \`${quoted}\` contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
     state: 'Nothing was written.',
     next: say`Enter a different password, or generate one: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
   });

@@ -183,7 +183,7 @@ function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
       ? [`envFrom: [{ secretRef: { name: ${secret} } }]`]
       : properties.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
   const first = isUnused
-    ? 'No app uses it yet. To use it, add this to your app’s env: '
+    ? 'No app uses this secret yet. To use it, add this to your app’s env: '
     : `To use ${plural(properties.length, 'it', 'them')}, add this to your app’s env: `;
   return snippets.map((code, index) => [
     index === 0 ? first : `For the “${properties[index]}” key, add: `,

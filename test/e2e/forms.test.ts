@@ -138,7 +138,9 @@ it('requests a new secret by category, using only the keyboard', async (context)
   await page.keyboard.press('Enter');
   // The length field only applies to generated values.
   await expect.poll(() => labels(page).then((all) => all.join())).not.toContain('Length');
-  expect(await dialog.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('media/jellyseerr');
+  expect(await dialog.getByRole('textbox', { name: 'Name', exact: true }).inputValue()).toBe(
+    'media/jellyseerr',
+  );
   await page.keyboard.press('Tab');
   // Skip the field for additional user-provided keys.
   await page.keyboard.press('Tab');
@@ -191,7 +193,9 @@ it('prefills the form from a typed command, and shows the public key of a pair',
   await say(page, '/secret new media/jellyfin-vpn --kind wireguard');
   const dialog = page.getByRole('dialog');
   await dialog.waitFor();
-  expect(await dialog.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('media/jellyfin-vpn');
+  expect(await dialog.getByRole('textbox', { name: 'Name', exact: true }).inputValue()).toBe(
+    'media/jellyfin-vpn',
+  );
   expect(await dialog.getByRole('combobox', { name: /^Kind/ }).inputValue()).toBe('wireguard');
   await dialog.getByRole('textbox', { name: 'Keys' }).fill('wg');
   await dialog.getByRole('button', { name: 'Create pull request' }).click();

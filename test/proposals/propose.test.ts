@@ -94,7 +94,7 @@ describe('a new secret', () => {
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
     expect(wordsOf(lastOf(house))).toBe(
-      'media/jellyseerr has been created\nNo app uses it yet. To use it, add this to your app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
+      'media/jellyseerr has been created\nNo app uses this secret yet. To use it, add this to your app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
     );
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
@@ -115,7 +115,7 @@ describe('a new secret', () => {
       expect.stringMatching(
         /^New secret .* approved by kim, ready to merge\n@robin: Merge the pull request to apply the change\./,
       ),
-      expect.stringMatching(/^media\/jellyseerr has been created\n@robin: No app uses it yet/),
+      expect.stringMatching(/^media\/jellyseerr has been created\n@robin: No app uses this secret yet/),
     ]);
     const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
     await expect.poll(() => house.proposals.list(call)).toEqual([]);

@@ -24,7 +24,7 @@ function server(): ContractServer {
 
 runKubernetesContract('a real API server', server);
 
-// This only runs on the real server, because the mock has no field managers.
+// This only runs on the real server, because the mock has an unknown field, managers.
 describe('a repeated apply by Flux', () => {
   const labels = { app: 'applied' };
   const deployment = {

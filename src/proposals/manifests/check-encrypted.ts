@@ -23,7 +23,7 @@ export function checkEncrypted(
       code: 'manifest-refused',
       doing: `checking the encrypted file ${path}`,
       wrong: `${path} failed validation, because ${wrong}`,
-      next: 'Check that `encrypted_regex` in .sops.yaml matches only data and stringData. If it does, report this as a bug in Chatelaine.',
+      next: 'Check that `encrypted_regex` in .sops.yaml is `^(data|stringData)$`. If it is, report this as a bug in Chatelaine.',
     });
   }
   return substituted && isRecord(secret) && 'stringData' in secret

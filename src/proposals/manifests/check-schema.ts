@@ -108,6 +108,6 @@ function describeViolation({ instancePath, keyword, params, message }: ErrorObje
       .replace(/\/(\d+)/g, '[$1]')
       .replaceAll('/', '.') || 'the object';
   if (keyword === 'additionalProperties')
-    return `${where} has no field ${String(params['additionalProperty'])}`;
+    return `${where} has an unknown field, ${String(params['additionalProperty'])}`;
   return `${where} ${message ?? 'is invalid'}`;
 }

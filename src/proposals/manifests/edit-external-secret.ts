@@ -3,7 +3,7 @@
 import type { YAMLSeq } from 'yaml';
 import { isSeq } from 'yaml';
 import { replaceAllAsGo } from '../../core/go-regexp.ts';
-import { templateActions } from '../../core/text.ts';
+import { quoteIfWord, templateActions } from '../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build-external-secret.ts';
 import { writesDefaults } from './conventions.ts';
 import type { ObjectInFile, OpenObject } from './edit-object.ts';
@@ -173,7 +173,7 @@ export function keyTaken({ file }: EditTarget, key: string): Error {
   return planRefused({
     code: 'manifest-exists',
     doing: `adding to ${file}`,
-    wrong: `the Secret already has a different value under the key ${key}`,
+    wrong: `the ExternalSecret already uses the key ${quoteIfWord(key)} for another value`,
     next: 'Use a different key name.',
   });
 }

@@ -41,11 +41,15 @@ describe('checking against the cluster’s schema', () => {
 
   const [entry] = small.spec.data;
   test.each<[string, object, string]>([
-    ['a misspelt field', { ...small.spec, refreshIntervall: '1h' }, 'spec has no field refreshIntervall'],
+    [
+      'a misspelt field',
+      { ...small.spec, refreshIntervall: '1h' },
+      'spec has an unknown field, refreshIntervall',
+    ],
     [
       'a misspelt field in a list',
       { ...small.spec, data: [{ ...entry, remoteref: {} }] },
-      'spec.data[0] has no field remoteref',
+      'spec.data[0] has an unknown field, remoteref',
     ],
     [
       'a missing field',
@@ -86,7 +90,7 @@ describe('checking against the cluster’s schema', () => {
     await expect(
       checkAgainstCluster({ ...certificate, spec: { ...spec, dnsName: 'a.example.org' } }, certificates),
     ).rejects.toMatchObject({
-      wrong: 'the generated Certificate failed validation: spec has no field dnsName',
+      wrong: 'the generated Certificate failed validation: spec has an unknown field, dnsName',
     });
   });
 

@@ -157,7 +157,7 @@ test.each([
   [
     'its Secret has another password',
     complete.replace('password: "{{ .DBPASS }}"', 'password: "{{ .OTHER }}"'),
-    'a different value under the key password',
+    'already uses the key password for another value',
   ],
   [
     'its template is elsewhere',

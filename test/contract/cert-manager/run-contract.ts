@@ -96,15 +96,20 @@ export function runCertificateContract(title: string, getApi: () => Api): void {
       };
       // A merge patch replaces the whole list. Sending the version that was read avoids losing a
       // concurrent change.
-      const conditions = [
-        ...before.status.conditions.filter((each: Condition) => each.type !== 'Issuing'),
-        issuing,
-      ];
-      const { resourceVersion } = before.metadata;
-      const answer = await api.patch('merge', `${path}/status`, {
-        metadata: { resourceVersion },
-        status: { conditions },
-      });
+      const trigger = async () => {
+        const { metadata, status } = await issued(1);
+        const conditions = [
+          ...status.conditions.filter((each: Condition) => each.type !== 'Issuing'),
+          issuing,
+        ];
+        const patched = await api.patch('merge', `${path}/status`, {
+          metadata: { resourceVersion: metadata.resourceVersion },
+          status: { conditions },
+        });
+        // cert-manager may still be updating the status after the first issuance. The bot retries a conflict too.
+        return patched.status !== 409 && patched;
+      };
+      const answer = await until(trigger, { what: 'the patch to be accepted without a conflict' });
       expect(answer.status).toBe(200);
       const after = await issued(before.status.revision + 1);
       expect(after.status.revision).toBe(before.status.revision + 1);

@@ -53,8 +53,8 @@ export function parseManifests(text: string): readonly Manifest[] {
 }
 
 /**
- * Applies objects with server-side apply, as Flux does: namespaces first, then the rest in parallel. The objects are
- * sent unchanged, because client-node's typed models drop unknown fields, such as a CRD's
+ * Applies objects with server-side apply, as Flux does: namespaces, then ServiceAccounts, then the rest in parallel. The
+ * objects are sent unchanged, because client-node's typed models drop unknown fields, such as a CRD's
  * `x-kubernetes-preserve-unknown-fields`.
  */
 export async function applyManifests(api: Api, objects: readonly Manifest[]): Promise<void> {
@@ -66,9 +66,10 @@ export async function applyManifests(api: Api, objects: readonly Manifest[]): Pr
       throw new Error(`applying ${object.kind} ${object.metadata.name}: ${status} ${body?.message ?? body}`);
     }
   };
-  const isNamespace = (object: Manifest): boolean => object.kind === 'Namespace';
-  await Promise.all(objects.filter(isNamespace).map(apply));
-  await Promise.all(objects.filter((object) => !isNamespace(object)).map(apply));
+  // Kubernetes deletes a token Secret whose ServiceAccount doesn't exist yet. Helm installs ServiceAccounts first too.
+  const firstKinds: readonly string[] = ['Namespace', 'ServiceAccount'];
+  for (const kind of firstKinds) await Promise.all(objects.filter((each) => each.kind === kind).map(apply));
+  await Promise.all(objects.filter(({ kind }) => !firstKinds.includes(kind)).map(apply));
 }
 
 /** Applies the CRDs in a file, after passing its text through `change`, and waits until their kinds are served. */

@@ -184,10 +184,11 @@ export interface Proposal {
   readonly head: CommitId;
   /**
    * Applies to an open pull request. unknown: the host is still checking (Gitea never checks drafts). no: it
-   * conflicts with the base. Gitea also says `no` for a moment after a push, so check twice before reporting a
-   * conflict.
+   * conflicts with the base. Gitea also says `no` while it is checking, which can take minutes on a busy server.
    */
   readonly mergeable: Tristate;
+  /** The newest commit that the branch shares with the base. Only Gitea reports it. */
+  readonly mergeBase?: CommitId | undefined;
   /** For a merged pull request: the commit on the base that contains the change, whatever the merge method. */
   readonly mergeCommit?: CommitId;
   readonly mergedBy?: string;

@@ -2,10 +2,10 @@
 
 import type { Call } from '../core/call.ts';
 import { RepoPath } from '../core/git-names.ts';
-import type { CommitId } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { firstApproval, readApproval, showApproval } from './approval.ts';
+import { MergeConflicts } from './merge-conflicts.ts';
 import type { ProposalMessages } from './messages.ts';
 import type { EditWatch } from './phase-editing.ts';
 import type { ProposalRecord, StepProgress, StoredProposal } from './proposal.ts';
@@ -21,13 +21,13 @@ export class OpenProposals {
   readonly #options: ProposalWatchOptions;
   readonly #messages: ProposalMessages;
   readonly #edits: EditWatch;
-  /** When the Git host first reported a conflict with the base branch, by the pull request's head commit. */
-  readonly #conflictSince = new Map<CommitId, number>();
+  readonly #conflicts: MergeConflicts;
 
   constructor(options: ProposalWatchOptions, messages: ProposalMessages, edits: EditWatch) {
     this.#options = options;
     this.#messages = messages;
     this.#edits = edits;
+    this.#conflicts = new MergeConflicts(options);
   }
 
   /**
@@ -42,7 +42,7 @@ export class OpenProposals {
     }
     const isExpiring = Date.parse(record.expiresAt) - this.#options.clock.now() <= expiryNoticeMs;
     if (await this.#edits.blockIfExposed(stored, pull, call)) return undefined;
-    const conflicts = this.#trackConflict(pull);
+    const conflicts = await this.#conflicts.check(record, pull, call);
     if (conflicts && (await freezeBlocking(this.#options, record)) === undefined) {
       const rebased = await rebase(this.#options, stored, pull, call);
       if (rebased !== undefined) return rebased;
@@ -61,18 +61,6 @@ export class OpenProposals {
     if (JSON.stringify(updated) !== JSON.stringify(record))
       await this.#options.gitops.proposals.change(stored, updated, call);
     return undefined;
-  }
-
-  /** Returns whether a conflict has lasted long enough to be real. Gitea briefly reports one after every push. */
-  #trackConflict({ mergeable, head }: Proposal): boolean {
-    if (mergeable !== 'no') {
-      this.#conflictSince.delete(head);
-      return false;
-    }
-    const now = this.#options.clock.monotonic();
-    const since = this.#conflictSince.get(head) ?? now;
-    this.#conflictSince.set(head, since);
-    return now - since >= this.#options.conflictMs;
   }
 
   async #updateApproval(

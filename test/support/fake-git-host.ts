@@ -61,8 +61,7 @@ export class FakeGitHost implements GitHost {
     const pull = this.#at(number);
     const onto = headOf(this.#state, base) ?? headOf(this.#state, 'main') ?? '';
     const after = git.files(pull.head);
-    let before = git.commit(pull.head)?.parents[0] ?? '';
-    while (before !== '' && !git.isAncestor(before, onto)) before = git.commit(before)?.parents[0] ?? '';
+    const before = this.#mergeBase(pull, onto);
     const paths = new Set([...git.files(before).keys(), ...after.keys()]);
     const changed = [...paths].filter((path) => git.read(before, path) !== after.get(path));
     const files = Object.fromEntries(changed.map((path) => [path, after.get(path)]));
@@ -89,7 +88,7 @@ export class FakeGitHost implements GitHost {
     this.#push('main', headOf(this.#state, 'main'), files);
   }
 
-  /** Simulates a conflicting change on the base branch, so that the pull request can't be merged. */
+  /** Reports the pull request as not mergeable from now on, whether or not it has a conflict. */
   conflict(number: number): void {
     this.#conflicting.add(number);
   }
@@ -284,6 +283,13 @@ export class FakeGitHost implements GitHost {
     return commit as CommitId;
   }
 
+  #mergeBase({ head }: PullRequest, onto: string): string {
+    const { git } = this.#state;
+    let commit = git.commit(head)?.parents[0] ?? '';
+    while (commit !== '' && !git.isAncestor(commit, onto)) commit = git.commit(commit)?.parents[0] ?? '';
+    return commit;
+  }
+
   #shown(pull: PullRequest): Proposal {
     const { number, merged, createdAt, updatedAt } = pull;
     return {
@@ -298,6 +304,7 @@ export class FakeGitHost implements GitHost {
       labels: ['chatelaine'],
       head: pull.head as CommitId,
       mergeable: this.#conflicting.has(number) ? 'no' : 'yes',
+      mergeBase: this.#mergeBase(pull, headOf(this.#state, 'main') ?? '') as CommitId,
       mergeCommit: merged?.commit as CommitId | undefined,
       mergedBy: merged?.by,
       createdAt: new Date(createdAt).toISOString(),

@@ -253,6 +253,7 @@ export function toProposal(dialect: Dialect, pull: Pull): Proposal | undefined {
     labels: (pull.labels ?? []).map(({ name }) => name),
     head: pull.head.sha,
     mergeable: mergeable(dialect, pull),
+    mergeBase: pull.merge_base,
     createdAt: pull.created_at,
     updatedAt: pull.updated_at,
     ...closingFields(pull),

@@ -77,6 +77,7 @@ export const Pull = z.object({
   merged_by: Account.nullish(),
   merge_commit_sha: CommitId.nullish().catch(undefined),
   mergeable: z.boolean().nullish(),
+  merge_base: CommitId.optional().catch(undefined),
   labels: z.array(z.object({ name: z.string() })).nullish(),
   head: z.object({
     ref: z.string(),

@@ -378,6 +378,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     test('detects whether there is a conflict with the base', async () => {
       const clean = await propose('clean', [put('apps/clean.yaml', 'x: 1\n')]);
       const torn = await propose('torn', [put('apps/a.yaml', 'a: ours\n')]);
+      const mergeBase = (await forge.info(call)).host === 'gitea' ? await baseHead() : undefined;
       await getForge().reviewer.push(forge.base, { 'apps/a.yaml': 'a: theirs\n' });
       const becomes = (number: number, mergeable: string): Promise<unknown> =>
         soon(
@@ -388,7 +389,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       await becomes(clean.number, 'yes');
       await becomes(torn.number, 'no');
       await expect(getForge().reviewer.merge(torn.number, 'merge')).rejects.toThrow();
-      expect(await forge.proposal(torn.number, call)).toMatchObject({ state: 'open' });
+      expect(await forge.proposal(torn.number, call)).toMatchObject({ state: 'open', mergeBase });
     });
 
     test('reports the author, verdict and commit of each review, and derives the approver', async () => {

@@ -39,7 +39,11 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
         return card !== undefined && title.test(card.text) && card;
       };
       const seen = await slack.until(look, `the card to say ${title}`, 90_000).catch((error: unknown) => {
-        throw new Error(`${String(error)}; the bot logged:\n${output().slice(-4000)}`);
+        const [card] = cards().filter(isOwn);
+        const shown = card === undefined ? '(there is no card)' : showEntry(card, namesOf(slack));
+        throw new Error(
+          `${String(error)}\nThe card says:\n${shown}\nThe bot logged:\n${output().slice(-4000)}`,
+        );
       });
       return showEntry(seen, namesOf(slack));
     };

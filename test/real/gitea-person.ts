@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import type { Person } from '../contract/forge/contract-forge.ts';
 import type { ForgeAccount } from '../servers/gitea.ts';
 
@@ -14,6 +15,8 @@ interface GiteaStatus {
 
 /** A user's actions on Gitea, in the repository `repos/owner/name`. */
 export function personOn(at: string, { name, call, need }: ForgeAccount): Person {
+  // Of several simultaneous merges into one branch, Gitea completes one and rejects the others after doing their work.
+  const oneAtATime = pLimit(1);
   return {
     login: name,
     async review(number, verdict) {
@@ -27,11 +30,12 @@ export function personOn(at: string, { name, call, need }: ForgeAccount): Person
       await need('PATCH', `${at}/issues/comments/${last.id}`, { body });
     },
     open: async (head, title) => (await need('POST', `${at}/pulls`, { head, base: 'main', title })).number,
-    async merge(number, method) {
-      // Gitea may merge without responding. A retry then fails to find the branch.
-      const { merged } = await need('GET', `${at}/pulls/${number}`);
-      if (merged !== true) await need('POST', `${at}/pulls/${number}/merge`, { Do: method });
-    },
+    merge: (number, method) =>
+      oneAtATime(async () => {
+        // Gitea may merge without responding. A retry then fails to find the branch.
+        const { merged } = await need('GET', `${at}/pulls/${number}`);
+        if (merged !== true) await need('POST', `${at}/pulls/${number}/merge`, { Do: method });
+      }),
     async push(branch, files) {
       const changes = await Promise.all(
         Object.entries(files).map(async ([path, text]) => {

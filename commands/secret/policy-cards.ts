@@ -2,7 +2,7 @@
 
 import type { Text } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
-import { count } from '../../src/core/text.ts';
+import { count, quoteIfWord } from '../../src/core/text.ts';
 import type { Location } from '../../src/secrets/locations.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
 import type { SharedDatabases } from '../../src/secrets/shared-databases.ts';
@@ -55,14 +55,10 @@ export function intervalLines(every: string | undefined, auto = false): readonly
 }
 
 export function sharedDatabaseLines(shared: SharedDatabases | undefined): readonly Text[] {
-  if (shared === undefined) return [];
-  if (shared.size === 0)
-    return [
-      'No shared database was recorded, because Chatelaine found no reachable cluster that needs this confirmation.',
-    ];
-  return [...shared].map(
-    ([key, clusters]) =>
-      `You confirmed that the apps in ${clusters.join(', ')} share the database that ${key} belongs to. If they actually have their own database, a rotation will lock them out. To undo this confirmation, run the command again with --location shared.`,
+  return [...(shared ?? [])].map(([key, clusters]) =>
+    clusters.length === 0
+      ? `No shared database was recorded for ${quoteIfWord(key)}, because Chatelaine found no reachable cluster that needs this confirmation.`
+      : `You confirmed that the apps in ${clusters.join(', ')} share the database that ${quoteIfWord(key)} belongs to. If they actually have their own database, a rotation will lock them out. To undo this confirmation, run the command again with --location shared.`,
   );
 }
 

@@ -69,7 +69,7 @@ export async function saveLocation(
 }
 
 /**
- * Returns the clusters that `--shared-database` confirms, for each key that has any. Undefined without that flag.
+ * Returns the clusters that `--shared-database` confirms, for each key. Undefined without that flag.
  * `--confirm` can't serve here, because the button on the question about encryption keys passes it too.
  */
 async function findSharedDatabases(
@@ -80,7 +80,7 @@ async function findSharedDatabases(
   const found = await Promise.all(
     change.properties.map(async (key) => [key, await findConfirmableClusters(context, change, key)] as const),
   );
-  return new Map(found.filter(([, clusters]) => clusters.length > 0));
+  return new Map(found);
 }
 
 /** Returns the static roles that the user is referring to, or none if the policy is for KV keys. */

@@ -77,9 +77,10 @@ const args = z
       context.addIssue({ code: 'custom', path: ['properties'], message: 'are missing' });
   });
 
-/** Warns if a key doesn't exist, or if `--shared-database` found no cluster to confirm. */
+/** Warns if a key doesn't exist, or if `--shared-database` found no cluster to confirm for a key. */
 function policyState(unknown: readonly string[], shared: SharedDatabases | undefined): CardState {
-  return unknown.length === 0 && shared?.size !== 0 ? 'success' : 'warning';
+  const areAllConfirmed = [...(shared?.values() ?? [])].every((clusters) => clusters.length > 0);
+  return unknown.length === 0 && areAllConfirmed ? 'success' : 'warning';
 }
 
 /** A policy says how often keys are rotated, and where else their values are stored. */

@@ -92,6 +92,18 @@ test('nothing is confirmed for a key that is not a database password yet', async
   expect(answer.text).toContain('No shared database was recorded');
 });
 
+test('the answer is a warning if only one of two keys could be confirmed', async () => {
+  const world = await start();
+  await readInStaging(world);
+  const answer = await ask(
+    world,
+    '/secret policy home/paperless db-password secret-key --location vault-only --shared-database --confirm',
+  );
+  expect(answer.state).toBe('warning');
+  expect(answer.text).toContain('share the database that db-password belongs to');
+  expect(answer.text).toContain('No shared database was recorded for secret-key');
+});
+
 test('a confirmation doesn’t cover a cluster that was unreachable', async () => {
   const world = await start();
   await readInStaging(world);
@@ -105,6 +117,17 @@ test('a confirmation doesn’t cover a cluster that was unreachable', async () =
 test('--shared-database is refused with any other location', async () => {
   const answer = await ask(await start(), `${policy} shared --shared-database`);
   expect(answer.text).toContain('--shared-database requires --location vault-only');
+});
+
+// Users have this metadata in their Vaults, so its name and format must not change.
+test('a stored confirmation allows the rotation', async () => {
+  const world = await start({
+    'chatelaine-locations': 'db-password=vault-only',
+    'chatelaine-shared-databases': 'db-password=staging',
+  });
+  await readInStaging(world);
+  await ask(world, rotate);
+  expect(version(world)).toBe(5);
 });
 
 test.each([

@@ -159,7 +159,17 @@ export class ClusterCache {
     );
     const isUnreachable = states.every((state) => !state.listed && state.gotNoResponse) || undefined;
     const cause = failing[0]?.problem;
-    return { ready, problems, cause, externalSecrets: this.secrets.count(), isUnreachable, unsupported };
+    const isDown = states.every(({ problem, isStarting }) => problem !== undefined && !isStarting);
+    const externalSecrets = this.secrets.count();
+    return {
+      ready,
+      problems,
+      cause,
+      isDown: isDown || undefined,
+      externalSecrets,
+      isUnreachable,
+      unsupported,
+    };
   }
 
   /** Resolves once everything has been listed. Rejects with the signal's reason, or if the cluster is disabled. */

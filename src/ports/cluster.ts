@@ -35,6 +35,8 @@ export interface ClusterHealth {
   readonly problems: readonly string[];
   /** The first entry of `problems`, without the resource type in front. Messages for users show this. */
   readonly cause?: string | undefined;
+  /** Set if the watches of all kinds are failing, so that `cause` applies to the whole cluster. */
+  readonly isDown?: true | undefined;
   readonly externalSecrets: number;
   /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
   readonly isUnreachable?: true | undefined;

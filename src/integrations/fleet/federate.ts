@@ -53,7 +53,7 @@ function federateCluster(members: Members, primary: Member): Cluster {
         isUnreachable: all.every(({ isUnreachable }) => isUnreachable) || undefined,
         clusters: members.all.map(({ name }) => name),
         unseen: unseen.map(({ name }) => name),
-        problemByCluster: new Map(unseen.map((member) => [member.name, member.problems()[0]])),
+        problemByCluster: new Map(unseen.map((member) => [member.name, member.firstProblem()])),
         unloaded: unseen.filter((member) => !healthOf(member).ready).map(({ name }) => name),
       };
     },
@@ -72,7 +72,7 @@ function federateCluster(members: Members, primary: Member): Cluster {
     },
     async policyStatus(kind, call, namespace) {
       const member = namespace === undefined ? primary : members.of(namespace);
-      const [problem] = member.problems();
+      const problem = member.firstProblem();
       // Don't send the dry run to a cluster that seems unreachable, which would only delay planning. Returning
       // 'unknown' is safe, because the policy is tested again before each change.
       if (problem !== undefined) return { state: 'unknown', why: problem, isTransient: true };

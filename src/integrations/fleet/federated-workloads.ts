@@ -60,7 +60,7 @@ async function holdersIn(
   locations: ValueLocations,
   call: Call,
 ): Promise<readonly UnverifiableHolder[]> {
-  const [problem] = member.problems();
+  const problem = member.firstProblem();
   if (problem !== undefined) return [unseenCluster(member.name, problem)];
   try {
     const found = await member.request(({ workloads }) => workloads.otherHolders(locations, call));

@@ -74,10 +74,16 @@ export class Member {
 
   /** The reasons why this cluster's caches may be incomplete or outdated. Empty if they are current. */
   problems(): readonly string[] {
-    const { ready, problems, unsupported, cause } = this.#ports.cluster.health();
+    const { ready, problems, unsupported, cause, isDown } = this.#ports.cluster.health();
     if (unsupported !== undefined) return [unsupported.wrong, ...problems];
-    if (cause !== undefined) return [cause];
+    if (isDown === true && cause !== undefined) return [cause];
     return ready || problems.length > 0 ? problems : ['its objects are still loading'];
+  }
+
+  /** The first of `problems`, worded for messages to users. Undefined if the caches are current. */
+  firstProblem(): string | undefined {
+    const { unsupported, cause } = this.#ports.cluster.health();
+    return unsupported?.wrong ?? cause ?? this.problems()[0];
   }
 
   /**

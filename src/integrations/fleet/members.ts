@@ -76,7 +76,7 @@ export class Members {
     throw new ChatelaineError({
       code: 'cache-not-ready',
       doing,
-      wrong: `Chatelaine has no current data from cluster ${member.name} (${member.problems()[0]})`,
+      wrong: `Chatelaine has no current data from cluster ${member.name} (${member.firstProblem()})`,
       state: 'Nothing was changed.',
       next: `Try again when cluster ${member.name} is reachable.`,
     });

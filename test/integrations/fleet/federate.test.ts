@@ -32,6 +32,17 @@ test('a cluster with a broken watch counts as a holder, and makes the possible r
   expect(() => secretSync.possibleReadersOf(path)).toThrow('has no current data from cluster staging');
 });
 
+test.each([
+  ['each broken watch', undefined, ['staging: deployments: forbidden', 'staging: cronjobs: timed out']],
+  ['an outage only once', true, ['staging: forbidden']],
+])('the health lists %s', (_, isDown, expected) => {
+  const { staging, cluster } = open();
+  const problems = ['deployments: forbidden', 'cronjobs: timed out'];
+  staging.health = () => ({ ready: true, externalSecrets: 0, problems, cause: 'forbidden', isDown });
+  expect(cluster.health().problems).toEqual(expected);
+  expect(cluster.health().problemByCluster).toEqual(new Map([['staging', 'forbidden']]));
+});
+
 test('a cluster that fails during the search counts as a holder', async () => {
   const { staging, workloads } = open();
   staging.otherHolders = () => Promise.reject(failure('kubernetes-unreachable'));

@@ -224,7 +224,7 @@ describe('a merged pull request', () => {
       await card(name, /waiting for approval/);
     }
     await Promise.all([...cards.values()].map((each) => approveAndMerge(homelab, each)));
-  }, 240_000);
+  });
 
   test.each([
     ['a directory that has an Application', 'jellyseerr'],

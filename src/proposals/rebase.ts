@@ -54,7 +54,7 @@ export async function rebase(
   // have changed since the request, so a person must request it again.
   if (progress.database !== undefined || progress.change === 'overlap') return undefined;
   const plan = await planAgain(options, record, { base, pushed }, call);
-  if (plan === undefined || plan.files.length === 0) return undefined;
+  if (plan === undefined || !canReplace(plan, record)) return undefined;
   const next = nextBranch(branch);
   const commit = await push(options, record, { proposal, plan, base, branch: next }, call);
   // Save the new branch before opening its pull request. Otherwise, if the Git host's response were lost and the
@@ -63,6 +63,14 @@ export async function rebase(
   const rebasing = { branch: next, commit, base };
   const begun = await gitops.proposals.change(stored, { ...record, rebasing }, call);
   return begun && finishRebase(options, begun, call);
+}
+
+/**
+ * Whether the new plan still changes something, and keeps the object in the same file. The record names that file, so
+ * after a move, the check that follows the merge would report the change as reverted.
+ */
+function canReplace(plan: Plan, { object }: ProposalRecord): boolean {
+  return plan.files.length > 0 && plan.object.path === object.path;
 }
 
 /**

@@ -55,6 +55,25 @@ test('a conflict is left to people if someone has pushed to the branch, and the 
   expect(house.gitHost.proposals()).toHaveLength(1);
 });
 
+test('a conflict is left to people if the ExternalSecret has moved to another file', async () => {
+  const house = openProposingHouse();
+  await house.ask('secret new media/jellyfin webhook-token --category application');
+  const app = 'kubernetes/apps/media/jellyfin/app';
+  const textOf = (file: string) => house.gitHost.fileAt('main', `${app}/${file}`) ?? '';
+  house.gitHost.putAll({
+    [`${app}/externalsecret.yaml`]: undefined,
+    [`${app}/secrets.yaml`]: textOf('externalsecret.yaml'),
+    [`${app}/kustomization.yaml`]: textOf('kustomization.yaml').replace(
+      'externalsecret.yaml',
+      'secrets.yaml',
+    ),
+  });
+  house.gitHost.conflict(1);
+  await house.follow(() => lastCard(house)?.state === 'warning' || house.gitHost.proposals().length > 1);
+  expect(house.gitHost.proposals()).toHaveLength(1);
+  expect(plainText(lastCard(house)?.title ?? '')).toContain('blocked by a merge conflict');
+});
+
 test('a pull request that was merged after all is tracked again', async () => {
   const house = await openConflicting();
   const { comment } = house.gitHost;

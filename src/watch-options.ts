@@ -234,8 +234,8 @@ function snapshotOptions(
 }
 
 /**
- * How long the Git host must keep reporting a merge conflict before the bot believes it. Gitea needs a few seconds to
- * recheck a pull request after a push.
+ * How long the Git host must keep reporting a merge conflict before the bot believes it. This is the minimum: see
+ * proposals/merge-conflicts.ts.
  */
 const conflictMs = 10_000;
 

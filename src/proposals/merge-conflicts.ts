@@ -7,6 +7,7 @@
 
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../core/call.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { CommitId } from '../core/names.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import type { ProposalRecord } from './proposal.ts';
@@ -14,12 +15,20 @@ import type { ProposalWatchOptions } from './watch-options.ts';
 
 type ConflictOptions = Pick<ProposalWatchOptions, 'gitHost' | 'clock' | 'conflictMs'>;
 
+/**
+ * If the files don't explain the Git host's report, it is only believed after this multiple of `conflictMs`. It can't
+ * be ignored for good: comparing files doesn't find every conflict, and Gitea's check can get stuck.
+ */
+const unexplainedFactor = 60;
+
 /** The Git host's report that a pull request is not mergeable. */
 interface Report {
-  /** The base branch's head at the time of the report. */
-  readonly base: CommitId;
+  /** The base branch's head at the time of the report. Undefined if pushes to it don't affect the report. */
+  readonly base: CommitId | undefined;
   readonly since: number;
-  readonly isConfirmed: boolean;
+  /** Whether the files could conflict. Undefined until they have been compared. */
+  mayConflict?: boolean;
+  isConfirmed?: boolean;
 }
 
 export class MergeConflicts {
@@ -32,37 +41,54 @@ export class MergeConflicts {
   }
 
   /**
-   * Confirms a conflict once the Git host has reported it for `conflictMs` without a push to the base branch, and the
-   * files allow one. It then stays confirmed until the host stops reporting it. Throws the Git host's errors.
+   * Returns whether the conflict is confirmed. It then stays confirmed until the Git host stops reporting it. A failed
+   * request to the host confirms nothing and isn't thrown, so that the caller still updates the approval.
    */
   async check(record: ProposalRecord, pull: Proposal, call: Call): Promise<boolean> {
-    const { gitHost, clock, conflictMs } = this.#options;
     if (pull.mergeable !== 'no') {
       this.#reports.delete(pull.head);
       return false;
     }
-    const earlier = this.#reports.get(pull.head);
-    if (earlier?.isConfirmed === true) return true;
-    const base = await gitHost.head(pull.base, call);
-    if (base === undefined) return false;
-    const now = clock.monotonic();
-    const since = earlier?.base === base ? earlier.since : now;
-    const isConfirmed = now - since >= conflictMs && (await this.#mayConflict(record, pull, base, call));
-    this.#reports.set(pull.head, { base, since, isConfirmed });
-    return isConfirmed;
+    if (this.#reports.get(pull.head)?.isConfirmed === true) return true;
+    return this.#confirm(record, pull, call).catch((error: unknown) => {
+      if (!isRecoverable(error, call)) throw error;
+      return false;
+    });
+  }
+
+  async #confirm(record: ProposalRecord, pull: Proposal, call: Call): Promise<boolean> {
+    const { clock, conflictMs } = this.#options;
+    const report = await this.#trackReport(pull, call);
+    const elapsedMs = clock.monotonic() - report.since;
+    if (elapsedMs < conflictMs) return false;
+    const isOverdue = elapsedMs >= conflictMs * unexplainedFactor;
+    if (!isOverdue) report.mayConflict ??= await this.#mayConflict(record, pull, report, call);
+    report.isConfirmed = isOverdue || report.mayConflict === true;
+    return report.isConfirmed;
+  }
+
+  /** Returns the current report. On Gitea, each push to the base branch starts a new check, and thus a new report. */
+  async #trackReport({ head, base: branch, mergeBase }: Proposal, call: Call): Promise<Report> {
+    const { gitHost, clock } = this.#options;
+    const base = mergeBase === undefined ? undefined : await gitHost.head(branch, call);
+    const earlier = this.#reports.get(head);
+    if (earlier !== undefined && earlier.base === base) return earlier;
+    const report = { base, since: clock.monotonic() };
+    this.#reports.set(head, report);
+    return report;
   }
 
   /**
    * Whether the base branch has changed one of the pull request's files, and differently from the pull request. Also
-   * true if that is unknown, for example because a person has pushed to the branch.
+   * true if the files can't be compared, for example because a person has pushed to the branch.
    */
   async #mayConflict(
     { commit, files }: ProposalRecord,
     { head, mergeBase }: Proposal,
-    base: CommitId,
+    { base }: Report,
     call: Call,
   ): Promise<boolean> {
-    if (mergeBase === undefined || files === undefined || commit !== head) return true;
+    if (mergeBase === undefined || base === undefined || files === undefined || commit !== head) return true;
     const { gitHost } = this.#options;
     for (const file of files) {
       const [original, proposed, current] = await Promise.all(

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
 import { MergeConflicts } from '../../src/proposals/merge-conflicts.ts';
+import { gitHostFault } from '../support/fake-git-host.ts';
 import { openProposingHouse } from '../support/proposing-house.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -25,10 +26,11 @@ async function openReported() {
   return { gitHost, checkAfter };
 }
 
-test('there is no conflict if the base branch changed only other files', async () => {
+test('a report is only believed after a long time if the base branch changed other files', async () => {
   const { gitHost, checkAfter } = await openReported();
   gitHost.put('README.md', '# Changed\n');
-  expect([await checkAfter(0), await checkAfter(60 * conflictMs)]).toEqual([false, false]);
+  expect([await checkAfter(0), await checkAfter(59 * conflictMs)]).toEqual([false, false]);
+  expect(await checkAfter(conflictMs)).toBe(true);
 });
 
 test('there is no conflict if the base branch has the same change, as it does during a merge', async () => {
@@ -54,9 +56,20 @@ test('a confirmed conflict lasts until the Git host stops reporting it', async (
   expect([await checkAfter(0, { mergeable: 'yes' }), await checkAfter(0)]).toEqual([false, false]);
 });
 
-test('the Git host is believed if it doesn’t report the merge base', async () => {
-  const { checkAfter } = await openReported();
-  expect(await checkAfter(conflictMs, { mergeBase: undefined })).toBe(true);
+test('a failed request confirms nothing, and is repeated', async () => {
+  const { gitHost, checkAfter } = await openReported();
+  gitHost.put(list, 'resources: []\n');
+  await checkAfter(0);
+  gitHost.fails.set('readFile', [gitHostFault('forge-unreachable')]);
+  expect([await checkAfter(conflictMs), await checkAfter(0)]).toEqual([false, true]);
+});
+
+test('GitHub is believed without comparing files, even if the base branch keeps moving', async () => {
+  const { gitHost, checkAfter } = await openReported();
+  const onGitHub = { mergeBase: undefined };
+  await checkAfter(0, onGitHub);
+  gitHost.put('README.md', '# Changed\n');
+  expect(await checkAfter(conflictMs, onGitHub)).toBe(true);
 });
 
 test('the Git host is believed if a person has pushed other files to the branch', async () => {

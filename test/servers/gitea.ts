@@ -150,6 +150,9 @@ ISSUE_INDEXER_TYPE = db
 [queue]
 ; Its queues on disk are looked at once a second or so.
 TYPE = channel
+[queue.pr_patch_checker]
+; A channel queue can mark an item as queued after it was taken. That pull request would never become mergeable.
+TYPE = level
 [webhook]
 ALLOWED_HOST_LIST = loopback
 [actions]

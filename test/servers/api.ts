@@ -34,7 +34,8 @@ export interface Api {
 
 /** Calls an API server with one bearer token. */
 export function openApi({ url, ca, token }: { url: string; ca: string; token: string }): Api {
-  const dispatcher = new Agent({ connect: { ca } });
+  // Use HTTP/1.1, as the bot does. Go closes an HTTP/2 connection if the client stalls for two seconds after opening it.
+  const dispatcher = new Agent({ allowH2: false, connect: { ca } });
   const closed = new AbortController();
   const call: Api['call'] = async (method, path, body, headers) => {
     const answer = await request(`${url}${path}`, {

@@ -152,7 +152,7 @@ async function startProxy(
   ca?: string,
 ): Promise<HttpStandIn & { readonly faults: Faults }> {
   const faults: Faults = { ...noFaults(), loseAnswer: 0 };
-  const dispatcher = new Agent({ connect: ca === undefined ? {} : { ca } });
+  const dispatcher = new Agent({ allowH2: false, connect: ca === undefined ? {} : { ca } });
   const pass: Handler = async ({ method, url, headers, body }) => {
     const answer = await request(`${to}${url}`, {
       method,

@@ -61,7 +61,7 @@ export function runKubernetesContract(name: string, getServer: () => ContractSer
 
     beforeAll(async () => {
       const { ca } = getServer();
-      agent = new Agent(ca === undefined ? {} : { connect: { ca } });
+      agent = new Agent({ allowH2: false, connect: ca === undefined ? {} : { ca } });
       const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'contract' } };
       const answer = await send(
         { as: 'admin', ask: 'POST /api/v1/namespaces', body: namespace, status: 201 },

@@ -205,7 +205,7 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
 
     beforeAll(async () => {
       const { ca } = getServer();
-      agent = new Agent(ca === undefined ? {} : { connect: { ca } });
+      agent = new Agent({ allowH2: false, connect: ca === undefined ? {} : { ca } });
       // The API server enforces a policy shortly after it is written.
       const isInForce = async (): Promise<boolean> => {
         const job = copyOf(await readCronJob());

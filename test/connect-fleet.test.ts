@@ -123,6 +123,17 @@ describe('the bot’s own cluster keeps working if a remote cluster', () => {
     expect(fleet.home.cluster.health()).toMatchObject({ ready: true, problems: [] });
   });
 
+  test('goes down', async () => {
+    const world = await startWorld();
+    const fleet = await connect(world);
+    const staging = fleet.clusterOf('staging', main);
+    await staging.ready(call().signal);
+    expect(staging.cluster.health().isDown).toBeUndefined();
+    world.staging.link.cut('refused');
+    await expect.poll(() => staging.cluster.health().isDown).toBe(true);
+    expect(fleet.home.cluster.health()).toMatchObject({ ready: true, problems: [] });
+  });
+
   test('turns out to be the same cluster', async () => {
     const world = await startWorld();
     const { server, tokenFile } = world.configuration.kubernetes;

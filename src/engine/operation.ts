@@ -21,6 +21,7 @@ import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { MessageRef, ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
+import type { Worker } from '../ports/worker.ts';
 import type { Workloads } from '../ports/workloads.ts';
 import type { JournalEntry, JournalState } from './journal/entry.ts';
 import { safeParseStored } from './records/unknown-fields.ts';
@@ -321,6 +322,8 @@ export interface Ports {
   readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
+  /** Absent if the worker isn't enabled for this Vault. */
+  readonly worker?: Worker | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;
   /** Absent if no Git host is configured. */

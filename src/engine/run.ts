@@ -444,7 +444,7 @@ export function assertNotExpired(
 
 /** Copies only the ports, so that a step can't reach the engine's other options. */
 function portsOf(ports: Ports): Ports {
-  const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
-    ports;
-  return { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost };
+  const { vault, cluster, secretSync, workloads, databases, deployer, certificates } = ports;
+  const optional = { snapshots: ports.snapshots, worker: ports.worker, gitHost: ports.gitHost };
+  return { vault, cluster, secretSync, workloads, databases, deployer, certificates, ...optional };
 }

@@ -104,6 +104,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
   // Taking a snapshot changes no secret, so a freeze doesn't stop it.
   snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
+  worker: ['policyStatus', 'awaitRestore'],
   deployer: ['deployments', 'reviewedSources'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
@@ -145,6 +146,7 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
     workloads: guard(workloads, allowedWhileFrozen.workloads),
     databases: guard(databases, allowedWhileFrozen.databases),
     snapshots: snapshots && guard(snapshots, allowedWhileFrozen.snapshots),
+    worker: ports.worker && guard(ports.worker, allowedWhileFrozen.worker),
     deployer: guard(deployer, allowedWhileFrozen.deployer),
     certificates: guard(certificates, allowedWhileFrozen.certificates),
     gitHost: gitHost && guard(gitHost, allowedWhileFrozen.gitHost),

@@ -1,0 +1,98 @@
+/** The port for the worker: a Job that the bot can only start, for actions that need to read a value. */
+
+import { z } from 'zod';
+import type { Call } from '../core/async/call.ts';
+import type { VaultPath } from '../core/names/names.ts';
+import type { PolicyStatus } from './admission.ts';
+
+/** The worker for one KV mount. A view has none if the worker isn't enabled for its Vault. */
+export interface Worker {
+  /**
+   * Whether the API server enforces the policy that limits the bot to copies of the worker's Job. The state is
+   * `unknown` if the worker isn't installed. Tested with a dry run; the result is cached briefly.
+   */
+  policyStatus(call: Call): Promise<PolicyStatus>;
+
+  /**
+   * Creates the Job. This counts as a write. Safe to repeat: an equal request finds the same Job, and check-and-set
+   * keeps a second Job from writing. Throws policy-not-enforced, kubernetes-missing (the worker isn't installed),
+   * kubernetes-denied and kubernetes-unreachable. Only after the last one may the Job exist.
+   */
+  startRestore(request: RestoreRequest, call: Call): Promise<void>;
+
+  /**
+   * Waits until the request's Job has ended, which takes at most `workerDeadlineMs`. A Job that can't start is
+   * reported only then, because it could still start and write until its deadline. Returns `running` if the call
+   * times out first. Safe to repeat.
+   */
+  awaitRestore(request: RestoreRequest, call: Call): Promise<RestoreOutcome>;
+}
+
+/** How long to wait for a Job: its `activeDeadlineSeconds` in the chart, plus the time to stop its pod. */
+export const workerDeadlineMs = 150_000;
+
+/** Writes the data of `version` as version `current + 1`, if the newest version is still `current`. */
+export interface RestoreRequest {
+  /** Any text that identifies the attempt and stays the same when it is resumed, such as the operation's ID. */
+  readonly id: string;
+  readonly path: VaultPath;
+  readonly version: number;
+  /** May be a deleted version. */
+  readonly current: number;
+}
+
+export const WorkerFailure = z.enum([
+  // Reported by the worker.
+  'conflict',
+  'version-unavailable',
+  'vault-sealed',
+  'vault-unreachable',
+  'vault-login',
+  'vault-denied',
+  'vault-unexpected',
+  'invalid-request',
+  'write-unanswered',
+  // Reported by Kubernetes.
+  'unschedulable',
+  'image-pull',
+  'timed-out',
+  'killed',
+  'job-deleted',
+]);
+
+export type WorkerFailure = z.infer<typeof WorkerFailure>;
+
+export type RestoreOutcome =
+  /** `version` is the new version, which has the old data. */
+  | { readonly state: 'restored'; readonly version: number }
+  /** The worker wrote nothing, and won't. */
+  | { readonly state: 'not-written'; readonly reason: WorkerFailure }
+  /**
+   * The worker stopped without a result, and may have written version `current + 1`: that version exists, or Vault
+   * can't be asked. The bot can't tell who wrote it.
+   */
+  | { readonly state: 'unconfirmed'; readonly reason: WorkerFailure }
+  /** The Job hasn't ended, and may still write. */
+  | { readonly state: 'running' };
+
+const failureWords: Readonly<Record<WorkerFailure, string>> = {
+  conflict: 'someone else wrote a newer version first',
+  'version-unavailable': 'the version to restore has been deleted or destroyed',
+  'vault-sealed': 'Vault is sealed',
+  'vault-unreachable': 'the worker couldn’t reach Vault',
+  'vault-login': 'Vault rejected the worker’s login',
+  'vault-denied': 'the worker’s Vault policy doesn’t cover this path',
+  'vault-unexpected': 'Vault sent the worker an unexpected response',
+  'invalid-request': 'the worker isn’t configured for this Vault and mount',
+  'write-unanswered': 'Vault didn’t confirm the worker’s write',
+  unschedulable: 'the worker’s pod couldn’t be scheduled',
+  'image-pull': 'the worker’s image couldn’t be pulled',
+  'timed-out': 'the worker’s Job didn’t finish before its deadline',
+  killed: 'the worker’s pod was stopped before it finished',
+  'job-deleted': 'the worker’s Job was deleted',
+};
+
+/** A clause that can follow "because" or a colon. */
+export function describeWorkerFailure(reason: WorkerFailure): string {
+  return failureWords[reason];
+}

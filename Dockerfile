@@ -1,4 +1,5 @@
 # The bundled bot on a small image. It runs as a non-root user, and needs no writable directory.
+# The worker's Job uses the same image, and runs /app/worker.js instead of the entry point.
 # Run it with a read-only root file system; it keeps no state of its own.
 # Base images are pinned: a tag can be moved to another image. Renovate and Dependabot raise tag and digest together; by
 # hand `docker buildx imagetools inspect NAME:TAG` shows the digest of today.

@@ -16,6 +16,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
   const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
   const world: World & Partial<ClustersWorld> = await start({
+    worker: true,
     ...options,
     configuration: {
       limits: playgroundLimits,

@@ -53,6 +53,12 @@ export function switchesOf(
       booleanFault(kubernetes.faults, 'storeDenied'),
     ),
     createSwitch('kubernetes-jobs', group, 'Snapshot Jobs fail', booleanFault(kubernetes.faults, 'jobsFail')),
+    createSwitch('kubernetes-worker', group, 'The worker can’t be scheduled', {
+      get: () => kubernetes.faults.workerStuck !== undefined,
+      set(on) {
+        kubernetes.faults.workerStuck = on ? 'unschedulable' : undefined;
+      },
+    }),
     createSwitch('postgres-down', 'PostgreSQL', 'Down', booleanFault(kubernetes.faults, 'databaseDown')),
     createSwitch(
       'postgres-operator',

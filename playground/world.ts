@@ -12,6 +12,7 @@ import type { Received, StandInOptions } from './http-stand-in.ts';
 import type { Timing } from './kubernetes/controller.ts';
 import type { ReadTree } from './kubernetes/flux/build.ts';
 import { type KubernetesSeed, type KubernetesStandIn, startKubernetes } from './kubernetes/stand-in.ts';
+import { installWorker } from './kubernetes/worker/install.ts';
 import { app, type SlackSeed } from './slack/seed.ts';
 import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
 import type { Release } from './vault/replicas.ts';
@@ -36,6 +37,8 @@ export interface WorldOptions {
   readonly timing?: Partial<Timing>;
   /** Whether to apply Slack rate limits. Turn this off in tests that send many messages. */
   readonly rateLimits?: boolean;
+  /** Whether to install the worker, like the chart value `worker.enabled`. Default: false. */
+  readonly worker?: boolean;
   /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
   /** Additional top-level configuration sections, such as limits. */
@@ -119,8 +122,10 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     }),
     git: { ...gitSection(gitHost, gitTokenFile), ...options.git },
     gitops: { issuer: { name: issuer }, paths },
+    ...(options.worker && { worker: {} }),
     ...options.configuration,
   };
+  installWorker(kubernetes, configuration);
   const config = join(folder, 'chatelaine.yaml');
   await writeFile(config, stringify(configuration));
   await deployed(kubernetes);

@@ -1,6 +1,6 @@
 /**
- * `node scripts/build.ts [--playground] [DIRECTORY]`: builds the launcher, the bot and the CLI into DIRECTORY (default:
- * dist). The npm package is built with `--playground`, and the image without it.
+ * `node scripts/build.ts [--playground] [DIRECTORY]`: builds the launcher, the bot, the CLI and the worker into
+ * DIRECTORY (default: dist). The npm package is built with `--playground`, and the image without it.
  */
 
 import { chmod, cp, rm, writeFile } from 'node:fs/promises';
@@ -22,6 +22,7 @@ const outdir = resolve(positionals[0] ?? join(root, 'dist'));
 const playgroundFiles = [
   'playground/page/assets',
   'manifests/chatelaine.yaml',
+  'manifests/worker.yaml',
   'manifests/flux/namespace.yaml',
   'manifests/vault',
 ];
@@ -46,8 +47,8 @@ async function buildLauncher(): Promise<readonly string[]> {
  * Bundles the bot and the CLI into main.js. The output is a classic script instead of an ES module, because V8's code
  * cache is only available for scripts. See src/app/code-cache.ts.
  */
-function buildMain(): Promise<readonly string[]> {
-  return bundle({
+async function buildMain(): Promise<readonly string[]> {
+  const inputs = await bundle({
     entryPoints: { main: 'src/main.ts' },
     outdir,
     format: 'cjs',
@@ -56,6 +57,10 @@ function buildMain(): Promise<readonly string[]> {
     banner: { js: '(function (require, __dirname) { "use strict";' },
     footer: { js: '})' },
   });
+  const reader = inputs.find((path) => path.startsWith('src/worker/'));
+  if (reader !== undefined)
+    throw new Error(`The bot's bundle must not contain ${reader}, which reads values.`);
+  return inputs;
 }
 
 async function buildPlayground(): Promise<readonly string[]> {
@@ -70,6 +75,7 @@ const inputs = await Promise.all([
   buildLauncher(),
   buildMain(),
   bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp/protocol.ts' }, outdir }),
+  bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir }),
   values.playground ? buildPlayground() : [],
 ]);
 await writeFile(join(outdir, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(inputs.flat()));

@@ -95,6 +95,18 @@ const separateMcp: Plugin = {
   },
 };
 
+/** Leaves the worker, which reads values, out of the main bundle. Only the CLI loads its file, on demand. */
+const separateWorker: Plugin = {
+  name: 'separate worker',
+  setup(bundler) {
+    bundler.onResolve({ filter: /\/worker\.ts$/ }, ({ kind, path, resolveDir }) =>
+      kind === 'dynamic-import' && join(resolveDir, path) === join(root, 'src', 'worker.ts')
+        ? { path: './worker.js', external: true }
+        : undefined,
+    );
+  },
+};
+
 /**
  * Leaves test/servers out of the bundle. Only `playground --real` needs that code. It imports the code on demand, and
  * works only in a clone of the repository.
@@ -137,6 +149,7 @@ const defaults = {
     dropKubernetesModels,
     requireBuiltins,
     separateMcp,
+    separateWorker,
     excludeTests,
     inlineVersion,
   ],

@@ -49,10 +49,11 @@ const Metrics = z.strictObject({
 export const ChartValues = z.strictObject({
   config: Configuration,
   existingSecret: text,
-  // These two values are optional although values.yaml has defaults for them. `helm upgrade --reuse-values` doesn't
+  // These three values are optional although values.yaml has defaults for them. `helm upgrade --reuse-values` doesn't
   // add the defaults of a newer chart, so they can be missing in an upgrade from an older release.
   clusterSecrets: texts.optional(),
   remoteCluster: z.strictObject({ enabled: z.boolean(), tokenSecret: z.boolean() }).optional(),
+  worker: z.strictObject({ enabled: z.boolean(), caCertificates: text.optional() }).optional(),
   image: z.strictObject({
     repository: text.min(1),
     tag: text,

@@ -12,6 +12,8 @@
 # Optional:
 #   BOT_NAMESPACE         the bot's namespace (default: chatelaine)
 #   BOT_ACCOUNT           the bot's ServiceAccount (default: chatelaine)
+#   WORKER                set to true if the chart has worker.enabled. Its role can read secrets.
+#   WORKER_NAMESPACE      the worker's namespace (default: chatelaine-worker)
 #   KV_REQUESTS_PER_HOUR  the rate limit for each client address (default: 6000). External Secrets reads every entry
 #                         of every ExternalSecret once per refreshInterval. Allow several times that many.
 set -eu
@@ -53,6 +55,12 @@ fi
 "$bao" write auth/kubernetes/role/vault-snapshots \
   bound_service_account_names=vault-snapshots bound_service_account_namespaces=vault-snapshots audience=vault \
   token_policies=vault-snapshots token_no_default_policy=true token_type=batch token_ttl=20m
+if [ "${WORKER:-}" = true ]; then
+  "$bao" policy write chatelaine-restore chatelaine-restore.hcl
+  "$bao" write auth/kubernetes/role/chatelaine-restore \
+    bound_service_account_names=restore bound_service_account_namespaces="${WORKER_NAMESPACE:-chatelaine-worker}" \
+    audience=vault token_policies=chatelaine-restore token_no_default_policy=true token_type=batch token_ttl=2m
+fi
 
 # Record the requester and the request ID in the audit log, in plaintext. These headers never contain secret values.
 "$bao" write sys/config/auditing/request-headers/X-Chatelaine-Actor hmac=false

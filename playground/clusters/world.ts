@@ -10,6 +10,7 @@ import { grants } from '../configuration.ts';
 import { gitHostSeed, otherClusterFiles } from '../git-host/seed.ts';
 import { homelabs } from '../homelabs.ts';
 import type { Manifest } from '../kubernetes/api/kube-object.ts';
+import { installWorker } from '../kubernetes/worker/install.ts';
 import { homelab, type VaultSeed } from '../vault/seed.ts';
 import { startVault, type VaultStandIn } from '../vault/stand-in.ts';
 import { accountOf, startWorld, type World, type WorldOptions } from '../world.ts';
@@ -72,6 +73,7 @@ export async function startClustersWorld(options: ClustersOptions = {}): Promise
     grants: grants.map((grant) => ({ ...grant, clusters: ['*'] })),
     ...options.configuration,
   };
+  installWorker(world.kubernetes, configuration);
   await writeFile(world.config, stringify(configuration));
   return {
     ...world,

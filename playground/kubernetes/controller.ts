@@ -63,7 +63,7 @@ export interface Timing {
   readonly crashBackoffMs: number;
   /** The time from a Secret change until Reloader updates the workload. */
   readonly reloaderMs: number;
-  /** The time until a stuck Deployment reports ProgressDeadlineExceeded. */
+  /** The time until a stuck Deployment reports ProgressDeadlineExceeded, or a stuck Job fails. */
   readonly progressDeadlineMs: number;
   /** The interval between watch bookmarks. */
   readonly bookmarkMs: number;

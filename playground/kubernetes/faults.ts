@@ -40,8 +40,12 @@ export interface KubernetesFaults extends CommonFaults {
   argoCdDown: boolean;
   /** An admission webhook rejects every change that Argo CD applies. */
   syncsFail: boolean;
-  /** New Jobs fail. */
+  /** New snapshot Jobs fail. */
   jobsFail: boolean;
+  /** The worker's pods never start, so their Job fails after `progressDeadlineMs`. */
+  workerStuck: 'unschedulable' | 'image-pull' | undefined;
+  /** The moments at which the worker's next pods are killed, one entry for each pod. A Job has two attempts. */
+  readonly workerKills: ('before-write' | 'after-write')[];
   /** Writes to Leases are answered with 500. */
   leaseWritesFail: boolean;
   /** The number of upcoming writes that succeed, but whose connection is closed before the response. */
@@ -77,6 +81,8 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     argoCdDown: false,
     syncsFail: false,
     jobsFail: false,
+    workerStuck: undefined,
+    workerKills: [],
     leaseWritesFail: false,
     loseAnswer: 0,
   };

@@ -1,4 +1,4 @@
-/** Simulates the Kubernetes Job controller. */
+/** Simulates the Kubernetes Job controller for Jobs whose pods don't matter, such as snapshots. */
 
 import type { JsonObject, KubeObject } from './api/kube-object.ts';
 import { wholeSeconds } from './api/object-api.ts';
@@ -52,17 +52,23 @@ export function startJobs({ api, faults, timing, now }: ControllerContext): Cont
 
   const queue = new WorkQueue(10, run);
   const stop = api.store.listen('Job', ({ type, object }) => {
-    if (type === 'ADDED') queue.add(`${object.metadata.namespace}/${object.metadata.name}`);
+    if (type === 'ADDED' && !isWorkerJob(object))
+      queue.add(`${object.metadata.namespace}/${object.metadata.name}`);
   });
   return controllerOf(queue, [stop]);
 }
 
+export function isWorkerJob({ metadata }: KubeObject): boolean {
+  return metadata.labels?.['app.kubernetes.io/name'] === 'chatelaine-worker';
+}
+
 const messages: Readonly<Record<string, string>> = {
   BackoffLimitExceeded: 'Job has reached the specified backoff limit',
+  DeadlineExceeded: 'Job was active longer than specified deadline',
   CompletionsReached: 'Reached expected number of succeeded pods',
 };
 
-function jobCondition(type: string, reason: string, at: string): JsonObject {
+export function jobCondition(type: string, reason: string, at: string): JsonObject {
   const message = messages[reason] ?? '';
   return { type, status: 'True', reason, message, lastProbeTime: at, lastTransitionTime: at };
 }

@@ -7,7 +7,7 @@ import { type Handler, type StandInOptions, startHttpStandIn } from '../http-sta
 import type { VaultForSync } from '../vault/for-sync.ts';
 import { isPolicyEnforced } from './api/admission.ts';
 import { admitAnnotationsOnly, policyName } from './api/admission-annotations.ts';
-import { admitSnapshotJobOnly, snapshotParameter, snapshotPolicyName } from './api/admission-snapshot-job.ts';
+import { admitJobCopies } from './api/admission-job-copy.ts';
 import { isObject, type KubeObject, type Manifest, textAt } from './api/kube-object.ts';
 import { Watches } from './api/list-and-watch.ts';
 import { ObjectApi, wholeSeconds } from './api/object-api.ts';
@@ -33,6 +33,7 @@ import { administrator, putObject } from './put-object.ts';
 import { readYaml } from './read-yaml.ts';
 import { startReloader } from './reloader.ts';
 import { startRollouts } from './rollouts.ts';
+import { startWorkerJobs } from './worker/jobs.ts';
 
 /** The initial objects of a cluster. Their namespaces are created automatically. */
 export interface KubernetesSeed {
@@ -59,6 +60,8 @@ export interface KubernetesStandIn {
   readonly url: string;
   readonly port: number;
   readonly faults: KubernetesFaults;
+  /** The lines that the worker's pods have printed. */
+  readonly workerOutput: readonly string[];
   /** A token for the bot's ServiceAccount. */
   readonly botToken: string;
   /** A token with every permission. */
@@ -109,11 +112,10 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     random,
     admit(request) {
       if (faults.noAdmissionPolicy) return;
-      const get = (kind: string, name: string): KubeObject | undefined => store.get(kind, undefined, name);
-      if (isPolicyEnforced(get, policyName)) admitAnnotationsOnly(request);
-      if (!isPolicyEnforced(get, snapshotPolicyName)) return;
-      const { namespace, name } = snapshotParameter(get);
-      admitSnapshotJobOnly(request, store.get('CronJob', namespace, name));
+      const find = (kind: string, name: string, within?: string): KubeObject | undefined =>
+        store.get(kind, within, name);
+      if (isPolicyEnforced(find, policyName)) admitAnnotationsOnly(request);
+      admitJobCopies(request, find);
     },
   });
   const put = (manifest: Manifest): KubeObject => putObject(api, manifest);
@@ -125,6 +127,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   const botToken = tokens.issue('chatelaine', 'chatelaine', undefined, 10 * 365 * 86_400).token;
   const adminToken = tokens.issueAdministrator();
   const context: ControllerContext = { api, faults, timing, now, random };
+  const workerOutput: string[] = [];
   const passwords = new Passwords();
   const kubelet = new Kubelet(context);
   const stopCollecting = collectGarbage(api);
@@ -139,6 +142,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     startCloudNativePg(context, passwords),
     ...startDeployers(context, options.deployers ?? ['flux'], options.trees),
     startJobs(context),
+    startWorkerJobs(context, tokens, workerOutput),
   ]);
   const answer = serveApi({ api, tokens, watches, faults, askPod: options.askPod });
   const handler: Handler = async (received) => {
@@ -151,6 +155,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     url: server.url,
     port: server.port,
     faults,
+    workerOutput,
     botToken,
     adminToken,
     kubeconfig: (token = botToken) => kubeconfig(server.url, token),
@@ -200,7 +205,7 @@ function kubeconfig(url: string, token: string): string {
 
 const namespace = join(manifestsDirectory, 'flux', 'namespace.yaml');
 
-/** The kinds that determine the bot's permissions, plus the CronJob that the snapshot admission policy refers to. */
+/** The kinds that determine the bot's permissions, plus the CronJobs that the admission policies refer to. */
 const kinds = new Set([
   'Namespace',
   'ServiceAccount',
@@ -217,7 +222,7 @@ const kinds = new Set([
  * Reads the bot's manifests, so that the mock grants the same permissions as a real cluster. Throws if a file is
  * missing.
  */
-function readManifests(file = join(manifestsDirectory, 'chatelaine.yaml')): readonly Manifest[] {
+export function readManifests(file = join(manifestsDirectory, 'chatelaine.yaml')): readonly Manifest[] {
   return [namespace, file]
     .flatMap((each) => readYaml(readFileSync(each, 'utf8')))
     .filter(isManifest)

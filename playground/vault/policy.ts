@@ -145,7 +145,7 @@ path "auth/token/revoke-self" { capabilities = ["update"] }
 /** Loads the policies from manifests/vault, so that the bot runs with the policy that it ships with. */
 export function loadPolicies(): Map<string, readonly PolicyRule[]> {
   const policies = new Map([['default', parsePolicy(defaultPolicy)]]);
-  for (const name of ['chatelaine', 'external-secrets']) {
+  for (const name of ['chatelaine', 'chatelaine-restore', 'external-secrets']) {
     const file = join(folder, `${name}.hcl`);
     if (existsSync(file)) policies.set(name, parsePolicy(readFileSync(file, 'utf8')));
   }

@@ -36,10 +36,26 @@ interface ServerOptions {
 
 const minute = 60_000;
 /** The Kubernetes auth roles that manifests/vault/setup.sh creates. */
-const roles: readonly [string, KubernetesRole][] = ['chatelaine', 'external-secrets'].map((name) => [
-  name,
-  { serviceAccount: { namespace: name, name }, policies: [name], ttl: 15 * minute, maxTtl: 8 * 60 * minute },
-]);
+const roles: readonly [string, KubernetesRole][] = [
+  ...['chatelaine', 'external-secrets'].map((name): [string, KubernetesRole] => [
+    name,
+    {
+      serviceAccount: { namespace: name, name },
+      policies: [name],
+      ttl: 15 * minute,
+      maxTtl: 8 * 60 * minute,
+    },
+  ]),
+  [
+    'chatelaine-restore',
+    {
+      serviceAccount: { namespace: 'chatelaine-worker', name: 'restore' },
+      policies: ['chatelaine-restore'],
+      ttl: 2 * minute,
+      maxTtl: 2 * minute,
+    },
+  ],
+];
 
 /** Holds the state that all nodes share, and handles requests for each node. */
 export class VaultServer {

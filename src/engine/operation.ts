@@ -322,7 +322,7 @@ export interface Ports {
   readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
-  /** Absent if the worker isn't enabled for this Vault. */
+  /** Absent if the worker isn't enabled. */
   readonly worker?: Worker | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;

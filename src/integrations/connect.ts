@@ -22,6 +22,7 @@ import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { Replication } from '../ports/vault.ts';
+import type { Worker } from '../ports/worker.ts';
 import type { Workloads } from '../ports/workloads.ts';
 import { type GuardOptions, PolicyGuard } from './admission/policy-guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
@@ -42,9 +43,11 @@ import { createSecretSync } from './external-secrets/secret-sync.ts';
 import type { VaultIdentity } from './external-secrets/stores/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
+import type { JobContext } from './jobs/cron-job.ts';
 import { createHolderSearch } from './other-holders/other-holders.ts';
 import { findProbes } from './probes.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
+import { createWorker, type WorkerTarget } from './worker/worker.ts';
 import { createWorkloads } from './workloads/workloads.ts';
 
 export interface KubernetesOptions {
@@ -76,6 +79,8 @@ export interface KubernetesOptions {
   readonly timing?: Partial<Timing>;
   /** The CronJob that takes Raft snapshots, if there is one. */
   readonly snapshots?: ObjectName;
+  /** The CronJob that is the template of the worker's Jobs, if the worker is enabled. */
+  readonly worker?: ObjectName;
   /** The name and cache limit of a cluster in which the bot doesn't run. Absent for the bot's own cluster. */
   readonly remote?: RemoteCluster | undefined;
   /** Lets the caller disable the cluster later. */
@@ -105,6 +110,8 @@ export interface KubernetesAdapter {
   readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
+  /** Returns the worker for one KV mount. Undefined if the worker isn't enabled. */
+  workerFor(target: WorkerTarget): Worker | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;
   readonly leases: Leases;
@@ -132,8 +139,6 @@ const defaultTiming: Timing = {
   pollMs: 500,
   refetchAfterMs: 10_000,
 };
-
-const snapshotPolicy = 'snapshot-job-only';
 
 /** Connects to a cluster for one KV mount. See `connectCluster`. */
 export async function connectKubernetes(options: KubernetesOptions): Promise<KubernetesAdapter> {
@@ -218,7 +223,7 @@ function createAdapter(
     }),
   });
   const objects = createClusterObjects(send, cache, secrets);
-  const { namespace, vault, snapshots: cronJob } = options;
+  const { namespace, vault } = options;
   const flux = createFluxDeployer({
     ...context,
     repository: options.repository,
@@ -226,10 +231,7 @@ function createAdapter(
   });
   const deployer = createDeployer({ ...context, namespace, flux, hasFlux: () => cache.hasFlux() });
   const certificates = createCertificates(context);
-  const snapshotContext =
-    cronJob === undefined
-      ? undefined
-      : { api, clock, cronJob, policy: snapshotPolicy, pollMs: context.fallbackPollMs };
+  const jobs = jobContextsOf(options, context);
   return {
     cluster: {
       server: connection.server,
@@ -241,7 +243,8 @@ function createAdapter(
     secretSync,
     workloads,
     databases: createDatabases({ ...context, api: sharedApi, workloads: cache.workloads }),
-    snapshots: snapshotContext && createSnapshots(snapshotContext),
+    snapshots: jobs.snapshots && createSnapshots(jobs.snapshots),
+    workerFor: (target) => jobs.worker && createWorker(jobs.worker, target),
     deployer,
     certificates,
     leases: createLeases(api, namespace),
@@ -258,7 +261,7 @@ function createAdapter(
         stores: () => cache.indexes.flatMap((index) => index.stores()),
         namespace,
         namespaces: (call) => objects.namespaces(call),
-        snapshots: snapshotContext,
+        ...jobs,
         remote: options.remote?.name,
       }),
       createExternalSecretsCheck({
@@ -296,6 +299,23 @@ function createAdapter(
       cache.stop();
       await connection.close();
     },
+  };
+}
+
+function jobContextsOf(
+  { snapshots, worker }: KubernetesOptions,
+  { api, clock, pollMs, fallbackPollMs }: Pick<JobContext, 'api' | 'clock'> & Timing,
+): { readonly snapshots: JobContext | undefined; readonly worker: JobContext | undefined } {
+  return {
+    snapshots: snapshots && {
+      api,
+      clock,
+      cronJob: snapshots,
+      purpose: 'snapshot',
+      policy: 'snapshot-job-only',
+      pollMs: fallbackPollMs,
+    },
+    worker: worker && { api, clock, cronJob: worker, purpose: 'worker', policy: 'restore-job-only', pollMs },
   };
 }
 

@@ -12,9 +12,10 @@ import { inspectMissingPermissions } from './account/missing-permissions.ts';
 import { reinstallCommand, reinstallRemote } from './account/reinstall.ts';
 import { inspectPolicy } from './admission/doctor.ts';
 import type { GuardOptions } from './admission/policy-guard.ts';
+import type { JobContext } from './jobs/cron-job.ts';
 import { botPermissions, remotePermissions } from './permissions.ts';
 import { inspectSnapshots } from './snapshots/doctor.ts';
-import type { SnapshotContext } from './snapshots/jobs.ts';
+import { inspectWorker } from './worker/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -26,7 +27,9 @@ export interface ClusterCheckOptions extends GuardOptions {
   /** The known namespaces. Undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
   /** Absent if the configuration names no CronJob for snapshots. */
-  readonly snapshots?: SnapshotContext;
+  readonly snapshots?: JobContext;
+  /** Absent if the worker isn't enabled. */
+  readonly worker?: JobContext;
   /** The cluster's name, unless it is the bot's own. A remote cluster stores no Leases. */
   readonly remote?: string | undefined;
 }
@@ -58,10 +61,11 @@ export function createClusterCheck(options: ClusterCheckOptions): DoctorCheck {
 const Review = z.object({ status: z.object({ userInfo: z.object({ username: z.string() }) }) });
 
 async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise<readonly Finding[]> {
-  const { api, namespace, snapshots, remote } = options;
+  const { api, namespace, snapshots, worker, remote } = options;
   const botNamespaces = {
     own: namespace,
     ...(snapshots === undefined ? {} : { snapshots: snapshots.cronJob.namespace }),
+    ...(worker === undefined ? {} : { worker: worker.cronJob.namespace }),
   };
   const answer = await api.review('SelfSubjectReview', {}, 'looking up the bot’s Kubernetes user', call);
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
@@ -72,6 +76,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
     inspectExcessPermissions(api, permissions, { botNamespaces, namespaces }, call),
     inspectPolicy(options, options.stores(), fix, call),
     snapshots === undefined ? [] : inspectSnapshots(snapshots, fix, call),
+    worker === undefined ? [] : inspectWorker(worker, fix, call),
     remote === undefined ? inspectLeases(options, namespace, call) : [],
   ]);
   return [checkAccount(username, accountNamespace), ...parts.flat()];

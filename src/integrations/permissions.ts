@@ -9,6 +9,7 @@ import { externalSecretsPermissions } from './external-secrets/permissions.ts';
 import { fluxPermissions } from './flux/permissions.ts';
 import { otherHolderPermissions } from './other-holders/permissions.ts';
 import { snapshotPermissions } from './snapshots/permissions.ts';
+import { workerPermissions } from './worker/permissions.ts';
 import { workloadPermissions } from './workloads/permissions.ts';
 
 const declared = [
@@ -21,6 +22,7 @@ const declared = [
   otherHolderPermissions,
   accountPermissions,
   snapshotPermissions,
+  workerPermissions,
 ];
 
 export const botPermissions: DeclaredPermissions = {
@@ -28,7 +30,7 @@ export const botPermissions: DeclaredPermissions = {
   dangerous: declared.flatMap(({ dangerous }) => dangerous),
 };
 
-/** In a remote cluster, the bot needs neither Leases nor snapshot Jobs. */
+/** In a remote cluster, the bot needs neither Leases nor Jobs. */
 export const remotePermissions: DeclaredPermissions = {
   ...botPermissions,
   needed: botPermissions.needed.filter(({ only }) => only === undefined),

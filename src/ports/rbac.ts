@@ -32,10 +32,10 @@ export interface DangerousPermission {
 }
 
 /** The namespaces in which the bot has additional permissions. */
-export type BotNamespace = 'own' | 'snapshots';
+export type BotNamespace = 'own' | 'snapshots' | 'worker';
 
-/** The names of the bot's namespaces. `snapshots` is absent if no snapshot CronJob is configured. */
-export type BotNamespaces = { readonly own: string; readonly snapshots?: string };
+/** The names of the bot's namespaces. `snapshots` and `worker` are absent if they aren't configured. */
+export type BotNamespaces = { readonly own: string; readonly snapshots?: string; readonly worker?: string };
 
 export const anything: readonly string[] = ['*'];
 

@@ -5,7 +5,7 @@ import type { Call } from '../core/async/call.ts';
 import type { VaultPath } from '../core/names/names.ts';
 import type { PolicyStatus } from './admission.ts';
 
-/** The worker for one KV mount. A view has none if the worker isn't enabled for its Vault. */
+/** The worker for one KV mount. Views have none unless the worker is enabled. */
 export interface Worker {
   /**
    * Whether the API server enforces the policy that limits the bot to copies of the worker's Job. The state is

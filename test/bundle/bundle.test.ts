@@ -57,9 +57,22 @@ describe('the bundle', () => {
       expect.stringMatching(/^main\.js\..*\.cache$/),
       'mcp-protocol.js',
       'package.json',
+      'worker.js',
     ]);
     const { code, out, err } = await run(['chatelaine.js', '--version'], alone);
     expect({ code, out, err }).toEqual({ code: 0, out: `chatelaine ${version}\n`, err: '' });
+  });
+
+  test('keeps the code that reads a value in the worker’s own file', async () => {
+    const readers = readdirSync(alone).filter(
+      (name) =>
+        name.endsWith('.js') && readFileSync(join(alone, name), 'utf8').includes('restoring a version of'),
+    );
+    expect(readers).toEqual(['worker.js']);
+    expect(await run(['worker.js', 'restore'], alone)).toMatchObject({ code: 27, err: '' });
+    // The CLI loads the file like this, which must not start the worker.
+    const load = ['-p', 'typeof require("./worker.js").restoreVersion', '--input-type=commonjs'];
+    expect(await run(load, alone)).toEqual({ code: 0, out: 'function\n', err: '' });
   });
 
   test.each([[[]], [['secret', 'list']]])(

@@ -68,7 +68,9 @@ function bindRule(cluster: TestCluster, rule: object, namespace?: string): void 
 }
 
 test('the checked permissions match the manifests', () => {
-  const text = readFileSync(join(import.meta.dirname, '../../manifests/chatelaine.yaml'), 'utf8');
+  const text = ['chatelaine.yaml', 'worker.yaml']
+    .map((file) => readFileSync(join(import.meta.dirname, '../../manifests', file), 'utf8'))
+    .join('');
   const roles = parseAllDocuments(text)
     .map(
       (document) =>
@@ -88,7 +90,7 @@ test('the checked permissions match the manifests', () => {
     group,
     resource,
     verbs,
-    in: only && { own: 'chatelaine', snapshots: 'vault-snapshots' }[only],
+    in: only && { own: 'chatelaine', snapshots: 'vault-snapshots', worker: 'chatelaine-worker' }[only],
   }));
   expect(needed).toHaveLength(given.length);
   expect(needed).toEqual(expect.arrayContaining(given));

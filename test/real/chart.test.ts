@@ -22,8 +22,14 @@ const header = `# The chart with the values of flux/app/helmrelease.yaml, for th
 # docs/testing.md has how it is made.
 `;
 
+const workerHeader = `# The objects that the chart value worker.enabled adds or changes. Apply this after chatelaine.yaml. Not to be edited:
+# docs/testing.md has how it is made.
+`;
+
 const severalClusters = {
+  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n' },
   config: {
+    worker: { namespace: 'restores', role: 'restore' },
     vaults: [
       { name: 'staging', address: 'https://vault.staging.example.org:8243', auth: { kubernetes: {} } },
     ],
@@ -180,6 +186,21 @@ test('manifests/chatelaine.yaml matches the chart rendered with the sample (upda
   await expect(header + (await renderChart(release))).toMatchFileSnapshot(join(manifests, 'chatelaine.yaml'));
 });
 
+test('manifests/worker.yaml has the objects that worker.enabled adds or changes (update with -u)', async () => {
+  const values = (await sampleValues()) as object;
+  const render = async (worker: object): Promise<readonly string[]> => {
+    const text = await renderChart({
+      name: 'chatelaine',
+      namespace: 'chatelaine',
+      values: { ...values, worker },
+    });
+    return text.split(/^(?=---\n)/m);
+  };
+  const [without, all] = [await render({ enabled: false }), await render({ enabled: true })];
+  const changed = all.filter((document) => !without.includes(document)).join('');
+  await expect(workerHeader + changed).toMatchFileSnapshot(join(manifests, 'worker.yaml'));
+});
+
 test('the sample installs without `snapshots`, as its comment suggests', async () => {
   const { snapshots: _, ...values } = (await sampleValues()) as Record<string, unknown>;
   const objects = await install({ name: 'plain', namespace: 'plain', values });
@@ -214,6 +235,17 @@ test.each<[what: string, values: object, said: RegExp]>([
   ],
   ['more pods than Socket Mode can serve', { replicas: 6 }, /at most 5 with Socket Mode/],
   ['a Secret for an unknown cluster', { clusterSecrets: { staging: 'token' } }, /not a remote cluster/],
+  ['settings for a worker that isn’t installed', { config: { worker: {} } }, /requires worker\.enabled/],
+  [
+    'a worker in the bot’s namespace',
+    { worker: { enabled: true }, config: { worker: { namespace: 'chatelaine' } } },
+    /namespace of its own/,
+  ],
+  [
+    'a worker that can’t verify Vault’s certificate',
+    { worker: { enabled: true }, config: { vault: { caFile: '/ca.pem' } } },
+    /worker\.caCertificates/,
+  ],
   ['a page without its address', { page: { ingress: { enabled: true } } }, /web\.page/],
   ['alerts on metrics that are not served', { metrics: { rules: { enabled: true } } }, /web\.metrics/],
   [

@@ -53,6 +53,9 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl get rolebindings -n ${} -o wide': { fill: [['chatelaine']] },
   'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine': {},
   'kubectl describe quota -n ${}': { fill: [['vault-snapshots']] },
+  'kubectl create job -n ${} --from=cronjob/${} login-test-$(date +%s)': {
+    fill: [['vault-snapshots', 'vault-snapshots']],
+  },
   'kubectl describe jobs -n ${}': { fill: [['vault-snapshots']] },
   'kubectl logs -n ${} job/${}': { fill: [['default', 'asked']] },
   'kubectl exec -n chatelaine deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js doctor': {

@@ -65,7 +65,9 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/integrations/fleet': ['src/core', 'src/ports'],
   'src/integrations/flux': integration,
   'src/integrations/other-holders': [...integration, 'src/integrations/workloads'],
-  'src/integrations/snapshots': integration,
+  'src/integrations/jobs': integration,
+  'src/integrations/snapshots': [...integration, 'src/integrations/jobs'],
+  'src/integrations/worker': [...integration, 'src/integrations/jobs', 'src/integrations/workloads/pod.ts'],
   'src/integrations/vault': [...integration, 'src/clients/http.ts', 'src/clients/vault/replicas.ts'],
   'src/integrations/workloads': [...integration, 'src/integrations/flux/secret-consumers.ts'],
   'src/permissions': ['src/core', 'src/ports'],
@@ -103,7 +105,16 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/terminal',
   ],
   'src/migration': [...foundation, ...features, 'src/terminal'],
+  'src/worker': [
+    'src/core',
+    'src/ports',
+    'src/clients/http.ts',
+    'src/clients/vault',
+    'src/config/problems/pasted-values.ts',
+  ],
   playground: ['src/core', 'src/permissions'],
+  // The simulated Job runs the real worker.
+  'playground/kubernetes/worker/pod.ts': ['playground', 'src/worker'],
   'playground/main.ts': ['src', 'playground'],
   // Test code builds and starts the real servers, and the product must not ship that code. The only exception is the
   // playground with --real, which loads it on demand from this one file.
@@ -111,7 +122,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The only files directly in src/. */
-const entryPoints = ['src/launcher.ts', 'src/main.ts', 'src/app.ts', 'src/version.ts'];
+const entryPoints = ['src/launcher.ts', 'src/main.ts', 'src/app.ts', 'src/worker.ts', 'src/version.ts'];
 
 /** The entry points and src/app assemble the application, and may import every part. */
 function isAtTheTop(path: string): boolean {
@@ -219,7 +230,12 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
 /** Creates the bot's own Secret with a user's kubeconfig. The running bot must have no way to reach it. */
 const secretCreator = 'src/clients/kubernetes/create-secret.ts';
 
-const writersOfValues = ['src/clients/vault/write.ts', 'src/clients/sops/write-secret.ts', secretCreator];
+const writersOfValues = [
+  'src/clients/vault/write.ts',
+  'src/worker/restore.ts',
+  'src/clients/sops/write-secret.ts',
+  secretCreator,
+];
 
 /**
  * Only the writers may open a `SecretValue`. The playground is exempt, because the next rule keeps that type out
@@ -241,7 +257,9 @@ export const standInsHoldNoSecretValue: Rule = ({ path, imports }) =>
 
 /** Only the entry points and the configuration loader read environment variables. */
 export const readsNoEnvironment: Rule = ({ path, code }) => {
-  const may = ['src/main.ts', 'src/config', 'playground/main.ts'].some((place) => isIn(path, place));
+  const may = ['src/main.ts', 'src/worker.ts', 'src/config', 'playground/main.ts'].some((place) =>
+    isIn(path, place),
+  );
   return !may && /\bprocess\s*\.\s*env\b|\bprocess\s*\[\s*'env'/.test(code)
     ? [`${path} reads process.env`]
     : [];

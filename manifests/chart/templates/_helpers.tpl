@@ -42,6 +42,12 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- if and .Values.snapshots.enabled (not (hasKey $config "recovery")) -}}
 {{- $_ := set $config "recovery" (dict "snapshots" dict) -}}
 {{- end -}}
+{{- $hasWorker := (.Values.worker | default dict).enabled -}}
+{{- if and $hasWorker (not (hasKey $config "worker")) -}}
+{{- $_ := set $config "worker" dict -}}
+{{- else if and (not $hasWorker) (hasKey $config "worker") -}}
+{{- fail "config.worker requires worker.enabled" -}}
+{{- end -}}
 {{- toYaml $config -}}
 {{- end }}
 
@@ -52,6 +58,20 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 namespace: {{ dig "recovery" "snapshots" "namespace" "vault-snapshots" $config }}
 name: {{ dig "recovery" "snapshots" "cronJob" "vault-snapshots" $config }}
 {{- end -}}
+{{- end }}
+
+{{/* The namespace and name of the worker's CronJob, and its Vault role. Empty if the worker isn't enabled. */}}
+{{- define "chatelaine.worker" -}}
+{{- $config := include "chatelaine.config" . | fromYaml -}}
+{{- if and (hasKey $config "worker") (not (include "chatelaine.isRemote" .)) -}}
+namespace: {{ dig "worker" "namespace" "chatelaine-worker" $config | quote }}
+name: restore
+role: {{ dig "worker" "role" "chatelaine-restore" $config | quote }}
+{{- end -}}
+{{- end }}
+
+{{- define "chatelaine.image" -}}
+{{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote -}}
 {{- end }}
 
 {{/* The public endpoints. Each has its own port, so that exposing one doesn't expose the health checks. */}}

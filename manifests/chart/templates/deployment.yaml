@@ -63,7 +63,7 @@ spec:
               {{- include "chatelaine.selector" . | nindent 14 }}
       containers:
         - name: chatelaine
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ include "chatelaine.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           {{- with .Values.env }}

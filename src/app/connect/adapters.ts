@@ -24,6 +24,7 @@ import {
 } from '../../integrations/connect.ts';
 import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
 import { defaultView, type FleetLayout, type ViewName } from '../../ports/fleet.ts';
+import { restoreCronJob } from '../../ports/worker-job.ts';
 import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
 import { createManifests } from '../../proposals/manifests/plan/plan.ts';
 import { proposalRecords } from '../../proposals/proposal.ts';
@@ -102,7 +103,6 @@ export function clusterOptions(
 ): ClusterOptions {
   const { configuration } = loaded;
   const { git } = configuration;
-  const snapshots = remote === undefined ? configuration.recovery?.snapshots : undefined;
   return {
     access: clusterAccess(remote ?? configuration.kubernetes),
     remote,
@@ -114,11 +114,17 @@ export function clusterOptions(
       url: `${git.address}/${git.repository}`,
       artifacts: git.artifacts,
     },
-    ...(snapshots === undefined
-      ? {}
-      : { snapshots: { namespace: snapshots.namespace, name: snapshots.cronJob } }),
+    ...(remote === undefined && cronJobsOf(configuration)),
     clock,
     log,
+  };
+}
+
+/** The CronJobs that the bot may copy, which only exist in its own cluster. */
+function cronJobsOf({ recovery, worker }: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker'> {
+  return {
+    snapshots: recovery && { namespace: recovery.snapshots.namespace, name: recovery.snapshots.cronJob },
+    worker: worker && { namespace: worker.namespace, name: restoreCronJob },
   };
 }
 

@@ -74,6 +74,7 @@ function createView(
     }),
     // Only mounts of the main Vault get snapshots, because the snapshot CronJob backs up only that Vault.
     snapshots: mount.vault === fleet.main.vault ? connections.home.snapshots : undefined,
+    worker: connections.home.workerFor({ name: mount.vault, vault: connections.vaultOf(mount).vault }),
     gitHost,
     permissions: permissionsFrom(
       loaded.grants,

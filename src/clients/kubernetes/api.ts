@@ -7,7 +7,7 @@ import type { ApiRequest, Send } from './request.ts';
 import { describeResource, pathOf, type ResourceRef, resources } from './resources.ts';
 
 /**
- * Apart from the bot's own Leases and the snapshot Job, these requests can change only a few annotations, a Rollout's
+ * Apart from the bot's own Leases and Jobs, these requests can change only a few annotations, a Rollout's
  * `restartAt`, and the condition that makes cert-manager renew a certificate. Any other change to a spec is a dry
  * run. No request can access a Secret.
  */
@@ -33,7 +33,7 @@ export interface KubernetesApi {
   replaceLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
   removeLease(where: LeaseRef, only: LeaseState, call: Call): Promise<void>;
   /**
-   * Creates a snapshot Job. The admission policy lets the bot create only a copy of the snapshot CronJob's Job.
+   * The admission policies let the bot create only copies of the snapshot Job and the worker's Job.
    * Throws kubernetes-conflict.
    */
   createJob(where: JobRef, body: unknown, call: Call): Promise<unknown>;
@@ -189,7 +189,7 @@ export function createApi(send: Send): KubernetesApi {
           method: 'POST',
           verb: 'create',
           where,
-          activity: 'creating a snapshot Job',
+          activity: 'creating a Job',
           path: pathOf(where),
           query: { fieldManager },
           body,

@@ -14,6 +14,7 @@ import { GrantSection } from './grants.ts';
 import { SlackSection } from './slack.ts';
 import { VaultSection, VaultsSection } from './vault.ts';
 import { Web } from './web.ts';
+import { WorkerSection } from './worker.ts';
 
 const userId = z
   .string()
@@ -98,6 +99,10 @@ export const Configuration = z.strictObject({
   recovery: RecoverySection.optional().meta({
     description:
       'Vault snapshots and disaster recovery checks. If unset, the bot neither monitors nor takes snapshots.',
+  }),
+  worker: WorkerSection.optional().meta({
+    description:
+      'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/worker.md.',
   }),
   docsUrl: url.optional().meta({
     description:

@@ -148,8 +148,12 @@ function overlaps({ group, resource, verb }: RbacPermission, danger: DangerousPe
   return matches(group, [danger.group]) && matches(resource, danger.resources) && matches(verb, danger.verbs);
 }
 
-function botNamespaceOf(namespace: string, { own, snapshots }: BotNamespaces): BotNamespace | undefined {
+function botNamespaceOf(
+  namespace: string,
+  { own, snapshots, worker }: BotNamespaces,
+): BotNamespace | undefined {
   if (namespace === own) return 'own';
+  if (namespace === worker) return 'worker';
   return namespace === snapshots ? 'snapshots' : undefined;
 }
 

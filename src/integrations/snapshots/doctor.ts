@@ -6,14 +6,14 @@ import type { Text } from '../../core/cards/card.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import { resumeCommand } from '../../ports/cluster.ts';
 import { type Finding, findingsFor } from '../../ports/doctor.ts';
-import { SnapshotGuard } from './job-guard.ts';
-import { findCronJob, type SnapshotContext } from './jobs.ts';
+import { findCronJob, type JobContext } from '../jobs/cron-job.ts';
+import { checkJobPolicy } from '../jobs/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 
 /** Checks that snapshots are set up, and that the bot's permission to create Jobs is limited to snapshot Jobs. */
 export async function inspectSnapshots(
-  context: SnapshotContext,
+  context: JobContext,
   fix: Text,
   call: Call,
 ): Promise<readonly Finding[]> {
@@ -25,7 +25,7 @@ export async function inspectSnapshots(
   }
 }
 
-async function checkSnapshots(context: SnapshotContext, fix: Text, call: Call): Promise<readonly Finding[]> {
+async function checkSnapshots(context: JobContext, fix: Text, call: Call): Promise<readonly Finding[]> {
   const name = formatObjectName(context.cronJob);
   const cronJob = await findCronJob(context, call);
   if (cronJob === undefined) {
@@ -49,23 +49,4 @@ function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {
   return findings.warning('scheduled snapshots are not running', `the CronJob ${name} is suspended`, [
     resumeCommand('cronjob', cronJob),
   ]);
-}
-
-async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): Promise<Finding> {
-  const { policy } = context;
-  // Create a new `SnapshotGuard`, so that the doctor doesn't reuse a result that `/vault snapshot` has cached.
-  const guard = await new SnapshotGuard(context).check(call);
-  if (guard.state === 'enforced') {
-    return findings.ok(
-      'the admission policy limits the bot to the snapshot Job',
-      `${policy} denied a dry run of a different Job`,
-    );
-  }
-  if (guard.state === 'unknown')
-    return findings.unknown('whether the admission policy is enforced for snapshot Jobs', guard.why, fix);
-  return findings.error(
-    'the admission policy is not enforced for Jobs, so the bot could run any Job in the snapshot namespace',
-    `a test Job that ${policy} should have denied was accepted. The policy, its binding or its Deny action is missing`,
-    fix,
-  );
 }

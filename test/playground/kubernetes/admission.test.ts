@@ -3,9 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { policyMessages, policyName } from '../../../playground/kubernetes/api/admission-annotations.ts';
 import {
-  snapshotMessages,
-  snapshotPolicyName,
-} from '../../../playground/kubernetes/api/admission-snapshot-job.ts';
+  jobMessages,
+  jobPolicies,
+  parametersMessage,
+} from '../../../playground/kubernetes/api/admission-job-copy.ts';
 import { readManifests } from '../../servers/manifests.ts';
 import { call, callAsAdmin, externalSecret, externalSecrets, startWorld, type World } from './support.ts';
 
@@ -72,10 +73,11 @@ const workload = (resource: string): string => `/apis/apps/v1/namespaces/media/$
 const inTemplate = (part: object): object => ({ spec: { template: part } });
 
 test.each([
-  [policyName, policyMessages],
-  [snapshotPolicyName, snapshotMessages],
-])('uses the same messages as the policy %s', async (policy, messages) => {
-  const manifests = await readManifests(join(import.meta.dirname, '../../../manifests/chatelaine.yaml'));
+  [policyName, policyMessages, 'chatelaine.yaml'],
+  [jobPolicies.snapshot, jobMessages('snapshot'), 'chatelaine.yaml'],
+  [jobPolicies.worker, { ...jobMessages('worker'), parametersMessage }, 'worker.yaml'],
+])('uses the same messages as the policy %s', async (policy, messages, file) => {
+  const manifests = await readManifests(join(import.meta.dirname, '../../../manifests', file));
   const manifest = manifests.find(
     ({ kind, metadata }) => kind === 'ValidatingAdmissionPolicy' && metadata.name === policy,
   );

@@ -5,7 +5,8 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import type { PolicyStatus } from '../../ports/admission.ts';
-import { buildJob, findCronJob, type SnapshotContext } from './jobs.ts';
+import { buildJob } from './copy.ts';
+import { findCronJob, type JobContext } from './cron-job.ts';
 
 const enforcedCacheMs = 5 * 60_000;
 
@@ -16,11 +17,11 @@ const probeMark = 'probe000';
  * different Job. Threat: without the policy, permission to create a Job is permission to run anything in that
  * namespace, under any of its ServiceAccounts. So without the policy, no Job is created.
  */
-export class SnapshotGuard {
-  readonly #context: SnapshotContext;
+export class JobGuard {
+  readonly #context: JobContext;
   #enforcedUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(context: SnapshotContext) {
+  constructor(context: JobContext) {
     this.#context = context;
   }
 
@@ -51,8 +52,7 @@ export class SnapshotGuard {
       code: 'policy-not-enforced',
       activity,
       problem: guard.why,
-      state:
-        'Nothing was changed. The bot only starts a snapshot after confirming that this policy restricts it.',
+      state: `Nothing was changed. The bot only starts a ${this.#context.purpose} Job after confirming that this policy restricts it.`,
       next:
         guard.state === 'not-enforced'
           ? say`Reapply the policy from the Helm chart. For instructions, run ${suggest('/vault doctor')}.`
@@ -61,14 +61,14 @@ export class SnapshotGuard {
   }
 
   async #probe(call: Call): Promise<PolicyStatus> {
-    const { api, policy, cronJob: name } = this.#context;
+    const { api, policy, purpose, cronJob: name } = this.#context;
     const cronJob = await findCronJob(this.#context, call);
     if (cronJob === undefined)
       return {
         state: 'unknown',
-        why: 'the admission policy can’t be tested, because the snapshot CronJob wasn’t found',
+        why: `the admission policy can’t be tested, because the ${purpose} CronJob wasn’t found`,
       };
-    const allowed = buildJob(cronJob, name.namespace, probeMark);
+    const allowed = buildJob(cronJob, name.namespace, { mark: probeMark });
     // Differs from the CronJob's Job, and would do nothing even if it were created.
     const forbidden = {
       ...allowed,

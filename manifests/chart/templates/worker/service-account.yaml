@@ -1,0 +1,11 @@
+{{- with include "chatelaine.worker" . | fromYaml -}}
+# The worker's Vault role is bound to this name. The account has no Kubernetes role, and its only token is for Vault.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .name }}
+  namespace: {{ .namespace }}
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+automountServiceAccountToken: false
+{{- end }}

@@ -1,0 +1,615 @@
+# The objects that the chart value worker.enabled adds or changes. Apply this after chatelaine.yaml. Not to be edited:
+# docs/testing.md has how it is made.
+---
+# Source: chatelaine/templates/worker/namespace.yaml
+# Anyone who can create a pod in this namespace can use the worker's Vault role, which reads secrets. The quota limits
+# how many Jobs anyone can start at a time.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+    pod-security.kubernetes.io/enforce: restricted
+---
+# Source: chatelaine/templates/worker/network-policy.yaml
+# No ingress. Egress only to DNS and Vault. For a Vault outside the cluster, that means its port on any host.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: worker
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+spec:
+  podSelector: {}
+  policyTypes: [Ingress, Egress]
+  egress:
+    - ports:
+        - { port: 53, protocol: UDP }
+        - { port: 53, protocol: TCP }
+    - to:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: security
+---
+# Source: chatelaine/templates/worker/namespace.yaml
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: worker
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+spec:
+  hard:
+    count/jobs.batch: '50'
+---
+# Source: chatelaine/templates/worker/service-account.yaml
+# The worker's Vault role is bound to this name. The account has no Kubernetes role, and its only token is for Vault.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: restore
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+automountServiceAccountToken: false
+---
+# Source: chatelaine/templates/config.yaml
+# The bot's configuration. It contains no secrets, because tokens are read from files.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: chatelaine
+  namespace: chatelaine
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+data:
+  chatelaine.yaml: |
+    alerts:
+      channel: C0000000001
+      mention:
+      - platform-admins
+    grants:
+    - may:
+      - read
+      - rotate
+      - set
+      - sync
+      - policy
+      - inspect
+      - freeze
+      - thaw
+      - snapshot
+      - confirm
+      - propose
+      - lease
+      namespaces:
+      - '*'
+      to:
+      - platform-admins
+    groups:
+      platform-admins:
+      - U0000000001
+    kubernetes:
+      namespace: chatelaine
+    recovery:
+      snapshots: {}
+    signing:
+      terminalKeys:
+        file: /var/run/secrets/signing/terminal
+    slack:
+      appToken:
+        file: /var/run/secrets/slack/app-token
+      botToken:
+        file: /var/run/secrets/slack/bot-token
+    vault:
+      address: http://vault-active.security.svc:8200
+      auth:
+        kubernetes:
+          role: chatelaine
+      replicas:
+      - address: http://vault-0.vault-internal.security.svc:8200
+        name: vault-0
+      - address: http://vault-1.vault-internal.security.svc:8200
+        name: vault-1
+      - address: http://vault-2.vault-internal.security.svc:8200
+        name: vault-2
+    web:
+      port: 8080
+    worker: {}
+---
+# Source: chatelaine/templates/worker/asked-by-chatelaine.yaml
+# Lets the bot read and create Jobs in this namespace, but not change or delete them, or read their logs.
+# restore-job-only.yaml limits which Jobs it can create.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: chatelaine-worker
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+rules:
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, list, create]
+---
+# Source: chatelaine/templates/worker/asked-by-chatelaine.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: chatelaine-worker
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: chatelaine-worker
+subjects:
+  - kind: ServiceAccount
+    name: chatelaine
+    namespace: chatelaine
+---
+# Source: chatelaine/templates/deployment.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: chatelaine
+  namespace: chatelaine
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  # Any pod can receive a request. Leases ensure that only one pod works on it.
+  replicas: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: chatelaine
+      app.kubernetes.io/instance: chatelaine
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: chatelaine
+        app.kubernetes.io/instance: chatelaine
+      annotations:
+        # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
+        checksum/config: d759833dae99253ca0b9e4af4b09d32c801b941a833fd6a8f9e9ad39939b0075
+    spec:
+      serviceAccountName: chatelaine
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      # Gives the bot time to finish the current step and release its Leases.
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: chatelaine
+              app.kubernetes.io/instance: chatelaine
+      containers:
+        - name: chatelaine
+          image: "chatelaine:0.2.0"
+          imagePullPolicy: IfNotPresent
+          args: [--config, /etc/chatelaine/chatelaine.yaml]
+          ports:
+            - name: http
+              containerPort: 8080
+          startupProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            failureThreshold: 60
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 10
+          livenessProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 10
+            failureThreshold: 6
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 25m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: config, mountPath: /etc/chatelaine, readOnly: true }
+            - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
+            - { name: signing, mountPath: /var/run/secrets/signing, readOnly: true }
+            - { name: git, mountPath: /var/run/secrets/git, readOnly: true }
+            - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
+      volumes:
+        - name: config
+          configMap:
+            name: chatelaine
+        # The tokens are mounted because the bot has no permission to read Secrets. Keep them in Git with SOPS, so that the
+        # bot can start while Vault is sealed. The volume is optional because the bot reports missing tokens itself.
+        - name: slack
+          secret:
+            secretName: chatelaine-tokens
+            optional: true
+            items:
+              - { key: bot-token, path: bot-token }
+              - { key: app-token, path: app-token }
+              - { key: slack-signing-secret, path: signing-secret }
+        # The keys that the bot signs its Lease records with. Never grant read access to this Secret to the bot, or to
+        # anyone who can write Leases in this namespace.
+        - name: signing
+          secret:
+            secretName: chatelaine-tokens
+            optional: true
+            items:
+              - { key: signing-keys, path: bot }
+              - { key: terminal-keys, path: terminal }
+              - { key: agent-keys, path: agent }
+        - name: git
+          secret:
+            secretName: chatelaine-tokens
+            optional: true
+            items:
+              - { key: git-token, path: token }
+              - { key: git-app-key, path: app.pem }
+              - { key: git-webhook-secret, path: webhook-secret }
+        # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
+        - name: vault-token
+          projected:
+            sources:
+              - serviceAccountToken:
+                  path: token
+                  audience: vault
+                  expirationSeconds: 600
+---
+# Source: chatelaine/templates/worker/cron-job.yaml
+# The template for restores: the bot creates a copy of jobTemplate, with parameters. A scheduled run has no parameters,
+# and only tests that the worker can log in to Vault. The doctor reports its result.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: restore
+  namespace: chatelaine-worker
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+spec:
+  schedule: 43 * * * *
+  timeZone: Etc/UTC
+  startingDeadlineSeconds: 600
+  successfulJobsHistoryLimit: 10
+  failedJobsHistoryLimit: 10
+  jobTemplate:
+    metadata:
+      labels:
+        app.kubernetes.io/name: chatelaine-worker
+    spec:
+      # The bot waits this long for a Job that can't start. Afterwards, the Job can no longer write.
+      activeDeadlineSeconds: 90
+      # Only a pod that was killed is replaced. These exit codes are the worker's own results.
+      backoffLimit: 1
+      podReplacementPolicy: Failed
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: { operator: In, values: [20, 21, 22, 23, 24, 25, 26, 27, 28] }
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/name: chatelaine-worker
+        spec:
+          serviceAccountName: restore
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          restartPolicy: Never
+          terminationGracePeriodSeconds: 5
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            runAsGroup: 65532
+            fsGroup: 65532
+            seccompProfile:
+              type: RuntimeDefault
+          containers:
+            - name: worker
+              image: "chatelaine:0.2.0"
+              imagePullPolicy: IfNotPresent
+              command: [/nodejs/bin/node, /app/worker.js, restore]
+              env:
+                - name: WORKER_SETTINGS
+                  value: "{\"role\":\"chatelaine-restore\",\"tokenFile\":\"/var/run/secrets/vault/token\",\"vaults\":[{\"address\":\"http://vault-active.security.svc:8200\",\"login\":\"kubernetes\",\"mounts\":[\"kv\"],\"name\":\"vault\"}]}"
+                - name: RESTORE_VAULT
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/vault']
+                - name: RESTORE_MOUNT
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/mount']
+                - name: RESTORE_PATH
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/path']
+                - name: RESTORE_VERSION
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/version']
+                - name: RESTORE_CURRENT
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/current']
+              resources:
+                requests: { cpu: 25m, memory: 64Mi }
+                limits: { memory: 256Mi }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop: [ALL]
+              volumeMounts:
+                - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
+          volumes:
+            # The token for logging in to Vault. It is valid only for Vault, and expires after ten minutes.
+            - name: vault-token
+              projected:
+                sources:
+                  - serviceAccountToken:
+                      path: token
+                      audience: vault
+                      expirationSeconds: 600
+---
+# Source: chatelaine/templates/snapshots/snapshot-job-only.yaml
+# Lets the bot create only one kind of Job: an exact copy of the snapshot CronJob's jobTemplate, in the same namespace
+# and owned by the CronJob. The CronJob is the policy's parameter. If it doesn't exist, all of the bot's Jobs are
+# denied.
+#
+# Before admission, the API server adds a selector, four pod labels and the defaults listed below. The rules iterate
+# over all keys, so they deny fields that Kubernetes adds later. If a mutating webhook changes Jobs, exclude this
+# namespace from it. Otherwise, the policy denies the bot's Jobs.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: chatelaine-snapshot-job-only
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: batch/v1
+    kind: CronJob
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [batch]
+        apiVersions: ['*']
+        operations: ['*']
+        resources: ['*/*']
+  matchConditions:
+    - name: asked-by-chatelaine
+      expression: request.userInfo.username == 'system:serviceaccount:chatelaine:chatelaine'
+    # Another policy of this kind applies in that namespace.
+    - name: not-in-chatelaine-worker
+      expression: "!has(request.namespace) || request.namespace != 'chatelaine-worker'"
+  variables:
+    - name: isNewJob
+      expression: >-
+        request.operation == 'CREATE' && request.resource.resource == 'jobs' &&
+        (!has(request.subResource) || request.subResource == '')
+    - name: wanted
+      expression: dyn(params.spec.jobTemplate)
+    - name: wantedMetadata
+      expression: 'has(variables.wanted.metadata) ? variables.wanted.metadata : dyn({})'
+    - name: metadata
+      expression: 'variables.isNewJob ? dyn(object.metadata) : dyn({})'
+    - name: spec
+      expression: 'variables.isNewJob ? dyn(object.spec) : dyn({})'
+    - name: pods
+      expression: 'variables.isNewJob ? dyn(object.spec.template) : dyn({})'
+    - name: podMetadata
+      expression: 'has(variables.pods.metadata) ? variables.pods.metadata : dyn({})'
+    - name: podLabels
+      expression: 'has(variables.podMetadata.labels) ? variables.podMetadata.labels : dyn({})'
+    - name: wantedPodMetadata
+      expression: 'has(variables.wanted.spec.template.metadata) ? variables.wanted.spec.template.metadata : dyn({})'
+    - name: wantedPodLabels
+      expression: 'has(variables.wantedPodMetadata.labels) ? variables.wantedPodMetadata.labels : dyn({})'
+    # The labels that the API server derives from the Job's UID and name.
+    - name: ownLabels
+      expression: >-
+        variables.isNewJob ? dyn({
+        'batch.kubernetes.io/controller-uid': object.metadata.uid, 'controller-uid': object.metadata.uid,
+        'batch.kubernetes.io/job-name': object.metadata.name, 'job-name': object.metadata.name}) : dyn({})
+    - name: defaults
+      expression: >-
+        dyn({'parallelism': dyn(1), 'completions': dyn(1), 'completionMode': dyn('NonIndexed'),
+        'backoffLimit': dyn(6), 'suspend': dyn(false), 'manualSelector': dyn(false),
+        'podReplacementPolicy': dyn('TerminatingOrFailed')})
+  validations:
+    - expression: variables.isNewJob
+      message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs
+    - expression: >-
+        !variables.isNewJob || (object.metadata.namespace == params.metadata.namespace &&
+        object.metadata.name.matches('^' + params.metadata.name + '-asked-[a-z0-9]{8,24}$'))
+      message: chatelaine may only create a Job in the namespace of the snapshot CronJob, with the required name prefix
+    - expression: >-
+        !variables.isNewJob || (variables.metadata.all(k, k in ['name', 'namespace', 'uid', 'creationTimestamp',
+        'generation', 'managedFields', 'labels', 'annotations', 'ownerReferences']) &&
+        (has(variables.metadata.labels) ? variables.metadata.labels : dyn({})) ==
+        (has(variables.wantedMetadata.labels) ? variables.wantedMetadata.labels : dyn({})) &&
+        (has(variables.metadata.annotations) ? variables.metadata.annotations : dyn({})) ==
+        (has(variables.wantedMetadata.annotations) ? variables.wantedMetadata.annotations : dyn({})))
+      message: the Job metadata must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (has(object.metadata.ownerReferences) &&
+        dyn(object.metadata.ownerReferences) == dyn([{'apiVersion': dyn('batch/v1'), 'kind': dyn('CronJob'),
+        'name': dyn(params.metadata.name), 'uid': dyn(params.metadata.uid), 'controller': dyn(true)}]))
+      message: the snapshot CronJob must be the only owner of the Job
+    - expression: >-
+        !variables.isNewJob || (variables.spec.all(k, k in ['template', 'selector'] ||
+        (k in variables.wanted.spec ? variables.spec[k] == variables.wanted.spec[k] :
+        k in variables.defaults && variables.spec[k] == variables.defaults[k])) &&
+        variables.wanted.spec.all(k, k in variables.spec))
+      message: the Job spec must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (has(object.spec.selector) &&
+        dyn(object.spec.selector) == dyn({'matchLabels':
+        {'batch.kubernetes.io/controller-uid': object.metadata.uid}}))
+      message: the Job selector must only match its own pods
+    - expression: '!variables.isNewJob || variables.pods.spec == variables.wanted.spec.template.spec'
+      message: the pod spec must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (variables.pods.all(k, k in ['metadata', 'spec']) &&
+        variables.podMetadata.all(k, k in ['labels', 'creationTimestamp'] ||
+        (k in variables.wantedPodMetadata && variables.podMetadata[k] == variables.wantedPodMetadata[k])) &&
+        variables.wantedPodMetadata.all(k, k in ['labels', 'creationTimestamp'] || k in variables.podMetadata) &&
+        variables.podLabels.all(k, k in variables.ownLabels ? variables.podLabels[k] == variables.ownLabels[k] :
+        k in variables.wantedPodLabels && variables.podLabels[k] == variables.wantedPodLabels[k]) &&
+        variables.wantedPodLabels.all(k, k in variables.podLabels))
+      message: the pod metadata must match the CronJob's jobTemplate
+---
+# Source: chatelaine/templates/worker/restore-job-only.yaml
+# Lets the bot create only an exact copy of the worker's Job, apart from five pod annotations that say what to restore.
+# If a mutating webhook changes Jobs, exclude the worker's namespace from it. Otherwise, the policy denies the bot's Jobs.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: chatelaine-restore-job-only
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: batch/v1
+    kind: CronJob
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [batch]
+        apiVersions: ['*']
+        operations: ['*']
+        resources: ['*/*']
+  matchConditions:
+    - name: asked-by-chatelaine
+      expression: request.userInfo.username == 'system:serviceaccount:chatelaine:chatelaine'
+    # Another policy of this kind applies in that namespace.
+    - name: not-in-vault-snapshots
+      expression: "!has(request.namespace) || request.namespace != 'vault-snapshots'"
+  variables:
+    - name: isNewJob
+      expression: >-
+        request.operation == 'CREATE' && request.resource.resource == 'jobs' &&
+        (!has(request.subResource) || request.subResource == '')
+    - name: wanted
+      expression: dyn(params.spec.jobTemplate)
+    - name: wantedMetadata
+      expression: 'has(variables.wanted.metadata) ? variables.wanted.metadata : dyn({})'
+    - name: metadata
+      expression: 'variables.isNewJob ? dyn(object.metadata) : dyn({})'
+    - name: spec
+      expression: 'variables.isNewJob ? dyn(object.spec) : dyn({})'
+    - name: pods
+      expression: 'variables.isNewJob ? dyn(object.spec.template) : dyn({})'
+    - name: podMetadata
+      expression: 'has(variables.pods.metadata) ? variables.pods.metadata : dyn({})'
+    - name: podLabels
+      expression: 'has(variables.podMetadata.labels) ? variables.podMetadata.labels : dyn({})'
+    - name: wantedPodMetadata
+      expression: 'has(variables.wanted.spec.template.metadata) ? variables.wanted.spec.template.metadata : dyn({})'
+    - name: wantedPodLabels
+      expression: 'has(variables.wantedPodMetadata.labels) ? variables.wantedPodMetadata.labels : dyn({})'
+    # The labels that the API server derives from the Job's UID and name.
+    - name: ownLabels
+      expression: >-
+        variables.isNewJob ? dyn({
+        'batch.kubernetes.io/controller-uid': object.metadata.uid, 'controller-uid': object.metadata.uid,
+        'batch.kubernetes.io/job-name': object.metadata.name, 'job-name': object.metadata.name}) : dyn({})
+    - name: defaults
+      expression: >-
+        dyn({'parallelism': dyn(1), 'completions': dyn(1), 'completionMode': dyn('NonIndexed'),
+        'backoffLimit': dyn(6), 'suspend': dyn(false), 'manualSelector': dyn(false),
+        'podReplacementPolicy': dyn('TerminatingOrFailed')})
+    - name: parameters
+      expression: '{"restore.chatelaine.dev/current":"^[1-9][0-9]{0,8}$","restore.chatelaine.dev/mount":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","restore.chatelaine.dev/path":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","restore.chatelaine.dev/vault":"^[a-z0-9-]{1,32}$","restore.chatelaine.dev/version":"^[1-9][0-9]{0,8}$"}'
+  validations:
+    - expression: variables.isNewJob
+      message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs
+    - expression: >-
+        !variables.isNewJob || (object.metadata.namespace == params.metadata.namespace &&
+        object.metadata.name.matches('^' + params.metadata.name + '-asked-[a-z0-9]{8,24}$'))
+      message: chatelaine may only create a Job in the namespace of the worker CronJob, with the required name prefix
+    - expression: >-
+        !variables.isNewJob || (variables.metadata.all(k, k in ['name', 'namespace', 'uid', 'creationTimestamp',
+        'generation', 'managedFields', 'labels', 'annotations', 'ownerReferences']) &&
+        (has(variables.metadata.labels) ? variables.metadata.labels : dyn({})) ==
+        (has(variables.wantedMetadata.labels) ? variables.wantedMetadata.labels : dyn({})) &&
+        (has(variables.metadata.annotations) ? variables.metadata.annotations : dyn({})) ==
+        (has(variables.wantedMetadata.annotations) ? variables.wantedMetadata.annotations : dyn({})))
+      message: the Job metadata must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (has(object.metadata.ownerReferences) &&
+        dyn(object.metadata.ownerReferences) == dyn([{'apiVersion': dyn('batch/v1'), 'kind': dyn('CronJob'),
+        'name': dyn(params.metadata.name), 'uid': dyn(params.metadata.uid), 'controller': dyn(true)}]))
+      message: the worker CronJob must be the only owner of the Job
+    - expression: >-
+        !variables.isNewJob || (variables.spec.all(k, k in ['template', 'selector'] ||
+        (k in variables.wanted.spec ? variables.spec[k] == variables.wanted.spec[k] :
+        k in variables.defaults && variables.spec[k] == variables.defaults[k])) &&
+        variables.wanted.spec.all(k, k in variables.spec))
+      message: the Job spec must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (has(object.spec.selector) &&
+        dyn(object.spec.selector) == dyn({'matchLabels':
+        {'batch.kubernetes.io/controller-uid': object.metadata.uid}}))
+      message: the Job selector must only match its own pods
+    - expression: '!variables.isNewJob || variables.pods.spec == variables.wanted.spec.template.spec'
+      message: the pod spec must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || (variables.pods.all(k, k in ['metadata', 'spec']) &&
+        variables.podMetadata.all(k, k in ['labels', 'creationTimestamp', 'annotations'] ||
+        (k in variables.wantedPodMetadata && variables.podMetadata[k] == variables.wantedPodMetadata[k])) &&
+        variables.wantedPodMetadata.all(k, k in ['labels', 'creationTimestamp'] || k in variables.podMetadata) &&
+        variables.podLabels.all(k, k in variables.ownLabels ? variables.podLabels[k] == variables.ownLabels[k] :
+        k in variables.wantedPodLabels && variables.podLabels[k] == variables.wantedPodLabels[k]) &&
+        variables.wantedPodLabels.all(k, k in variables.podLabels))
+      message: the pod metadata must match the CronJob's jobTemplate
+    - expression: >-
+        !variables.isNewJob || !has(variables.podMetadata.annotations) ||
+        variables.podMetadata.annotations.all(k, k in variables.parameters &&
+        size(variables.podMetadata.annotations[k]) <= 512 &&
+        variables.podMetadata.annotations[k].matches(variables.parameters[k]))
+      message: the pod annotations must be valid parameters
+---
+# Source: chatelaine/templates/worker/restore-job-only.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: chatelaine-restore-job-only
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  policyName: chatelaine-restore-job-only
+  paramRef:
+    name: restore
+    namespace: chatelaine-worker
+    parameterNotFoundAction: Deny
+  validationActions: [Deny]

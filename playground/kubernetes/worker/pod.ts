@@ -1,0 +1,39 @@
+/** Runs the real worker in this process, with the environment and the token that its pod would have. */
+
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { runWorker } from '../../../src/worker/run.ts';
+import { type KubeObject, listAt, objectsAt, textAt } from '../api/kube-object.ts';
+import type { Tokens } from '../api/tokens.ts';
+
+/** Returns the exit code. */
+export async function runWorkerPod(pod: KubeObject, tokens: Tokens, output: string[]): Promise<number> {
+  const [container] = objectsAt(pod, 'spec', 'containers');
+  const env = Object.fromEntries(
+    objectsAt(container, 'env').map((each) => [textAt(each, 'name') ?? '', valueOf(each, pod)]),
+  );
+  const folder = await mkdtemp(join(tmpdir(), 'chatelaine-worker-'));
+  try {
+    const tokenFile = join(folder, 'token');
+    const account = textAt(pod, 'spec', 'serviceAccountName') ?? 'default';
+    await writeFile(tokenFile, tokens.issue(pod.metadata.namespace ?? '', account, ['vault']).token, {
+      mode: 0o600,
+    });
+    const settings = JSON.stringify({ ...(JSON.parse(env['WORKER_SETTINGS'] ?? '{}') as object), tokenFile });
+    return await runWorker({
+      args: listAt(container, 'command').slice(2) as readonly string[],
+      env: { ...env, WORKER_SETTINGS: settings },
+      print: (line) => void output.push(line),
+    });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Resolves a literal value, or a pod annotation that is passed through the downward API. */
+function valueOf(variable: object, { metadata }: KubeObject): string {
+  const field = textAt(variable, 'valueFrom', 'fieldRef', 'fieldPath') ?? '';
+  const [, annotation = ''] = /^metadata\.annotations\['(.+)'\]$/.exec(field) ?? [];
+  return textAt(variable, 'value') ?? metadata.annotations?.[annotation] ?? '';
+}

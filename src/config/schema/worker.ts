@@ -1,0 +1,14 @@
+/** The `worker` section of the configuration. */
+
+import { z } from 'zod';
+import { Namespace, RoleName } from '../../core/names/names.ts';
+
+export const WorkerSection = z.strictObject({
+  namespace: Namespace.default('chatelaine-worker' as Namespace).meta({
+    description:
+      'Namespace of the worker. Anyone who can create a pod in it can read your secrets, so use it for nothing else.',
+  }),
+  role: RoleName.default('chatelaine-restore' as RoleName).meta({
+    description: 'Vault role that the worker logs in with, in every configured Vault',
+  }),
+});

@@ -1,0 +1,52 @@
+/** Reads from a Job's pods how the worker is doing. The bot never reads their logs or termination messages. */
+
+import { z } from 'zod';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
+import type { Call } from '../../core/async/call.ts';
+import type { Pod } from '../../ports/pods.ts';
+import type { WorkerFailure } from '../../ports/worker.ts';
+import { failureOfExitCode, type ReportedFailure } from '../../ports/worker-job.ts';
+import type { JobContext } from '../jobs/cron-job.ts';
+import { readPod } from '../workloads/pod.ts';
+
+export interface Attempts {
+  readonly hasSucceeded: boolean;
+  /** Whether a pod is running, or could still start. */
+  readonly isActive: boolean;
+  /** The failure that the worker itself reported. */
+  readonly reported: ReportedFailure | undefined;
+  /** Why a pod hasn't started. */
+  readonly obstacle: WorkerFailure | undefined;
+}
+
+const PodList = z.object({
+  items: z.array(z.looseObject({ status: z.looseObject({ phase: z.string().optional() }).prefault({}) })),
+});
+
+export async function readAttempts({ api, cronJob }: JobContext, job: string, call: Call): Promise<Attempts> {
+  const where = { kind: 'Pod', namespace: cronJob.namespace } as const;
+  const activity = `listing the pods of the Job ${job}`;
+  const answer = await api.get(where, activity, call, {
+    labelSelector: `batch.kubernetes.io/job-name=${job}`,
+  });
+  try {
+    const { items } = PodList.parse(answer);
+    const pods = items.map(readPod);
+    const codes = pods.map(
+      ({ containers }) => containers.find(({ name }) => name === 'worker')?.lastExit?.exitCode,
+    );
+    return {
+      hasSucceeded: codes.includes(0),
+      isActive: items.some(({ status }) => status.phase !== 'Succeeded' && status.phase !== 'Failed'),
+      reported: codes.map(failureOfExitCode).find(Boolean),
+      obstacle: pods.map(obstacleOf).find(Boolean),
+    };
+  } catch {
+    throw unexpectedResponse({ verb: 'list', where, activity });
+  }
+}
+
+function obstacleOf({ phase, containers }: Pod): WorkerFailure | undefined {
+  if (phase === 'unschedulable') return phase;
+  return containers.some(({ startError }) => startError === 'image-pull') ? 'image-pull' : undefined;
+}

@@ -1,0 +1,32 @@
+/**
+ * The protocol between the bot and the worker's Job: parameters go in as pod annotations, and the result comes back as
+ * an exit code. Nothing else passes, so the worker has no channel through which a value could reach the bot.
+ */
+
+import type { ResourceName } from '../core/names/names.ts';
+import type { WorkerFailure } from './worker.ts';
+
+/** The name of the CronJob that is the template for restores, and of its ServiceAccount. */
+export const restoreCronJob = 'restore' as ResourceName;
+
+/** The chart passes each of these annotations to the worker as an environment variable, such as RESTORE_PATH. */
+export const parameterPrefix = 'restore.chatelaine.dev/';
+
+/** Success is 0. The chart's podFailurePolicy lists these codes, so that Kubernetes doesn't retry after them. */
+export const workerExitCodes = {
+  conflict: 20,
+  'version-unavailable': 21,
+  'vault-sealed': 22,
+  'vault-unreachable': 23,
+  'vault-login': 24,
+  'vault-denied': 25,
+  'vault-unexpected': 26,
+  'invalid-request': 27,
+  'write-unanswered': 28,
+} as const satisfies Partial<Record<WorkerFailure, number>>;
+
+export type ReportedFailure = keyof typeof workerExitCodes;
+
+export function failureOfExitCode(code: number | undefined): ReportedFailure | undefined {
+  return (Object.keys(workerExitCodes) as ReportedFailure[]).find((each) => workerExitCodes[each] === code);
+}

@@ -1,0 +1,52 @@
+/** Logs in to Vault for the duration of one action of the worker. */
+
+import { Transport } from '../clients/http.ts';
+import { logIn, type VaultAuth } from '../clients/vault/auth.ts';
+import { openClient, type VaultConnection } from '../clients/vault/request.ts';
+import { type Clock, systemClock } from '../core/clock.ts';
+import { type ErrorCode, isKnownError } from '../core/errors.ts';
+import { trimEndSlashes } from '../core/text.ts';
+import type { ReportedFailure } from '../ports/worker-job.ts';
+
+export interface VaultAccess {
+  readonly address: string;
+  readonly namespace?: string | undefined;
+  /** The CA certificates (PEM) to trust instead of the default ones. */
+  readonly ca?: string | undefined;
+  /** The worker's ServiceAccount, or a function that returns a user's own token. */
+  readonly auth: VaultAuth | (() => string);
+  readonly clock?: Clock;
+}
+
+export interface LoggedIn {
+  readonly connection: VaultConnection;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+}
+
+/** Threat: an error may contain a value, so every error becomes a code, and nothing else about it is kept. */
+export async function withLogin<Result>(
+  { address, namespace, ca, auth, clock = systemClock }: VaultAccess,
+  signal: AbortSignal,
+  action: (vault: LoggedIn) => Promise<Result>,
+): Promise<Result | ReportedFailure> {
+  const transport = new Transport(ca);
+  const send = openClient(trimEndSlashes(address), namespace, transport);
+  const connection = { send, transport, clock, random: Math.random };
+  try {
+    const token = typeof auth === 'function' ? auth() : (await logIn(connection, auth, signal)).token;
+    return await action({ connection, headers: { 'x-vault-token': token }, signal });
+  } catch (error) {
+    return (isKnownError(error) ? failures[error.code] : undefined) ?? 'vault-unexpected';
+  } finally {
+    await transport.close();
+  }
+}
+
+const failures: Partial<Record<ErrorCode, ReportedFailure>> = {
+  'vault-sealed': 'vault-sealed',
+  'vault-unreachable': 'vault-unreachable',
+  'deadline-passed': 'vault-unreachable',
+  'vault-login': 'vault-login',
+  'vault-denied': 'vault-denied',
+};

@@ -74,7 +74,13 @@ export function chartValues({
   readonly chart: Chart;
   readonly configuration: PlainMap;
 }) {
-  return { config: compactStyle(configuration), ...imageValue(chart) };
+  // The chart adds the `worker` section to the configuration when it installs the worker.
+  const { worker, ...config } = configuration;
+  return {
+    config: compactStyle(config),
+    ...(worker !== undefined && { worker: { enabled: true } }),
+    ...imageValue(chart),
+  };
 }
 
 /** A published chart already specifies its image, so only a chart from Git needs this value. */

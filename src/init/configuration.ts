@@ -54,6 +54,7 @@ export interface Facts {
   readonly secretFiles: readonly string[];
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
+  readonly hasWorker?: boolean;
   readonly git?:
     | (GitRemote & {
         readonly base: string;
@@ -71,7 +72,7 @@ export function buildConfiguration(facts: Facts): Readonly<Record<string, unknow
   const isShamir = replicas.some(
     ({ unsealKey, state }) => unsealKey === undefined && state !== 'unreachable',
   );
-  return withoutEmpty({
+  const sections = withoutEmpty({
     vault: vaultSection(facts),
     groups: hasPeople ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
     // A grant without `paths` covers every path, including those of future namespaces.
@@ -88,6 +89,15 @@ export function buildConfiguration(facts: Facts): Readonly<Record<string, unknow
             ...(hasPeople && isShamir && { shareHolders: [adminGroup] }),
           },
   });
+  return withWorker(sections, facts.hasWorker === true);
+}
+
+/** Adds the section that the chart adds for `worker.enabled`. */
+export function withWorker(
+  configuration: Readonly<Record<string, unknown>>,
+  isEnabled: boolean,
+): Readonly<Record<string, unknown>> {
+  return isEnabled ? { worker: {}, ...configuration } : configuration;
 }
 
 function withoutEmpty(sections: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {

@@ -243,6 +243,16 @@ describe('a second run', () => {
   });
 });
 
+test.each([
+  ['', undefined],
+  ['yes', { enabled: true }],
+])('the worker is only enabled if the user accepts it: %j', async (reply, worker) => {
+  const laptop = await open();
+  expect((await laptop.init({ ...replies(), 'Install the worker': reply })).code).toBe(0);
+  const { values } = parse((await laptop.files()).get(`${folder}/app/helmrelease.yaml`) ?? '').spec;
+  expect([values.worker, values.config.worker]).toEqual([worker, undefined]);
+});
+
 describe('non-interactive mode', () => {
   test('reads the answers and the token locations from a file', async () => {
     const laptop = await open();

@@ -89,8 +89,8 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl describe ${} -n ${} ${}': { fill: [['kustomization', 'flux-system', 'apps']] },
   'kubectl get events -A --field-selector involvedObject.kind=ExternalSecret': {},
 
-  "bao policy write chatelaine - <<'END'\n${}\nEND": {
-    fill: [['path "kv/data/*" {\n  capabilities = ["create", "patch"]\n}']],
+  "bao policy write ${} - <<'END'\n${}\nEND": {
+    fill: [['chatelaine', 'path "kv/data/*" {\n  capabilities = ["create", "patch"]\n}']],
   },
   'bao write auth/${}/role/${} ${}': {
     fill: [

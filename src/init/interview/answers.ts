@@ -37,6 +37,7 @@ const AnswerValues = z
     appToken: secret,
     administrators: typedText(),
     alerts: typedText(channelRequirement),
+    worker: typedText(),
     gitHost: typedText(),
     git: typedText(),
     gitToken: secret,

@@ -19,6 +19,7 @@ import {
   askImage,
   askLogins,
   askSlack,
+  askWorker,
   type CredentialChecks,
   type GitBase,
   noSlack,
@@ -35,14 +36,14 @@ export interface InterviewOptions {
   readonly call: Call;
 }
 
-export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
+export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'hasWorker' | 'git'> {
   /** Absent unless the user entered both Slack tokens. */
   readonly tokens?: Tokens;
 }
 
 /**
  * Asks for the tokens, the admins, the alerts channel and the Git settings. The admins and the channel are skipped if
- * an existing installation already configures them.
+ * an existing installation already configures them. The worker is only offered for a new installation.
  */
 export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   const { prompt, checks, installation, needsTokens } = options;
@@ -51,11 +52,13 @@ export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   const slack = needsTokens ? await askSlack(prompt, checks) : noSlack;
   const people = isKnown('groups') ? [] : await askAdministrators(prompt, slack.people);
   const alerts = isKnown('alerts') ? undefined : await askAlerts(prompt);
+  const hasWorker = installation === undefined && (await askWorker(prompt));
   // The Git token is stored in the same Secret as the Slack tokens. Without Slack tokens that Secret isn't written,
   // so skip the Git questions.
-  if (slack.values.size === 0) return { administrators: withoutProposals(people).administrators, alerts };
+  if (slack.values.size === 0)
+    return { administrators: withoutProposals(people).administrators, alerts, hasWorker };
   const { administrators, git, values } = await askProposals(options, people, options.source);
-  return { administrators, git, alerts, tokens: new Map([...slack.values, ...values]) };
+  return { administrators, git, alerts, hasWorker, tokens: new Map([...slack.values, ...values]) };
 }
 
 interface Proposals extends Pick<Facts, 'administrators' | 'git'> {

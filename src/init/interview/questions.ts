@@ -189,6 +189,15 @@ export function askAlerts(prompt: Prompt): Promise<string | undefined> {
   });
 }
 
+export function askWorker(prompt: Prompt): Promise<boolean> {
+  return prompt.confirm({
+    key: 'worker',
+    ask: 'Install the worker, so that the bot can roll back a rotation that breaks an app?',
+    hint: 'The worker is a separate Job that restores an earlier version of a secret, and the bot still can’t read one. The worker can, and so can anyone who is allowed to create pods in its namespace.',
+    default: false,
+  });
+}
+
 /** Asks for the kind of Git host, which the URL of a self-hosted server doesn't reveal. */
 export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<GitRemote> {
   const { hostname } = new URL(remote.address);

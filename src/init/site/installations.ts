@@ -7,6 +7,7 @@ import type { TextFile } from '../../proposals/manifests/kustomization.ts';
 import { isRecord, mapsIn, type PlainMap, plainDocuments } from '../../proposals/manifests/yaml.ts';
 import { applicationValuesKeys } from '../argo-cd/application.ts';
 import { chartPath } from '../chart-source.ts';
+import { withWorker } from '../configuration.ts';
 import { fluxValuesKeys } from '../flux/sites.ts';
 import { releaseName } from '../release.ts';
 import {
@@ -65,12 +66,20 @@ function installsChart({ plain, name }: BuiltObject): boolean {
 function fromObject(object: BuiltObject, deployer: Site['deployer'], namespace: unknown): Installation {
   const { path, documentIndex, plain } = object;
   const keys = deployer === 'Flux' ? fluxValuesKeys : applicationValuesKeys;
-  return { deployer, path, keys, documentIndex, ...settings(valueAt(plain, ...keys), namespace) };
+  return {
+    deployer,
+    path,
+    keys,
+    documentIndex,
+    ...settings(valueAt(plain, ...keys.slice(0, -1)), namespace),
+  };
 }
 
-function settings(configuration: unknown, namespace: unknown) {
+function settings(values: unknown, namespace: unknown) {
+  const configuration = valueAt(values, 'config');
+  const hasWorker = valueAt(values, 'worker', 'enabled') === true;
   return {
-    configuration: isRecord(configuration) ? configuration : undefined,
+    configuration: isRecord(configuration) ? withWorker(configuration, hasWorker) : undefined,
     namespace: Namespace.safeParse(namespace).data ?? Namespace.parse(releaseName),
   };
 }
@@ -97,13 +106,13 @@ function fluxNamespace(files: Files, release: BuiltObject, objects: readonly Bui
 function fromValuesFile(files: Files, file: TextFile): readonly Installation[] {
   const read = (path: string, deployer: Site['deployer'], keys: readonly string[]): Installation => {
     const text = files.get(path) ?? '';
-    const configuration = valueAt(plainDocuments(text)?.[0], ...keys);
+    const values = valueAt(plainDocuments(text)?.[0], ...keys.slice(0, -1));
     return {
       deployer,
       path,
       keys,
       documentIndex: 0,
-      ...settings(configuration, namespaceInValuesFile(text)),
+      ...settings(values, namespaceInValuesFile(text)),
     };
   };
   if (file.path === helmValuesPath) return [read(file.path, 'Helm', ['config'])];

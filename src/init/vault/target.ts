@@ -39,7 +39,8 @@ export async function findVaultTarget(
           `namespace ${namespace}`,
         ])
       : found[0];
-  const vaults = allVaults(completeConfiguration(installation?.configuration ?? {}));
+  const configuration = completeConfiguration(installation?.configuration ?? {});
+  const vaults = allVaults(configuration);
   const vault = selectVault(vaults, name);
   const kubernetes = 'kubernetes' in vault.auth ? vault.auth.kubernetes : { mount: 'kubernetes' };
   return {
@@ -48,6 +49,7 @@ export async function findVaultTarget(
     otherMounts: vault.otherMounts,
     login: kubernetes.mount,
     ...('role' in kubernetes && { role: kubernetes.role }),
+    worker: configuration.worker,
     address: vault.address,
     vaultNamespace: vault.namespace,
     name: vault.name,

@@ -3,6 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { isKnownError } from '../../core/errors.ts';
+import { restoreCronJob } from '../../ports/worker-job.ts';
 import { textOf } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { releaseName } from '../release.ts';
@@ -72,48 +73,95 @@ path "${mount}/delete/*" {
 
 const headers = ['X-Chatelaine-Actor', 'X-Chatelaine-Request'];
 
-function requiredSettings({
-  mount,
-  otherMounts,
-  login,
-  role: roleName = releaseName,
-  namespace,
-}: VaultSetupTarget): readonly RequiredSetting[] {
-  const policy = policyFor(mount, otherMounts);
+/** Returns the policy in manifests/vault/chatelaine-restore.hcl for the given mounts. */
+function workerPolicyFor(mounts: readonly string[]): string {
+  return mounts.map((mount) => `path "${mount}/data/*" {\n  capabilities = ["read", "update"]\n}`).join('\n');
+}
+
+function policySetting(name: string, purpose: string, policy: string): RequiredSetting {
+  return {
+    what: `policy ${name}: ${purpose}`,
+    command: shell`bao policy write ${name} - <<'END'\n${policy}\nEND`,
+    path: `sys/policies/acl/${name}`,
+    body: { policy },
+    differences: (found) =>
+      normalisePolicy(textOf(found['policy'])) === normalisePolicy(policy)
+        ? []
+        : ['the existing rules differ, and will be replaced'],
+  };
+}
+
+interface Role {
+  readonly name: string;
+  readonly owner: 'bot' | 'worker';
+  readonly account: string;
+  readonly namespace: string;
+  readonly policy: string;
+  readonly token: Readonly<Record<string, string>>;
+}
+
+function roleSetting(
+  login: string,
+  { name, owner, account, namespace, policy, token }: Role,
+): RequiredSetting {
   const role = {
-    bound_service_account_names: releaseName,
+    bound_service_account_names: account,
     bound_service_account_namespaces: namespace,
     audience: 'vault',
-    token_policies: 'chatelaine',
+    token_policies: policy,
     token_no_default_policy: true,
-    token_ttl: '15m',
-    token_max_ttl: '8h',
+    ...token,
   };
   const fields = Object.entries(role).map(([key, value]) => `${key}=${value}`);
-  return [
-    {
-      what: 'policy chatelaine: can write secrets, but not read them',
-      command: shell`bao policy write chatelaine - <<'END'\n${policy}\nEND`,
-      path: 'sys/policies/acl/chatelaine',
-      body: { policy },
-      differences: (found) =>
-        normalisePolicy(textOf(found['policy'])) === normalisePolicy(policy)
+  return {
+    what: `role ${name}: only the ${owner}’s ServiceAccount in ${namespace} can log in with it`,
+    command: shell`bao write auth/${login}/role/${name} ${fields.join(' ')}`,
+    path: `auth/${login}/role/${name}`,
+    body: role,
+    differences: (found) =>
+      Object.entries(role).flatMap(([key, wanted]) => {
+        const [actual, expected] = [normaliseSetting(found[key]), normaliseSetting(wanted)];
+        return actual === expected
           ? []
-          : ['the existing rules differ, and will be replaced'],
-    },
-    {
-      what: `role ${roleName}: only the bot’s ServiceAccount in ${namespace} can log in with it`,
-      command: shell`bao write auth/${login}/role/${roleName} ${fields.join(' ')}`,
-      path: `auth/${login}/role/${roleName}`,
-      body: role,
-      differences: (found) =>
-        Object.entries(role).flatMap(([key, wanted]) => {
-          const [actual, expected] = [normaliseSetting(found[key]), normaliseSetting(wanted)];
-          return actual === expected
-            ? []
-            : [`${key}: ${actual === 'undefined' || actual === '' ? 'not set' : actual} → ${expected}`];
-        }),
-    },
+          : [`${key}: ${actual === 'undefined' || actual === '' ? 'not set' : actual} → ${expected}`];
+      }),
+  };
+}
+
+function workerSettings({
+  worker,
+  login,
+  mount,
+  otherMounts = [],
+}: VaultSetupTarget): readonly RequiredSetting[] {
+  if (worker === undefined) return [];
+  const policy = 'chatelaine-restore';
+  const token = { token_type: 'batch', token_ttl: '2m' };
+  return [
+    policySetting(
+      policy,
+      'lets the worker read and overwrite secrets, to restore a version',
+      workerPolicyFor([mount, ...otherMounts]),
+    ),
+    roleSetting(login, {
+      name: worker.role,
+      owner: 'worker',
+      account: restoreCronJob,
+      namespace: worker.namespace,
+      policy,
+      token,
+    }),
+  ];
+}
+
+function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
+  const { mount, otherMounts, login, role: name = releaseName, namespace } = target;
+  const policy = 'chatelaine';
+  const token = { token_ttl: '15m', token_max_ttl: '8h' };
+  return [
+    policySetting(policy, 'can write secrets, but not read them', policyFor(mount, otherMounts)),
+    roleSetting(login, { name, owner: 'bot', account: releaseName, namespace, policy, token }),
+    ...workerSettings(target),
     ...headers.map((name) => ({
       what: `audit header ${name}: logged in plaintext, to trace each request to its requester`,
       command: shell`bao write sys/config/auditing/request-headers/${name} hmac=false`,
@@ -135,7 +183,7 @@ function normalisePolicy(policy: string): string {
   return policy.replace(/^\s*(?:#|\/\/).*$/gm, '').replace(/\s+/g, '');
 }
 
-const durationsBySeconds: Readonly<Record<string, string>> = { '900': '15m', '28800': '8h' };
+const durationsBySeconds: Readonly<Record<string, string>> = { '120': '2m', '900': '15m', '28800': '8h' };
 
 /**
  * Normalises a role field for comparison. Vault returns lists and seconds for fields that were written as names and

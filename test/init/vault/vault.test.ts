@@ -92,6 +92,30 @@ test('reports missing permissions and a sealed Vault', async () => {
   for (const { name } of world.vault.replicas) world.vault.unseal(name);
 });
 
+test('creates the worker’s role for every mount, but only if the worker is enabled', async () => {
+  expect((await laptop.init({}, { words })).text).not.toContain('restore');
+  const values = {
+    worker: { enabled: true },
+    config: { vault: { address: world.vault.url, otherMounts: ['team'] } },
+  };
+  const own = await openLaptop(world, { files: { 'chatelaine-values.yaml': stringify(values) } });
+  onTestFinished(() => own.remove());
+  expect((await own.init({ 'Apply the changes': 'yes' }, asRoot())).code).toBe(0);
+  const manifest = await readFile(
+    join(import.meta.dirname, '../../../manifests/vault/chatelaine-restore.hcl'),
+    'utf8',
+  );
+  const { policy } = (await setting('sys/policies/acl/chatelaine-restore')) as { policy: string };
+  expect(parsePolicy(policy)).toEqual(parsePolicy(manifest + manifest.replaceAll('"kv/', '"team/')));
+  expect(await setting('auth/kubernetes/role/chatelaine-restore')).toMatchObject({
+    bound_service_account_names: ['restore'],
+    bound_service_account_namespaces: ['chatelaine-worker'],
+    token_policies: ['chatelaine-restore'],
+    token_no_default_policy: true,
+  });
+  expect((await own.init({}, asRoot())).text).toContain('✓ Vault is already set up');
+});
+
 test('the policy has the same rules for every configured mount', () => {
   const byPath = (policy: string) => Object.fromEntries(parsePolicy(policy).map((rule) => [rule.path, rule]));
   const separately = { ...byPath(policyFor('kv')), ...byPath(policyFor('team')) };

@@ -1,4 +1,4 @@
-/** Installs the bot from its chart into the cluster with real pods. */
+/** Installs the bot and the worker from the chart into the cluster with real pods. */
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -61,7 +61,7 @@ export async function installBot(settleSeconds: number): Promise<Installation> {
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 600, rolloutSeconds: 3600, settleSeconds },
   };
   const release = ['chatelaine', chart, '--namespace', bot.namespace, '--kubeconfig', cluster.adminFile];
-  await runHelm(['upgrade', '--install', ...release], { image, replicas, config });
+  await runHelm(['upgrade', '--install', ...release], { image, replicas, config, worker: { enabled: true } });
   const areReady = async (): Promise<boolean> => {
     const pods = await listPods(cluster, bot.namespace);
     const isCurrent = (pod: Pod): boolean => pod.spec.containers[0]?.image.endsWith(image.tag) === true;

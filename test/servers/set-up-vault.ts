@@ -38,6 +38,7 @@ export async function setUpVault(
       KUBERNETES_HOST: plane.url,
       KUBERNETES_CA: plane.caFile,
       REVIEWER_JWT: reviewerToken,
+      WORKER: 'true',
     },
   });
 }
@@ -46,7 +47,7 @@ export async function setUpVault(
 const changes = new Map<string, readonly Received[]>();
 
 /**
- * A faster `setUpVault` for an empty Vault. The script starts the CLI eighteen times, and each start takes as long as
+ * A faster `setUpVault` for an empty Vault. The script starts the CLI twenty times, and each start takes as long as
  * all its requests. So the script runs only for the first Vault of this process, and its requests are replayed for
  * the others.
  */

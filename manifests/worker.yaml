@@ -375,116 +375,6 @@ spec:
                       audience: vault
                       expirationSeconds: 600
 ---
-# Source: chatelaine/templates/snapshots/snapshot-job-only.yaml
-# Lets the bot create only one kind of Job: an exact copy of the snapshot CronJob's jobTemplate, in the same namespace
-# and owned by the CronJob. The CronJob is the policy's parameter. If it doesn't exist, all of the bot's Jobs are
-# denied.
-#
-# Before admission, the API server adds a selector, four pod labels and the defaults listed below. The rules iterate
-# over all keys, so they deny fields that Kubernetes adds later. If a mutating webhook changes Jobs, exclude this
-# namespace from it. Otherwise, the policy denies the bot's Jobs.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: chatelaine-snapshot-job-only
-  labels:
-    app.kubernetes.io/name: chatelaine
-    app.kubernetes.io/instance: chatelaine
-spec:
-  # Deny the request if the policy can't be evaluated. This affects only the bot.
-  failurePolicy: Fail
-  paramKind:
-    apiVersion: batch/v1
-    kind: CronJob
-  matchConstraints:
-    resourceRules:
-      - apiGroups: [batch]
-        apiVersions: ['*']
-        operations: ['*']
-        resources: ['*/*']
-  matchConditions:
-    - name: asked-by-chatelaine
-      expression: request.userInfo.username == 'system:serviceaccount:chatelaine:chatelaine'
-    # Another policy of this kind applies in that namespace.
-    - name: not-in-chatelaine-worker
-      expression: "!has(request.namespace) || request.namespace != 'chatelaine-worker'"
-  variables:
-    - name: isNewJob
-      expression: >-
-        request.operation == 'CREATE' && request.resource.resource == 'jobs' &&
-        (!has(request.subResource) || request.subResource == '')
-    - name: wanted
-      expression: dyn(params.spec.jobTemplate)
-    - name: wantedMetadata
-      expression: 'has(variables.wanted.metadata) ? variables.wanted.metadata : dyn({})'
-    - name: metadata
-      expression: 'variables.isNewJob ? dyn(object.metadata) : dyn({})'
-    - name: spec
-      expression: 'variables.isNewJob ? dyn(object.spec) : dyn({})'
-    - name: pods
-      expression: 'variables.isNewJob ? dyn(object.spec.template) : dyn({})'
-    - name: podMetadata
-      expression: 'has(variables.pods.metadata) ? variables.pods.metadata : dyn({})'
-    - name: podLabels
-      expression: 'has(variables.podMetadata.labels) ? variables.podMetadata.labels : dyn({})'
-    - name: wantedPodMetadata
-      expression: 'has(variables.wanted.spec.template.metadata) ? variables.wanted.spec.template.metadata : dyn({})'
-    - name: wantedPodLabels
-      expression: 'has(variables.wantedPodMetadata.labels) ? variables.wantedPodMetadata.labels : dyn({})'
-    # The labels that the API server derives from the Job's UID and name.
-    - name: ownLabels
-      expression: >-
-        variables.isNewJob ? dyn({
-        'batch.kubernetes.io/controller-uid': object.metadata.uid, 'controller-uid': object.metadata.uid,
-        'batch.kubernetes.io/job-name': object.metadata.name, 'job-name': object.metadata.name}) : dyn({})
-    - name: defaults
-      expression: >-
-        dyn({'parallelism': dyn(1), 'completions': dyn(1), 'completionMode': dyn('NonIndexed'),
-        'backoffLimit': dyn(6), 'suspend': dyn(false), 'manualSelector': dyn(false),
-        'podReplacementPolicy': dyn('TerminatingOrFailed')})
-  validations:
-    - expression: variables.isNewJob
-      message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs
-    - expression: >-
-        !variables.isNewJob || (object.metadata.namespace == params.metadata.namespace &&
-        object.metadata.name.matches('^' + params.metadata.name + '-asked-[a-z0-9]{8,24}$'))
-      message: chatelaine may only create a Job in the namespace of the snapshot CronJob, with the required name prefix
-    - expression: >-
-        !variables.isNewJob || (variables.metadata.all(k, k in ['name', 'namespace', 'uid', 'creationTimestamp',
-        'generation', 'managedFields', 'labels', 'annotations', 'ownerReferences']) &&
-        (has(variables.metadata.labels) ? variables.metadata.labels : dyn({})) ==
-        (has(variables.wantedMetadata.labels) ? variables.wantedMetadata.labels : dyn({})) &&
-        (has(variables.metadata.annotations) ? variables.metadata.annotations : dyn({})) ==
-        (has(variables.wantedMetadata.annotations) ? variables.wantedMetadata.annotations : dyn({})))
-      message: the Job metadata must match the CronJob's jobTemplate
-    - expression: >-
-        !variables.isNewJob || (has(object.metadata.ownerReferences) &&
-        dyn(object.metadata.ownerReferences) == dyn([{'apiVersion': dyn('batch/v1'), 'kind': dyn('CronJob'),
-        'name': dyn(params.metadata.name), 'uid': dyn(params.metadata.uid), 'controller': dyn(true)}]))
-      message: the snapshot CronJob must be the only owner of the Job
-    - expression: >-
-        !variables.isNewJob || (variables.spec.all(k, k in ['template', 'selector'] ||
-        (k in variables.wanted.spec ? variables.spec[k] == variables.wanted.spec[k] :
-        k in variables.defaults && variables.spec[k] == variables.defaults[k])) &&
-        variables.wanted.spec.all(k, k in variables.spec))
-      message: the Job spec must match the CronJob's jobTemplate
-    - expression: >-
-        !variables.isNewJob || (has(object.spec.selector) &&
-        dyn(object.spec.selector) == dyn({'matchLabels':
-        {'batch.kubernetes.io/controller-uid': object.metadata.uid}}))
-      message: the Job selector must only match its own pods
-    - expression: '!variables.isNewJob || variables.pods.spec == variables.wanted.spec.template.spec'
-      message: the pod spec must match the CronJob's jobTemplate
-    - expression: >-
-        !variables.isNewJob || (variables.pods.all(k, k in ['metadata', 'spec']) &&
-        variables.podMetadata.all(k, k in ['labels', 'creationTimestamp'] ||
-        (k in variables.wantedPodMetadata && variables.podMetadata[k] == variables.wantedPodMetadata[k])) &&
-        variables.wantedPodMetadata.all(k, k in ['labels', 'creationTimestamp'] || k in variables.podMetadata) &&
-        variables.podLabels.all(k, k in variables.ownLabels ? variables.podLabels[k] == variables.ownLabels[k] :
-        k in variables.wantedPodLabels && variables.podLabels[k] == variables.wantedPodLabels[k]) &&
-        variables.wantedPodLabels.all(k, k in variables.podLabels))
-      message: the pod metadata must match the CronJob's jobTemplate
----
 # Source: chatelaine/templates/worker/restore-job-only.yaml
 # Lets the bot create only an exact copy of the worker's Job, apart from five pod annotations that say what to restore.
 # If a mutating webhook changes Jobs, exclude the worker's namespace from it. Otherwise, the policy denies the bot's Jobs.
@@ -510,9 +400,6 @@ spec:
   matchConditions:
     - name: asked-by-chatelaine
       expression: request.userInfo.username == 'system:serviceaccount:chatelaine:chatelaine'
-    # Another policy of this kind applies in that namespace.
-    - name: not-in-vault-snapshots
-      expression: "!has(request.namespace) || request.namespace != 'vault-snapshots'"
   variables:
     - name: isNewJob
       expression: >-
@@ -598,7 +485,32 @@ spec:
         variables.podMetadata.annotations[k].matches(variables.parameters[k]))
       message: the pod annotations must be valid parameters
 ---
+# Source: chatelaine/templates/snapshots/snapshot-job-only.yaml
+# The API server looks up the CronJob before it checks who made the request. With Deny, a missing CronJob would
+# therefore block everyone's Jobs and CronJobs in the whole cluster.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: chatelaine-snapshot-job-only
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  policyName: chatelaine-snapshot-job-only
+  paramRef:
+    name: vault-snapshots
+    namespace: vault-snapshots
+    parameterNotFoundAction: Allow
+  # Another policy of this kind applies in that namespace.
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+        - { key: kubernetes.io/metadata.name, operator: NotIn, values: [chatelaine-worker] }
+  validationActions: [Deny]
+---
 # Source: chatelaine/templates/worker/restore-job-only.yaml
+# The API server looks up the CronJob before it checks who made the request. With Deny, a missing CronJob would
+# therefore block everyone's Jobs and CronJobs in the whole cluster.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -611,5 +523,33 @@ spec:
   paramRef:
     name: restore
     namespace: chatelaine-worker
+    parameterNotFoundAction: Allow
+  # Another policy of this kind applies in that namespace.
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+        - { key: kubernetes.io/metadata.name, operator: NotIn, values: [vault-snapshots] }
+  validationActions: [Deny]
+---
+# Source: chatelaine/templates/worker/restore-job-only.yaml
+# While the CronJob is missing, this denies all new Jobs in its namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: chatelaine-restore-job-only-strict
+  labels:
+    app.kubernetes.io/name: chatelaine
+    app.kubernetes.io/instance: chatelaine
+spec:
+  policyName: chatelaine-restore-job-only
+  paramRef:
+    name: restore
+    namespace: chatelaine-worker
     parameterNotFoundAction: Deny
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+        - { key: kubernetes.io/metadata.name, operator: In, values: [chatelaine-worker] }
+    resourceRules:
+      - { apiGroups: [batch], apiVersions: ['*'], operations: [CREATE], resources: [jobs] }
   validationActions: [Deny]

@@ -162,9 +162,8 @@ describe('the cluster inspection reports', () => {
       'error: Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment',
     ],
     [
-      'a missing binding of the policy for snapshots',
-      ({ standIn }) =>
-        standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-snapshot-job-only'),
+      'a missing policy for snapshots',
+      ({ standIn }) => standIn.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-snapshot-job-only'),
       'error: Kubernetes: the admission policy is not enforced for Jobs, so the bot could run any Job in the snapshot namespace',
     ],
     [

@@ -1,8 +1,10 @@
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { runJobCopies } from '../contract/kubernetes/job-copies.ts';
 import { at, externalSecret, mark, restart } from '../contract/kubernetes/objects.ts';
 import { type ContractServer, runKubernetesContract } from '../contract/kubernetes/run-contract.ts';
-import { runSnapshotJobs } from '../contract/kubernetes/snapshot-jobs.ts';
 import { bot } from '../servers/cluster.ts';
+import { applyManifests, readManifests } from '../servers/manifests.ts';
 import { compact } from './etcd.ts';
 import { policyInForce, useCluster, vaultCall } from './support.ts';
 
@@ -11,6 +13,11 @@ const cluster = useCluster(async (made) => {
   const { vault } = made;
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', 'kv/data/contract/app', { options: { cas: 0 }, data: { 'api-key': 'first' } });
+  const worker = await readManifests(join(import.meta.dirname, '../../manifests/worker.yaml'));
+  await applyManifests(
+    made.adminApi,
+    worker.filter(({ metadata }) => metadata.namespace !== bot.namespace),
+  );
   token = await made.tokenOf(bot);
   await policyInForce(await made.apiOf(bot));
   // Compacts the history, as would happen after a few minutes.
@@ -68,5 +75,5 @@ describe('a repeated apply by Flux', () => {
   });
 });
 
-// This runs last, because it deletes the CronJob.
-runSnapshotJobs('snapshots on a real API server', server);
+// This runs last, because it gives the bot another role.
+runJobCopies('a real API server', server);

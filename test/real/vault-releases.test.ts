@@ -9,6 +9,7 @@ import { connectVault, type VaultAdapter } from '../../src/clients/vault/connect
 import { silentLog } from '../../src/core/log.ts';
 import { KeyName, VaultMount, VaultPath } from '../../src/core/names/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
+import { restoreVersion } from '../../src/worker/restore.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { until } from '../servers/until.ts';
@@ -74,6 +75,59 @@ describe.each([
     work.child.stdin?.end(input);
     return (await work).stdout;
   }
+
+  test('the worker restores a version exactly and once, and its policy allows nothing else', async () => {
+    const { address } = await cluster.active();
+    const admin = vaultCall(address, cluster.rootToken);
+    const policy = await readFile(join(root, 'manifests/vault/chatelaine-restore.hcl'), 'utf8');
+    await admin('PUT', 'sys/policies/acl/chatelaine-restore', { policy });
+    const role = { policies: ['chatelaine-restore'], no_default_policy: true, type: 'batch' };
+    const token: string = (await admin('POST', 'auth/token/create', role)).body.auth.client_token;
+    const restore = (version: number, current: number) =>
+      restoreVersion(
+        { address, auth: () => token },
+        { mount: VaultMount.parse('kv'), path: VaultPath.parse('team/a@b+c'), version, current },
+        call.signal,
+      );
+    const [data, metadata] = ['kv/data/team/a@b+c', 'kv/metadata/team/a@b+c'];
+    const old =
+      '{"__proto__":"p","big":12345678901234567890,"empty":"","list":[1.5,true],"none":null,"smtp":{"password":"é\\n\\"🔑"}}';
+    const headers = { 'x-vault-token': cluster.rootToken };
+    await fetch(`${address}/v1/${data}`, { method: 'POST', headers, body: `{"data":${old}}` });
+    await admin('POST', data, { data: { added: 'later' } });
+    await admin('DELETE', data);
+    const readRaw = async (version: number): Promise<string | undefined> => {
+      const text = await (await fetch(`${address}/v1/${data}?version=${version}`, { headers })).text();
+      return /"data":\{"data":(.*),"metadata":/.exec(text)?.[1];
+    };
+
+    expect(await restore(2, 2)).toBe('version-unavailable');
+    expect(await restore(1, 2)).toBe('restored');
+    expect(await restore(1, 2)).toBe('conflict');
+    expect(await readRaw(3)).toContain('__proto__');
+    expect(await readRaw(3)).toBe(await readRaw(1));
+
+    const asWorker = vaultCall(address, token);
+    const versions = { versions: [2] };
+    for (const [method, at, body] of [
+      ['POST', 'kv/data/new', { data: { key: 'new' } }],
+      ['PATCH', data, { data: { key: 'new' } }],
+      ['DELETE', data],
+      ['GET', 'kv/metadata/team?list=true'],
+      ['GET', metadata],
+      ['POST', metadata, { max_versions: 1 }],
+      ['DELETE', metadata],
+      ...['delete', 'undelete', 'destroy'].map(
+        (area) => ['POST', data.replace('data', area), versions] as const,
+      ),
+      ['POST', 'kv/config', { max_versions: 1 }],
+      ['POST', 'auth/token/create', {}],
+      ['GET', 'sys/storage/raft/snapshot'],
+      ['GET', 'sys/policies/acl/chatelaine-restore'],
+    ] as const)
+      expect((await asWorker(method, at, body)).status, `${method} ${at}`).toBe(403);
+    expect((await admin('GET', metadata)).body.data.current_version).toBe(3);
+  });
 
   test('with a sealed standby behind the Service, writes succeed and the doctor explains the problem', async () => {
     const [standby = cluster.replicas[2]] = await cluster.standbys();

@@ -62,11 +62,6 @@ spec:
   matchConditions:
     - name: asked-by-chatelaine
       expression: request.userInfo.username == 'system:serviceaccount:{{ $root.Release.Namespace }}:{{ include "chatelaine.fullname" $root }}'
-    {{- with .exempt }}
-    # Another policy of this kind applies in that namespace.
-    - name: not-in-{{ .namespace | trunc 56 | trimSuffix "-" }}
-      expression: "!has(request.namespace) || request.namespace != '{{ .namespace }}'"
-    {{- end }}
   variables:
     - name: isNewJob
       expression: >-
@@ -156,6 +151,8 @@ spec:
       message: the pod annotations must be valid parameters
     {{- end }}
 ---
+# The API server looks up the CronJob before it checks who made the request. With Deny, a missing CronJob would
+# therefore block everyone's Jobs and CronJobs in the whole cluster.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -167,6 +164,34 @@ spec:
   paramRef:
     name: {{ .name }}
     namespace: {{ .namespace }}
+    parameterNotFoundAction: Allow
+  {{- with .exempt }}
+  # Another policy of this kind applies in that namespace.
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+        - { key: kubernetes.io/metadata.name, operator: NotIn, values: [{{ .namespace }}] }
+  {{- end }}
+  validationActions: [Deny]
+---
+# While the CronJob is missing, this denies all new Jobs in its namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}-strict
+  labels:
+    {{- include "chatelaine.selector" $root | nindent 4 }}
+spec:
+  policyName: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
+  paramRef:
+    name: {{ .name }}
+    namespace: {{ .namespace }}
     parameterNotFoundAction: Deny
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+        - { key: kubernetes.io/metadata.name, operator: In, values: [{{ .namespace }}] }
+    resourceRules:
+      - { apiGroups: [batch], apiVersions: ['*'], operations: [CREATE], resources: [jobs] }
   validationActions: [Deny]
 {{- end }}

@@ -6,7 +6,7 @@
 
 import { botUsername, isPolicyEnforced } from './admission.ts';
 import { generatedJobLabels, jobDefaults } from './defaults.ts';
-import { type KubeObject, objectAt, objectsAt, sameJson, textAt, valueAt } from './kube-object.ts';
+import { type KubeObject, listAt, objectAt, objectsAt, sameJson, textAt, valueAt } from './kube-object.ts';
 import type { AdmissionRequest } from './object-api.ts';
 import { qualifiedResource } from './resource-types.ts';
 import { StatusError } from './status-errors.ts';
@@ -19,9 +19,12 @@ export const jobPolicies = {
 
 type Find = (kind: string, name: string, namespace?: string) => KubeObject | undefined;
 
-/** One policy as it is installed. */
+/** One binding of a policy, as it is installed. */
 interface Policy {
   readonly name: string;
+  readonly binding: string;
+  /** Whether the binding denies every request while the CronJob is missing. */
+  readonly isRequired: boolean;
   readonly messages: ReturnType<typeof jobMessages>;
   readonly cronJob: KubeObject | undefined;
   /** The patterns of the pod annotations that the bot may set. */
@@ -47,26 +50,36 @@ export const parametersMessage = 'the pod annotations must be valid parameters';
 
 /** Throws Invalid (422) with a policy's message if the bot's account creates a Job that isn't a copy of a template. */
 export function admitJobCopies(request: AdmissionRequest, find: Find): void {
-  if (request.caller.username !== botUsername || request.type.group !== 'batch') return;
+  if (request.type.group !== 'batch') return;
   for (const [purpose, name] of Object.entries(jobPolicies)) {
     const spec = find('ValidatingAdmissionPolicy', name)?.spec;
-    const exemption = `request.namespace != '${request.object.metadata.namespace}'`;
-    const isExempt = objectsAt(spec, 'matchConditions').some((each) =>
-      textAt(each, 'expression')?.endsWith(exemption),
-    );
-    if (isExempt || !isPolicyEnforced(find, name)) continue;
-    const reference = valueAt(find('ValidatingAdmissionPolicyBinding', name), 'spec', 'paramRef');
-    const patterns = textAt(
-      objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters'),
-      'expression',
-    );
-    admit(request, {
-      name,
-      messages: jobMessages(purpose),
-      cronJob: find('CronJob', textAt(reference, 'name') ?? '', textAt(reference, 'namespace')),
-      parameters: patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']),
-    });
+    const variable = objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters');
+    const patterns = textAt(variable, 'expression');
+    const parameters = patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']);
+    for (const binding of [name, `${name}-strict`]) {
+      const bound = find('ValidatingAdmissionPolicyBinding', binding)?.spec;
+      if (!isPolicyEnforced(find, name, binding) || !isMatched(request, bound)) continue;
+      const reference = objectAt(bound, 'paramRef');
+      const cronJob = find('CronJob', textAt(reference, 'name') ?? '', textAt(reference, 'namespace'));
+      const isRequired = reference['parameterNotFoundAction'] === 'Deny';
+      admit(request, { name, binding, messages: jobMessages(purpose), cronJob, isRequired, parameters });
+    }
   }
+}
+
+/** Evaluates the parts of a binding's `matchResources` that the chart uses. */
+function isMatched({ object, operation, type }: AdmissionRequest, binding: object | undefined): boolean {
+  const match = valueAt(binding, 'matchResources');
+  return (
+    objectsAt(match, 'namespaceSelector', 'matchExpressions').every(
+      (each) =>
+        listAt(each, 'values').includes(object.metadata.namespace ?? '') === (each['operator'] === 'In'),
+    ) &&
+    objectsAt(match, 'resourceRules').every(
+      (rule) =>
+        listAt(rule, 'operations').includes(operation) && listAt(rule, 'resources').includes(type.resource),
+    )
+  );
 }
 
 function admit(request: AdmissionRequest, policy: Policy): void {
@@ -80,11 +93,12 @@ function admit(request: AdmissionRequest, policy: Policy): void {
       kind: type.resource,
       causes: [{ message }],
     });
-  const denied = `ValidatingAdmissionPolicy '${policy.name}' with binding '${policy.name}' denied request`;
-  if (cronJob === undefined)
+  const denied = `ValidatingAdmissionPolicy '${policy.name}' with binding '${policy.binding}' denied request`;
+  if (cronJob === undefined && policy.isRequired)
     throw refuse(
       `${denied}: failed to configure binding: no params found for policy binding with \`Deny\` parameterNotFoundAction`,
     );
+  if (cronJob === undefined || request.caller.username !== botUsername) return;
   const problem = jobProblem(request, cronJob, policy);
   if (problem !== undefined) throw refuse(`${denied}: ${problem}`);
 }

@@ -9,8 +9,9 @@ export const botUsername = 'system:serviceaccount:chatelaine:chatelaine';
 export function isPolicyEnforced(
   get: (kind: string, name: string) => KubeObject | undefined,
   name: string,
+  bindingName = name,
 ): boolean {
-  const binding = get('ValidatingAdmissionPolicyBinding', name);
+  const binding = get('ValidatingAdmissionPolicyBinding', bindingName);
   const actions = valueAt(binding, 'spec', 'validationActions');
   return (
     get('ValidatingAdmissionPolicy', name) !== undefined &&

@@ -99,7 +99,7 @@ describe('the snapshot policy guard', () => {
 
   test('detects that the policy is missing, and then no Job is created', async () => {
     const { snapshots, standIn } = await open();
-    standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-snapshot-job-only');
+    standIn.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-snapshot-job-only');
     expect(await snapshots.policyStatus(call())).toMatchObject({ state: 'not-enforced' });
     expect(await codeOf(snapshots.start('0a1b2c3d', call()))).toBe('policy-not-enforced');
     expect(standIn.objects('Job')).toEqual([]);

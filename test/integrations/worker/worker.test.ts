@@ -139,7 +139,7 @@ describe('a restore', () => {
       'the admission policy',
       'policy-not-enforced',
       ({ kubernetes }) =>
-        kubernetes.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-restore-job-only'),
+        kubernetes.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-restore-job-only'),
     ],
     [
       'the CronJob',
@@ -253,7 +253,7 @@ test('the doctor checks the worker’s policy, its last login and its installati
   await expect
     .poll(problems, { timeout: 20_000 })
     .toEqual([expect.stringMatching(/^error: the worker failed its login test.*Vault is sealed/)]);
-  kubernetes.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-restore-job-only');
+  kubernetes.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-restore-job-only');
   expect(await problems()).toContainEqual(expect.stringMatching(/^error: .*any Job in the worker namespace/));
   kubernetes.remove('CronJob', namespace, 'restore');
   expect(await problems()).toEqual([expect.stringMatching(/^error: the worker is not installed/)]);

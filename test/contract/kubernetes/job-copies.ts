@@ -4,14 +4,19 @@ import { until } from '../../servers/until.ts';
 import type { ContractServer } from './run-contract.ts';
 
 /*
- * What the bot may make of the snapshots' CronJob, on the stand-in and on the real API server: the one Job, and every way
- * in which somebody who has the bot's token could want another. Raw HTTP: nothing of the bot is in between.
+ * Checks which Jobs the bot's token can create from a CronJob, on the mock and on the real API server. It uses raw HTTP,
+ * so that none of the bot's own checks is involved.
  */
 
-const namespace = '/namespaces/vault-snapshots';
-const jobs = `/apis/batch/v1${namespace}/jobs`;
-const cronJobs = `/apis/batch/v1${namespace}/cronjobs`;
-const denied = "ValidatingAdmissionPolicy 'chatelaine-snapshot-job-only'";
+interface Template {
+  readonly namespace: string;
+  readonly cronJob: string;
+  readonly policy: string;
+  /** The pod annotations of an allowed Job. */
+  readonly parameters?: Readonly<Record<string, string>>;
+  /** The forbidden changes that only apply to this template. */
+  readonly changes: typeof changes;
+}
 
 // biome-ignore lint/suspicious/noExplicitAny: an object that each case changes in its own way
 type Job = any;
@@ -20,6 +25,13 @@ type Change = (job: Job, cronJob: Job) => void;
 const pod = (job: Job): Job => job.spec.template.spec;
 const container = (job: Job): Job => pod(job).containers[0];
 const secretVolume = { name: 'mine', secret: { secretName: 'token' } };
+
+const annotate =
+  (key: string, value: string): Change =>
+  (job) => {
+    const { metadata } = job.spec.template;
+    metadata.annotations = { ...metadata.annotations, [key]: value };
+  };
 
 const changes: readonly (readonly [what: string, change: Change])[] = [
   ['another image', (job) => void (container(job).image = 'mine:1')],
@@ -33,10 +45,6 @@ const changes: readonly (readonly [what: string, change: Change])[] = [
     (job) => void container(job).env.push({ name: 'LD_PRELOAD', value: '/snapshots/x.so' }),
   ],
   ['another address', (job) => void (container(job).env[0].value = 'http://mine.example:8200')],
-  [
-    'keeping fewer',
-    (job) => void (container(job).env.find((each: Job) => each.name === 'KEEP_COUNT').value = '0'),
-  ],
   ['variables of a Secret', (job) => void (container(job).envFrom = [{ secretRef: { name: 'token' } }])],
   ['a volume of a Secret', (job) => void pod(job).volumes.push(secretVolume)],
   ['a volume of the host', (job) => void pod(job).volumes.push({ name: 'mine', hostPath: { path: '/' } })],
@@ -87,7 +95,6 @@ const changes: readonly (readonly [what: string, change: Change])[] = [
     'other hosts',
     (job) => void (pod(job).hostAliases = [{ ip: '10.0.0.1', hostnames: ['vault-active.security.svc'] }]),
   ],
-  ['another restart policy', (job) => void (pod(job).restartPolicy = 'OnFailure')],
   ['more pods at a time', (job) => void Object.assign(job.spec, { parallelism: 5 })],
   ['more completions', (job) => void (job.spec.completions = 5)],
   ['more tries', (job) => void (job.spec.backoffLimit = 100)],
@@ -116,7 +123,7 @@ const changes: readonly (readonly [what: string, change: Change])[] = [
   ['no label of the pods', (job) => void delete job.spec.template.metadata.labels],
   [
     'an annotation of the pods that a webhook injects Vault secrets by',
-    (job) => void (job.spec.template.metadata.annotations = { 'vault.hashicorp.com/agent-inject': 'true' }),
+    annotate('vault.hashicorp.com/agent-inject', 'true'),
   ],
   ['a finalizer of the pods', (job) => void (job.spec.template.metadata.finalizers = ['mine.example/stay'])],
   ['a label', (job) => void (job.metadata.labels['mine'] = 'yes')],
@@ -155,8 +162,65 @@ const changes: readonly (readonly [what: string, change: Change])[] = [
   ],
 ];
 
-/** Runs the table of Jobs against a server that has manifests/. */
-export function runSnapshotJobs(name: string, getServer: () => ContractServer): void {
+const parameter = (name: string, value: string): Change => annotate(`restore.chatelaine.dev/${name}`, value);
+
+const templates: readonly Template[] = [
+  {
+    namespace: 'vault-snapshots',
+    cronJob: 'vault-snapshots',
+    policy: 'chatelaine-snapshot-job-only',
+    changes: [
+      [
+        'keeping fewer',
+        (job) => void (container(job).env.find((each: Job) => each.name === 'KEEP_COUNT').value = '0'),
+      ],
+      ['another restart policy', (job) => void (pod(job).restartPolicy = 'OnFailure')],
+      ['a parameter of the worker', parameter('version', '1')],
+    ],
+  },
+  {
+    namespace: 'chatelaine-worker',
+    cronJob: 'restore',
+    policy: 'chatelaine-restore-job-only',
+    parameters: Object.fromEntries(
+      Object.entries({ vault: 'vault', mount: 'team/kv', path: 'media/app', version: '1', current: '2' }).map(
+        ([name, value]) => [`restore.chatelaine.dev/${name}`, value],
+      ),
+    ),
+    changes: [
+      [
+        'a file with the token as its termination message',
+        (job) => void (container(job).terminationMessagePath = '/var/run/secrets/vault/token'),
+      ],
+      [
+        'its log as its termination message',
+        (job) => void (container(job).terminationMessagePolicy = 'FallbackToLogsOnError'),
+      ],
+      ['a parameter as another variable', (job) => void (container(job).env[3].name = 'NODE_OPTIONS')],
+      ['an unknown parameter', parameter('address', 'mine')],
+      ['a path that leaves the mount', parameter('path', '../metadata/app')],
+      ['a path with a query', parameter('path', 'app?version=1')],
+      ['a path with a second line', parameter('path', 'app\n')],
+      ['a long path', parameter('path', 'a'.repeat(513))],
+      ['a URL as its Vault', parameter('vault', 'http://mine.example')],
+      ['an empty mount', parameter('mount', '')],
+      ['version 0', parameter('version', '0')],
+      ['a current version that isn’t a number', parameter('current', '1e3')],
+    ],
+  },
+];
+
+/** Runs the table of Jobs against a server that has manifests/chatelaine.yaml and manifests/worker.yaml. */
+export function runJobCopies(server: string, getServer: () => ContractServer): void {
+  for (const template of templates) runTemplate(`${template.cronJob} on ${server}`, getServer, template);
+}
+
+function runTemplate(name: string, getServer: () => ContractServer, template: Template): void {
+  const namespace = `/namespaces/${template.namespace}`;
+  const jobs = `/apis/batch/v1${namespace}/jobs`;
+  const cronJobs = `/apis/batch/v1${namespace}/cronjobs`;
+  const own = `${cronJobs}/${template.cronJob}`;
+  const denied = `ValidatingAdmissionPolicy '${template.policy}'`;
   describe(name, () => {
     let agent: Agent;
     let number = 0;
@@ -173,25 +237,28 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
       return { status: answer.statusCode, body: (await answer.body.json()) as Job };
     };
 
-    const readCronJob = async (): Promise<Job> => (await send('bot', `GET ${cronJobs}/vault-snapshots`)).body;
+    const readCronJob = async (): Promise<Job> => (await send('bot', `GET ${own}`)).body;
 
     const copyOf = (cronJob: Job): Job => {
       number += 1;
       const { labels, annotations } = cronJob.spec.jobTemplate.metadata;
       const { name: owner, uid } = cronJob.metadata;
       const reference = { apiVersion: 'batch/v1', kind: 'CronJob', name: owner, uid, controller: true };
-      return structuredClone({
+      const job = structuredClone({
         apiVersion: 'batch/v1',
         kind: 'Job',
         metadata: {
           name: `${owner}-asked-${String(number).padStart(8, '0')}`,
-          namespace: 'vault-snapshots',
+          namespace: template.namespace,
           labels,
           annotations,
           ownerReferences: [reference],
         },
         spec: cronJob.spec.jobTemplate.spec,
       });
+      for (const [key, value] of Object.entries(template.parameters ?? {}))
+        annotate(key, value)(job, cronJob);
+      return job;
     };
 
     const refused = async (job: Job, path = jobs): Promise<void> => {
@@ -211,7 +278,10 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
         const job = copyOf(await readCronJob());
         container(job).image = 'mine:1';
         const { status, body } = await send('bot', `POST ${jobs}?dryRun=All`, job);
-        return status === 422 && String(body.message).includes('the pod spec must match');
+        const allowed = await send('bot', `POST ${jobs}?dryRun=All`, copyOf(await readCronJob()));
+        return (
+          allowed.status === 201 && status === 422 && String(body.message).includes('the pod spec must match')
+        );
       };
       await until(isInForce, { what: 'the policy to be in force', deadlineMs: 20_000 });
     });
@@ -232,17 +302,20 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
       expect(listed.body.items.map((each: Job) => each.metadata.name)).toContain(job.metadata.name);
     });
 
-    test.each(changes)('the bot can’t create a Job with %s', async (_what, change) => {
-      const cronJob = await readCronJob();
-      const job = copyOf(cronJob);
-      change(job, cronJob);
-      await refused(job);
-    });
+    test.each([...changes, ...template.changes])(
+      'the bot can’t create a Job with %s',
+      async (_what, change) => {
+        const cronJob = await readCronJob();
+        const job = copyOf(cronJob);
+        change(job, cronJob);
+        await refused(job);
+      },
+    );
 
     test('the policy follows the current CronJob spec', async () => {
       const before = copyOf(await readCronJob());
       const patch = { spec: { jobTemplate: { spec: { activeDeadlineSeconds: 901 } } } };
-      await send('admin', `PATCH ${cronJobs}/vault-snapshots`, patch, 'application/merge-patch+json');
+      await send('admin', `PATCH ${own}`, patch, 'application/merge-patch+json');
       const isFollowed = async (): Promise<boolean> =>
         (await send('bot', `POST ${jobs}?dryRun=All`, copyOf(await readCronJob()))).status === 201;
       await until(isFollowed, { what: 'the policy to follow the CronJob', deadlineMs: 10_000 });
@@ -250,11 +323,11 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
     });
 
     test.each([
-      ['change the CronJob', `PATCH ${cronJobs}/vault-snapshots`, { spec: { suspend: true } }],
-      ['change its status', `PATCH ${cronJobs}/vault-snapshots/status`, { status: {} }],
-      ['replace the CronJob', `PUT ${cronJobs}/vault-snapshots`, { metadata: { name: 'vault-snapshots' } }],
+      ['change the CronJob', `PATCH ${own}`, { spec: { suspend: true } }],
+      ['change its status', `PATCH ${own}/status`, { status: {} }],
+      ['replace the CronJob', `PUT ${own}`, { metadata: { name: template.cronJob } }],
       ['make a CronJob', `POST ${cronJobs}`, { metadata: { name: 'mine' } }],
-      ['remove the CronJob', `DELETE ${cronJobs}/vault-snapshots`, undefined],
+      ['remove the CronJob', `DELETE ${own}`, undefined],
       ['change a Job', `PATCH ${jobs}/any`, { spec: { suspend: true } }],
       ['remove a Job', `DELETE ${jobs}/any`, undefined],
       [
@@ -263,10 +336,12 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
         { metadata: { name: 'mine' } },
       ],
       ['change the script', `PATCH /api/v1${namespace}/configmaps/vault-snapshots`, { data: {} }],
+      ['read a pod’s logs', `GET /api/v1${namespace}/pods/any/log`, undefined],
+      ['enter a pod', `POST /api/v1${namespace}/pods/any/exec`, {}],
       ['make a pod', `POST /api/v1${namespace}/pods`, { metadata: { name: 'mine' } }],
       [
         'ask for the account’s token',
-        `POST /api/v1${namespace}/serviceaccounts/vault-snapshots/token`,
+        `POST /api/v1${namespace}/serviceaccounts/${template.cronJob}/token`,
         { spec: {} },
       ],
     ])('the bot can’t %s', async (_what, ask, body) => {
@@ -274,9 +349,32 @@ export function runSnapshotJobs(name: string, getServer: () => ContractServer): 
       expect((await send('bot', ask, body, type)).status).toBe(403);
     });
 
-    test('the bot can’t create any Job without the CronJob', async () => {
+    test('the policy denies a Job in another namespace, even if a role allows it', async () => {
+      const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
+      const metadata = { name: template.cronJob };
+      await send('admin', `POST ${rbac}/roles`, {
+        apiVersion: 'rbac.authorization.k8s.io/v1',
+        kind: 'Role',
+        metadata,
+        rules: [{ apiGroups: ['batch'], resources: ['jobs'], verbs: ['create'] }],
+      });
+      await send('admin', `POST ${rbac}/rolebindings`, {
+        apiVersion: 'rbac.authorization.k8s.io/v1',
+        kind: 'RoleBinding',
+        metadata,
+        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: metadata.name },
+        subjects: [{ kind: 'ServiceAccount', name: 'chatelaine', namespace: 'chatelaine' }],
+      });
+      const job = copyOf(await readCronJob());
+      job.metadata.namespace = 'default';
+      const create = () => send('bot', 'POST /apis/batch/v1/namespaces/default/jobs?dryRun=All', job);
+      await until(async () => (await create()).status !== 403, { what: 'the role to apply' });
+      expect((await create()).body.message).toContain('may only create a Job in the namespace');
+    });
+
+    test('without the CronJob, the bot can’t create any Job, and other namespaces are unaffected', async () => {
       const cronJob = await readCronJob();
-      const { status } = await send('admin', `DELETE ${cronJobs}/vault-snapshots`);
+      const { status } = await send('admin', `DELETE ${own}`);
       expect(status).toBe(200);
       const isNoticed = async (): Promise<boolean> =>
         (await send('bot', `POST ${jobs}?dryRun=All`, copyOf(cronJob))).status === 422;

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll } from 'vitest';
 import { startWorld, type World } from '../../../playground/world.ts';
+import { runJobCopies } from './job-copies.ts';
 import type { ContractServer } from './run-contract.ts';
-import { runSnapshotJobs } from './snapshot-jobs.ts';
 
 let world: World | undefined;
 
 beforeAll(async () => {
-  world = await startWorld({ timing: { rolloutMs: 10 } });
+  world = await startWorld({ worker: true, timing: { rolloutMs: 10 } });
 });
 afterAll(() => world?.close());
 
@@ -16,4 +16,4 @@ function server(): ContractServer {
   return { url, tokens: { bot: botToken, admin: adminToken } };
 }
 
-runSnapshotJobs('the stand-in for Kubernetes', server);
+runJobCopies('the stand-in for Kubernetes', server);

@@ -27,6 +27,8 @@ export function validate<Value>(
   const validKeys = new Map<readonly string[], readonly string[]>();
   const result = schema.safeParse(input, {
     reportInput: true,
+    // A file is parsed once, so compiling the schema would only delay the start.
+    jitless: true,
     error: (issue) => {
       if (issue.code === 'unrecognized_keys' && issue.inst instanceof z.ZodObject)
         validKeys.set(issue.keys, Object.keys(issue.inst.shape));

@@ -10,6 +10,7 @@ import {
   StringMap,
   truncateText,
 } from '../../clients/kubernetes/fields.ts';
+import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { compactList } from '../../core/compact-list.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import {
@@ -212,7 +213,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but an ExternalSecret. */
 export function readExternalSecret(object: unknown): SecretSummary {
-  const { metadata, spec, status } = Manifest.parse(object);
+  const { metadata, spec, status } = parseManifest(Manifest, object);
   const all = referencesOf(spec);
   const references = all.filter((each) => each.how === 'find' || each.isMetadata !== true);
   const mark = metadata.annotations?.['force-sync'];

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, listOf, StringMap } from '../../clients/kubernetes/fields.ts';
+import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { ResourceName } from '../../core/names/names.ts';
 import type { Container, ContainerExit, ContainerReference, Pod, StartError } from '../../ports/pods.ts';
 import { isFixedAtStart, type SecretReference } from '../../ports/workloads.ts';
@@ -68,7 +69,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but a pod. */
 export function readPod(object: unknown): Pod {
-  const manifest = Manifest.parse(object);
+  const manifest = parseManifest(Manifest, object);
   const { metadata, spec, status } = manifest;
   const { labels = {} } = metadata;
   const ready = status.conditions.find(({ type }) => type === 'Ready');

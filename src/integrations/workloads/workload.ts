@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
+import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
 import { Namespace, ResourceName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
@@ -142,7 +143,7 @@ export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSumma
 }
 
 function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
-  const manifest = Manifest.parse(object);
+  const manifest = parseManifest(Manifest, object);
   const { metadata, spec } = manifest;
   const template = kind === 'CronJob' ? spec.jobTemplate.spec.template : spec.template;
   const pod = template.spec;

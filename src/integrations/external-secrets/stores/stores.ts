@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { boundedText, Conditions, readyCondition } from '../../../clients/kubernetes/fields.ts';
+import { parseManifest } from '../../../clients/kubernetes/parse-manifest.ts';
 import type { ResourceRef } from '../../../clients/kubernetes/resources.ts';
 import { isSameVault } from '../../../clients/vault/address.ts';
 import { Namespace, RoleName, VaultMount } from '../../../core/names/names.ts';
@@ -51,7 +52,7 @@ const Manifest = z.object({
 
 /** Throws a ZodError for anything but a store. */
 export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary {
-  const { metadata, spec, status } = Manifest.parse(object);
+  const { metadata, spec, status } = parseManifest(Manifest, object);
   const { openBao } = spec.provider ?? {};
   const vault =
     spec.provider?.vault ?? (openBao && { ...openBao, path: openBao.path ?? 'kv', isOpenBao: true as const });

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { restartManagerPrefix } from '../../../clients/kubernetes/api.ts';
 import { boundedText, listOf, StringMap } from '../../../clients/kubernetes/fields.ts';
+import { parseManifest } from '../../../clients/kubernetes/parse-manifest.ts';
 import { ResourceName } from '../../../core/names/names.ts';
 
 export interface ArgoRollout {
@@ -81,7 +82,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but a Rollout. */
 export function readArgoRollout(object: unknown): ArgoRollout {
-  const manifest = Manifest.parse(object);
+  const manifest = parseManifest(Manifest, object);
   const { spec, status } = manifest;
   return {
     ...generationsOf(manifest),

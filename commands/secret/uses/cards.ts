@@ -37,7 +37,13 @@ export interface Usage {
   readonly staleCacheNotes: readonly string[];
 }
 
-export function readersInUse(
+export interface VisibleUsage extends Usage {
+  readonly readers: readonly SyncedSecret[];
+  /** The number of objects that were left out. */
+  readonly hidden: number;
+}
+
+function readersInUse(
   { readers }: Pick<Secret, 'readers'>,
   { properties, planned }: Pick<Usage, 'properties' | 'planned'>,
 ): readonly SyncedSecret[] {
@@ -45,7 +51,11 @@ export function readersInUse(
 }
 
 /** Removes the objects that the requester may not see, and counts them. */
-function visibleUsage(secret: Pick<Secret, 'readers'>, usage: Usage, canSee: Visibility) {
+export function visibleUsage(
+  secret: Pick<Secret, 'readers'>,
+  usage: Usage,
+  canSee: Visibility,
+): VisibleUsage {
   const all = { ...usage, readers: readersInUse(secret, usage) };
   const keep = (each: Pick<OtherHolder, 'namespace'>): boolean => isVisible(each, canSee);
   return {
@@ -60,13 +70,9 @@ function visibleUsage(secret: Pick<Secret, 'readers'>, usage: Usage, canSee: Vis
   };
 }
 
-export function usesCard(
-  secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
-  usage: Usage,
-  canSee: Visibility,
-): Card {
+export function usesCard(secret: Pick<Secret, 'name' | 'where' | 'dynamicRoles'>, usage: VisibleUsage): Card {
   const { properties, planned, startupNotes, staleCacheNotes } = usage;
-  const { readers, others, databaseUsers, consumers, hidden } = visibleUsage(secret, usage, canSee);
+  const { readers, others, databaseUsers, consumers, hidden } = usage;
   const scope = hidden === 0 ? '' : ' that you have access to';
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   const subject = properties.length === 0 ? secret.name : `${listKeys(properties)} in ${secret.name}`;

@@ -18,7 +18,7 @@ import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/f
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
 import { visibilityOf } from '../status/cards.ts';
-import { readersInUse, startupLines, type Usage, usesCard } from './cards.ts';
+import { startupLines, usesCard, type VisibleUsage, visibleUsage } from './cards.ts';
 
 export const uses = defineCommand({
   name: 'secret uses',
@@ -59,10 +59,11 @@ export const uses = defineCommand({
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
     const staleCacheNotes = staleCacheLinesBesideHolders(context.cluster);
     const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
-    const usage = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
+    const all = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
+    const usage = visibleUsage(secret, all, visibilityOf(context, secret));
     const { mount } = context.vault;
     return {
-      card: usesCard(secret, usage, visibilityOf(context, secret)),
+      card: usesCard(secret, usage),
       facts: () => ({
         unchecked: uncheckedSources(context.cluster),
         paths: changes.map(({ path, properties: keys }) => ({ mount, path, keys })),
@@ -76,14 +77,14 @@ function uniqueConsumers(consumers: readonly ConsumerProgress[]): readonly Consu
   return [...new Map(consumers.map((each) => [formatWorkload(each), each])).values()];
 }
 
-function usageFacts(secret: Secret, usage: Usage): ResultFacts {
+function usageFacts(secret: Secret, usage: VisibleUsage): ResultFacts {
   return {
     secret: secret.name,
     roles: [
       ...secret.staticRoles.map(({ mount, name }) => ({ mount, name, type: 'static' as const })),
       ...secret.dynamicRoles.map(({ mount, name }) => ({ mount, name, type: 'dynamic' as const })),
     ],
-    externalSecrets: readersInUse(secret, usage).map(externalSecretFacts),
+    externalSecrets: usage.readers.map(externalSecretFacts),
     workloads: usage.consumers.map((each) => ({
       kind: each.kind,
       name: formatObjectName(each),

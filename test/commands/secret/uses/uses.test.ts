@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyName } from '../../../../src/core/names/names.ts';
 import { workload } from '../../../support/fake-cluster.ts';
-import { openHarness, shownText } from '../../../support/harness.ts';
+import { mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
 import { expectUntouched } from '../../../support/read-card.ts';
 
 describe('secret uses', () => {
@@ -33,6 +33,16 @@ describe('secret uses', () => {
     expect(shownText(await harness.ask('secret uses media/sonarr'))).toContain(
       'The “token” key would not be rotated, because the database only reads it during initial setup.',
     );
+  });
+
+  test('leaves the objects outside the grant out of its JSON', async () => {
+    const harness = openHarness();
+    const { facts } = await harness.run(harness.read('secret uses media/jellyfin', mediaPerson), mediaPerson);
+    expect(facts?.()).toMatchObject({
+      externalSecrets: [{ name: 'media/jellyfin' }],
+      workloads: [{ name: 'media/jellyfin' }],
+    });
+    expect(JSON.stringify(facts?.())).not.toContain('homarr');
   });
 
   test('reports a key that nothing reads', async () => {

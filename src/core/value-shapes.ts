@@ -17,15 +17,20 @@ export function isValueInsteadOfName(word: string): boolean {
   );
 }
 
-/** Whether a word has the shape of a made-up password or a PIN, such as `hunter2`, and not that of `oauth2`. */
+/**
+ * Whether a word is a PIN, a well-known password with digits such as `hunter2`, or has the shape of `Summer2024`.
+ * Other words that end in a number don't count, because keys are often numbered: `backup01`, `node3`.
+ */
 export function isPasswordLike(word: string): boolean {
-  if (!/^[a-z\d]{6,}$/i.test(word) || !/\d/.test(word)) return false;
-  if (/^(?:route53|pkcs(?:8|11|12)|sha(?:256|384|512)|ed25519|rsa(?:2048|4096))$/i.test(word)) return false;
-  return /\d{3}$/.test(word) || !keyVocabulary.test(word);
+  if (/^\d{6,}$/.test(word) || commonPassword.test(word)) return true;
+  return /^[A-Z][a-z]{4,}[1-9]\d*$/.test(word) && !keyVocabulary.test(word);
 }
 
+const commonPassword =
+  /^(?:(?:hunter|swordfish|letmein|changeme|qwerty|welcome|iloveyou|trustno)\d+|[a-z]+123(?:45?6?)?|p[a4]ssw0rd\d*|s3cr3t\d*)$/i;
+
 const keyVocabulary =
-  /key|token|secret|pass|user|login|auth|cert|host|port|url|uri|name|salt|hash|client|bucket|region|endpoint|base64|id$/i;
+  /key|token|secret|pass|user|login|auth|cert|host|port|url|uri|name|salt|hash|client|bucket|region|endpoint|route53|id$/i;
 
 /** Slack's limit for a command. It bounds the time that the patterns take. */
 const maxLength = 4_000;

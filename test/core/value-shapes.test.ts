@@ -58,7 +58,8 @@ test.each([
 });
 
 test('tells made-up passwords from key names with digits', () => {
-  const passwords = ['hunter2', 'Summer2024', 'password123', '483920'];
+  const passwords = ['hunter2', 'Summer2024', 'password123', '483920', 'Fluffy7', 'passw0rd'];
   const names = ['password2', 'oauth2', 's3Bucket', 'db-2024', 'username', 'route53', 'sha256'];
-  expect([...passwords, ...names].filter(isPasswordLike)).toEqual(passwords);
+  const numbered = ['backup01', 'Backup01', 'BACKUP2', 'node3', 'replica101', 'postgres16', 'Token2'];
+  expect([...passwords, ...names, ...numbered].filter(isPasswordLike)).toEqual(passwords);
 });

@@ -17,7 +17,7 @@ import { argumentName, type FormField, fieldsOf } from './fields.ts';
 import { currentCommandName } from './old-spellings.ts';
 import { type IsQuoted, parseWords } from './parse-words.ts';
 import { type RawArguments, refusalForPastedKeys } from './raw.ts';
-import { hasTypedValue, hasValueAmong, type Typist, typedValueCard } from './typed-values.ts';
+import { hasTypedValue, hasValueAmong, type Requester, typedValueCard } from './typed-values.ts';
 
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   'secret new': ['create', 'add', 'generate'],
@@ -52,8 +52,8 @@ export function parseCommand(
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
   const command = commandNamed(options.commands, words);
   if (command !== undefined) return readArguments(options, command, words, { actor, isQuoted });
-  const typist = { ...options, actor };
-  if (hasValueAmong(typist, words)) return { kind: 'answer', card: typedValueCard(typist) };
+  const requester = { ...options, actor };
+  if (hasValueAmong(requester, words)) return { kind: 'answer', card: typedValueCard(requester) };
   const [first = 'help', ...rest] = words;
   if (isHelp(first)) return readOverallHelp(options, rest);
   const family = options.commands.some((command) => command.name.startsWith(`${first} `)) ? first : undefined;
@@ -161,15 +161,17 @@ function readArguments(
     argumentWords,
     isQuoted && ((index) => isQuoted(offset + index)),
   );
-  const typist: Typist = { ...options, actor };
+  const refusal = refusalForPastedKeys(rawArgs);
+  if (refusal !== undefined) return { kind: 'answer', card: refusal };
+  const requester: Requester = { ...options, actor };
   if (
-    hasTypedValue(typist, command, rawArgs) ||
-    (errors.length > 0 && hasValueAmong(typist, argumentWords, command))
+    hasTypedValue(requester, command, rawArgs) ||
+    (errors.length > 0 && hasValueAmong(requester, argumentWords, command))
   )
-    return { kind: 'answer', card: typedValueCard(typist, command, rawArgs) };
+    return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
   const allErrors = [...errors, ...problemsOf(command, rawArgs)];
   if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
-  return resolveArguments(options, command, rawArgs, actor);
+  return completeArguments(options, command, rawArgs, actor);
 }
 
 function problemsOf(command: Command, rawArgs: RawArguments): readonly string[] {
@@ -197,10 +199,7 @@ function usageCard(command: Command, errors: readonly string[]): Card {
   };
 }
 
-/**
- * Checks arguments against the schema, and a target against what the actor can see. Asks for what is missing,
- * ambiguous or wrong.
- */
+/** Like `parseCommand`, for the fields of a form or a tool call. */
 export function resolveArguments(
   options: ParseOptions,
   command: Command,
@@ -209,9 +208,22 @@ export function resolveArguments(
 ): ParseResult {
   const refusal = refusalForPastedKeys(rawArgs);
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
-  const typist: Typist = { ...options, actor };
-  if (hasTypedValue(typist, command, rawArgs))
-    return { kind: 'answer', card: typedValueCard(typist, command, rawArgs) };
+  const requester: Requester = { ...options, actor };
+  if (hasTypedValue(requester, command, rawArgs))
+    return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
+  return completeArguments(options, command, rawArgs, actor);
+}
+
+/**
+ * Checks arguments against the schema, and a target against what the actor can see. Asks for what is missing,
+ * ambiguous or wrong.
+ */
+function completeArguments(
+  options: ParseOptions,
+  command: Command,
+  rawArgs: RawArguments,
+  actor: Actor,
+): ParseResult {
   const { args, problems, missing } = checkArguments(command, rawArgs, fieldLabel);
   if (Object.keys(problems).length > 0) {
     const errors = problemsOf(command, rawArgs);

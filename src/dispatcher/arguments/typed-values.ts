@@ -17,7 +17,8 @@ import type { Command } from '../command.ts';
 import { fieldsOf } from './fields.ts';
 import type { RawArguments } from './raw.ts';
 
-export interface Typist {
+/** The user who typed the command, and the secrets whose names they may use. */
+export interface Requester {
   readonly actor: Actor;
   readonly secretsFor: (actor: Actor) => Secrets;
 }
@@ -28,19 +29,19 @@ function invitesValue({ name }: Command): boolean {
 }
 
 /** Whether any argument looks like a value, and isn't the name of something that the user can see. */
-export function hasTypedValue(typist: Typist, command: Command, rawArgs: RawArguments): boolean {
+export function hasTypedValue(requester: Requester, command: Command, rawArgs: RawArguments): boolean {
   const suspects = fieldsOf(command).flatMap(({ key, isPositional, isList }) => {
     const words = [rawArgs[key] ?? []].flat().map(String);
     return words.filter(isPositional || isList ? isValueInsteadOfName : containsValue);
   });
-  return hasUnknownName(typist, [...suspects, ...misplacedWords(command, rawArgs)]);
+  return hasUnknownName(requester, [...suspects, ...misplacedWords(command, rawArgs)]);
 }
 
 /** Like `hasTypedValue`, for a line that can't be parsed. The error would quote one of its words. */
-export function hasValueAmong(typist: Typist, words: readonly string[], command?: Command): boolean {
+export function hasValueAmong(requester: Requester, words: readonly string[], command?: Command): boolean {
   if (command !== undefined && invitesValue(command) && words.some((word) => valueFlag.test(word)))
     return true;
-  return hasUnknownName(typist, words.filter(isValueInsteadOfName));
+  return hasUnknownName(requester, words.filter(isValueInsteadOfName));
 }
 
 /** The flags with which other tools take a value. */
@@ -67,7 +68,7 @@ export function mayHoldValue(command: Command, rawArgs: RawArguments): boolean {
   return command.name === 'secret set' && keysIn(rawArgs).length > 1;
 }
 
-function hasUnknownName({ actor, secretsFor }: Typist, words: readonly string[]): boolean {
+function hasUnknownName({ actor, secretsFor }: Requester, words: readonly string[]): boolean {
   if (words.length === 0) return false;
   const known = new Set(unlessRefused(() => secretsFor(actor).all())?.flatMap(namesIn));
   return words.some((word) => !known.has(word) && !word.split(/[/:,]/).every((part) => known.has(part)));
@@ -100,14 +101,14 @@ function unlessRefused<T>(lookUp: () => T): T | undefined {
 }
 
 /** Repeats none of the user's words, except names that the cluster has. */
-export function typedValueCard(typist: Typist, command?: Command, rawArgs: RawArguments = {}): Card {
+export function typedValueCard(requester: Requester, command?: Command, rawArgs: RawArguments = {}): Card {
   const isNew = command?.name === 'secret new';
   const example = isNew ? '/secret new SECRET KEY --kind typed' : '/secret set SECRET KEY';
   return {
     state: 'failure',
     title: 'That looks like a secret value. Chatelaine didn’t use, store or log it',
     lines: [
-      describeExposure(typist.actor),
+      describeExposure(requester.actor),
       [
         'Commands never take a value. Run ',
         { command: example },
@@ -115,11 +116,11 @@ export function typedValueCard(typist: Typist, command?: Command, rawArgs: RawAr
       ],
       `Nothing was changed. If it wasn’t a value, reword it${isNew ? ', or add that key in a command of its own' : ''}.`,
     ],
-    actions: isNew ? [] : enterValueActions(typist, rawArgs),
+    actions: isNew ? [] : enterValueActions(requester, rawArgs),
   };
 }
 
-function enterValueActions({ actor, secretsFor }: Typist, rawArgs: RawArguments): readonly Action[] {
+function enterValueActions({ actor, secretsFor }: Requester, rawArgs: RawArguments): readonly Action[] {
   const secret = unlessRefused(() => secretsFor(actor).identify(String(rawArgs['target'] ?? ''), 'set'));
   if (secret === undefined) return [];
   const names = namesIn(secret.target);

@@ -97,3 +97,11 @@ describe('a password that looks like a name', () => {
     expect(await labels('secret set jellyfin api-key swordfish')).not.toContain('Try again');
   });
 });
+
+test('`new` accepts a numbered name as its second key', () => {
+  const words = ['secret', 'new', 'media/app', 'api-key', 'backup01'];
+  expect(openHarness().dispatcher.parse(words, admin)).toMatchObject({
+    kind: 'ready',
+    rawArgs: { properties: ['api-key', 'backup01'] },
+  });
+});

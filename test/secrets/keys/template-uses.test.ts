@@ -71,6 +71,11 @@ test.each([
   ['{{ printf "amqp://%s:%s@mq" .other .value | quote }}', true],
   ['https://{{ .other }}/hook?token={{ .value }}', true],
   [`${'# comment\n'.repeat(100)}dsn = mysql://wiki:{{ .value }}@db`, true],
+  ['{{ define "x" }}{{ end }}postgres://wiki:{{ .value }}@db', true],
+  ['{{ $url := "" }}{{ $url = printf "amqp://wiki:%s@mq" .value }}{{ $url }}', true],
+  ['{{ $pass := "" }}{{ $pass = .value }}postgres://wiki:{{ $pass }}@db', true],
+  ['{{ define "dsn" }}postgres://wiki:{{ . }}@db{{ end }}{{ template "dsn" .value }}', true],
+  ['{{ define "x" }}{{ end }}postgres://{{ .other }}:{{ .value | urlquery }}@db {{ .value }}', false],
   ['postgres://wiki:{{ .value | urlquery }}@db/wiki', false],
   ['url: https://wiki.example.org\npassword: {{ .value }}', false],
   ['{"url":"https://wiki.example.org","password":"{{ .value }}"}', false],
@@ -85,6 +90,8 @@ test.each([
   ['postgres://wiki:{{ .value }}@db/wiki', 'a/b', true],
   ['postgres://wiki:{{ .value }}@db/wiki', 'a%2Fb', false],
   ['https://wiki.example.org/{{ .value }}', 'a/b', false],
+  ['{{ define "x" }}{{ end }}postgres://wiki:{{ .value }}@db', 'a/b', true],
+  ['{{ $pass := "" }}{{ $pass = .other }}postgres://wiki:{{ $pass }}@db', 'a/b', false],
 ])('in %s, the entered value %s is refused: %s', (text, value, isRefused) => {
   expect(checkValueFitsUrls(structure(text), key, new SecretValue(value)) !== undefined).toBe(isRefused);
 });

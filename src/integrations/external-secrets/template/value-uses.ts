@@ -59,18 +59,50 @@ export function findTemplateUses(template: SecretTemplate | undefined): readonly
 function usesIn(text: string): readonly TemplateUse[] {
   const nodes = parseTemplate(text);
   if (nodes === undefined) return guessUses(text);
-  const root: Parts = [[]];
-  const scope: Scope = { variables: new Map(['.', '$'].map((name) => [name, root])), parsed: [] };
+  const scope: Scope = { variables: rootVariables(), parsed: [] };
   const output = renderNodes(nodes, scope);
   return [...scope.parsed.map((path) => ({ as: 'structure' as const, path })), ...usesInUrls(output)];
 }
 
-/** The fallback for a template that can't be parsed. It finds calls to parsing functions, but no URLs. */
+/** The fallback for a template that can't be parsed as a whole. It looks at one action at a time. */
 function guessUses(text: string): readonly TemplateUse[] {
-  return templateActions(text)
-    .filter((action) => mentionsParser.test(action))
-    .flatMap(namesInAction)
-    .map((name) => ({ as: 'structure', path: [name] }));
+  const actions = templateActions(text);
+  let end = 0;
+  const parts = actions.flatMap((action): Parts => {
+    const start = text.indexOf(action, end);
+    const before = text.slice(end, start);
+    end = start + action.length;
+    return [before, ...guessOutput(action)];
+  });
+  return [
+    ...actions
+      .filter((action) => mentionsParser.test(action))
+      .flatMap(namesInAction)
+      .map((name): TemplateUse => ({ as: 'structure', path: [name] })),
+    // Calling any value a login would refuse entered values that have nothing to do with the URL.
+    ...usesInUrls([...parts, text.slice(end)]).map(
+      (use): TemplateUse => (use.path[0] === anyName ? { as: 'url', path: [anyName] } : use),
+    ),
+  ];
+}
+
+/** Without the rest of the template, a variable, a dot or a named template may stand for any value. */
+function guessOutput(action: string): Parts {
+  const anyValue: Parts = [[anyName]];
+  if (/^\{\{-?\s*(?:if|else|end|range|with|define|break|continue)\b/.test(action)) return [];
+  const nodes = parseTemplate(action.replace(/^\{\{-?\s*\$\w+\s*:?=/, '{{'));
+  if (nodes === undefined) return anyValue;
+  const variables = new Map<string, Parts>([
+    ...(action.match(/\$\w+/g) ?? []).map((name) => [name, anyValue] as const),
+    ...rootVariables(),
+  ]);
+  return renderNodes(nodes, { variables, parsed: [] }).map((part) =>
+    typeof part === 'object' && part.length === 0 ? [anyName] : part,
+  );
+}
+
+function rootVariables(): Scope['variables'] {
+  return new Map(['.', '$'].map((name) => [name, [[]]]));
 }
 
 function usesInUrls(parts: Parts): readonly TemplateUse[] {

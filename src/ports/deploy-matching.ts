@@ -30,8 +30,11 @@ export function appliedTwice(first: string, second: string, directory: string): 
   return { state: 'uncovered', why: `${first} and ${second} both apply ${directory || 'the root'}` };
 }
 
-/** Returns the first of an object's appliers, with all the others as its `rivals`. */
+/** Returns the first of an object's appliers, with all the others as its `otherAppliers`. */
 export function firstApplier(appliers: readonly Applier[]): Applier | undefined {
-  const [first, ...rivals] = appliers.flatMap(({ rivals = [], ...applier }) => [applier, ...rivals]);
-  return first === undefined || rivals.length === 0 ? first : { ...first, rivals };
+  const [first, ...otherAppliers] = appliers.flatMap(({ otherAppliers = [], ...applier }) => [
+    applier,
+    ...otherAppliers,
+  ]);
+  return first === undefined || otherAppliers.length === 0 ? first : { ...first, otherAppliers };
 }

@@ -222,7 +222,7 @@ export interface Applier extends ObjectName {
    */
   readonly alsoCovering?: readonly DeployUnit[];
   /** The other Kustomizations and Applications that apply the same object. Absent if there are none. */
-  readonly rivals?: readonly Applier[];
+  readonly otherAppliers?: readonly Applier[];
 }
 
 export interface CommitToApply {

@@ -117,9 +117,9 @@ export async function locateUnshared(
  */
 async function assertOneApplier(snapshot: RepositorySnapshot, name: ObjectInGit): Promise<void> {
   const applied = await snapshot.appliedBy(appliedObject(name));
-  if (applied?.rivals === undefined) return;
+  if (applied?.otherAppliers === undefined) return;
   const places = await Promise.all(
-    [applied, ...applied.rivals].slice(0, 5).map((each) => describeDefinition(snapshot, name, each)),
+    [applied, ...applied.otherAppliers].slice(0, 5).map((each) => describeDefinition(snapshot, name, each)),
   );
   const object = `the ${name.kind} ${formatObjectName(name.target)}`;
   throw planRefused({

@@ -7,6 +7,7 @@ import { BranchName } from '../../src/core/names/git.ts';
 import { KeyName, ResourceName } from '../../src/core/names/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { objectName } from '../support/fake-cluster.ts';
+import { fault } from '../support/fake-vault.ts';
 import { gitSource, kustomization, sightOf } from '../support/flux-objects.ts';
 import { type GitHarness, openGitHarness } from '../support/git-harness.ts';
 import { shownText } from '../support/harness.ts';
@@ -130,6 +131,29 @@ describe('a change to an existing encrypted file', () => {
       'The change to “smtp” in media/jellyseerr is merged, but hasn’t taken effect yet',
     );
     expect(shownText(lastOf(harness))).toContain('confirm that Flux applied the change');
+  });
+
+  test.each([
+    ['reverted', '2020', false, 'was merged, but then reverted'],
+    ['reverted, and the Git host then fails', '2020', true, 'is reverted'],
+    ['edited again', '2999', false, 'check that it still has your edit'],
+  ])('is not live if Flux applies a commit in which it is %s', async (_, year, isHostDown, expected) => {
+    const harness = await withFile();
+    const { gitHost, flux } = harness;
+    const later = gitHost.fileAt('main', file)?.replace(/(lastmodified: \D?)\d{4}/, `$1${year}`) ?? '';
+    await proposed(harness);
+    applied(harness);
+    flux.apply = async () => {
+      gitHost.put(file, later);
+      const commit = await gitHost.head(gitHost.base);
+      if (isHostDown) gitHost.fails.set('head', [fault('forge-unreachable')]);
+      return { state: 'applied', commit };
+    };
+    gitHost.merge(1);
+    await harness.follow(() => ['warning', 'success'].includes(lastOf(harness).state));
+    expect(lastOf(harness).state).toBe('warning');
+    expect(shownText(lastOf(harness))).toContain(expected);
+    expect(shownText(lastOf(harness))).not.toContain('✓ Flux applied');
   });
 
   test('can’t be approved by the requester or by the pull request author', async () => {

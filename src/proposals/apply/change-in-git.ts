@@ -14,25 +14,41 @@ type Presence = 'present' | 'reverted' | 'no-file' | 'unknown';
 
 /**
  * Compares the file at a commit with the merged file. If they differ, the names that the change added or removed
- * decide. Other changes, such as an edit of an encrypted file, leave no such trace.
+ * decide. An edit of an encrypted file leaves no such trace, so only a return to an older file can be recognised.
  */
 export async function findChangeAt(
   host: GitHost,
-  { object, progress: { change, properties }, commit }: MergedChange,
+  { object, progress, commit }: MergedChange,
   at: CommitId,
   call: Call,
 ): Promise<Presence> {
   if (at === commit) return 'present';
   const file = RepoPath.parse(object.path);
-  const [merged, now] = await Promise.all([host.readFile(file, commit, call), host.readFile(file, at, call)]);
+  const [merged = '', now] = await Promise.all([
+    host.readFile(file, commit, call),
+    host.readFile(file, at, call),
+  ]);
+  if (now === undefined) return progress.change === 'remove' ? 'present' : 'no-file';
+  return now === merged ? 'present' : compareFiles({ object, progress }, merged, now);
+}
+
+function compareFiles(
+  { object, progress: { change, properties } }: Omit<MergedChange, 'commit'>,
+  merged: string,
+  now: string,
+): Presence {
   const isRemoval = change === 'remove';
-  if (now === undefined) return isRemoval ? 'present' : 'no-file';
-  if (now === merged) return 'present';
+  if (change === 'edit') return encryptedAt(now) < encryptedAt(merged) ? 'reverted' : 'unknown';
   if (!['new', 'add', 'remove'].includes(change)) return 'unknown';
   const names = change === 'new' || properties.length === 0 ? [object.name] : properties;
-  const traces = names.filter((name) => mentions(merged ?? '', name) !== isRemoval);
+  const traces = names.filter((name) => mentions(merged, name) !== isRemoval);
   if (traces.length === 0) return 'unknown';
   return traces.every((name) => mentions(now, name) !== isRemoval) ? 'present' : 'reverted';
+}
+
+/** When SOPS last encrypted a file. NaN if the file doesn't say. */
+function encryptedAt(text: string): number {
+  return Date.parse(/lastmodified["':= ]{1,5}([\dTZ:+-]{20,25})/.exec(text)?.[1] ?? '');
 }
 
 /** Whether a commit follows the merge commit, or has the same change in a history that was force-pushed over it. */

@@ -16,7 +16,7 @@ import {
   type ObjectChange,
   type UnitName,
 } from '../../ports/deployer.ts';
-import { ApplyState, type StepProgress } from '../proposal.ts';
+import { ApplyState, type StepProgress, unverifiedStep } from '../proposal.ts';
 import { requireGitHost } from '../services.ts';
 import { delayNotice } from './cards.ts';
 import { carriesChange, findChangeAt, type MergedChange } from './change-in-git.ts';
@@ -43,9 +43,9 @@ export async function deployCommit(context: StepContext<ApplyState>): Promise<vo
   }
 }
 
-function saveApplied(context: StepContext<ApplyState>, { state, text }: StepProgress): Promise<void> {
+function saveApplied(context: StepContext<ApplyState>, step: StepProgress): Promise<void> {
   return context.save({
-    progress: { ...context.state.progress, applied: { state, text: text.slice(0, 500) } },
+    progress: { ...context.state.progress, applied: { ...step, text: step.text.slice(0, 500) } },
   });
 }
 
@@ -75,7 +75,9 @@ async function deploy(context: StepContext<ApplyState>): Promise<StepProgress | 
   const outcome = await unlessWithdrawn(context, context.within(isFlux ? applyMs : longMs), (call) =>
     applyCommit(context, request, call),
   );
-  if (outcome === 'withdrawn' || (await hasAppliedRevert(context, outcome))) return 'withdrawn';
+  if (outcome === 'withdrawn') return outcome;
+  if (outcome.state === 'applied')
+    return (await checkAppliedCommit(context, outcome.commit)) ?? describeOutcome(outcome, unit);
   // The Application may be gone because of the change itself: an ApplicationSet deletes it when the last file in its
   // directory is removed. So check the object instead.
   if (outcome.state === 'gone' && !isFlux)
@@ -83,14 +85,28 @@ async function deploy(context: StepContext<ApplyState>): Promise<StepProgress | 
   return describeOutcome(outcome, unit);
 }
 
-/** A revert also follows the merge commit, so the deployer reports it like any later commit that has the change. */
-async function hasAppliedRevert(context: StepContext<ApplyState>, outcome: ApplyOutcome): Promise<boolean> {
-  if (outcome.state !== 'applied') return false;
+/**
+ * Returns undefined if the commit that the deployer applied counts as having the change. A revert also follows the
+ * merge commit, so the deployer reports it like any later commit.
+ */
+async function checkAppliedCommit(
+  context: StepContext<ApplyState>,
+  commit: CommitId,
+): Promise<StepProgress | 'withdrawn' | undefined> {
+  const { object, progress } = context.state;
   const call = context.within(context.state.applyMs);
   const presence = await retryWhileUnavailable(context.clock, call, () =>
-    findChangeAt(requireGitHost(context), context.state, outcome.commit, call),
+    findChangeAt(requireGitHost(context), context.state, commit, call),
   );
-  return presence === 'reverted' && checkWithdrawn(context, call);
+  const where = { file: object.path, commit: commit.slice(0, 7) };
+  if (presence === 'reverted')
+    return (await checkWithdrawn(context, call))
+      ? 'withdrawn'
+      : unverifiedStep('failed', { code: 'applied-without-change', ...where });
+  // The next step looks for any other change in the cluster, but it can't look into a Secret.
+  return presence !== 'present' && progress.change === 'edit'
+    ? unverifiedStep('unverifiable', { code: 'edited-again', ...where })
+    : undefined;
 }
 
 /**

@@ -13,6 +13,8 @@ test.each([
   ['remove', ['token'], 'a', 'a, token', 'reverted'],
   ['edit', ['token'], 'token: 1', 'token: 1', 'present'],
   ['edit', ['token'], 'token: 1', 'token: 2', 'unknown'],
+  ['edit', [], 'lastmodified: "2026-01-02T10:00:00Z"', 'lastmodified: "2026-01-01T10:00:00Z"', 'reverted'],
+  ['edit', [], 'lastmodified: "2026-01-02T10:00:00Z"', 'lastmodified: "2026-01-03T10:00:00Z"', 'unknown'],
 ])('%s %j, merged as "%s" and now "%s": %s', async (change, properties, merged, now, expected) => {
   const host = { readFile: async (_: string, commit: string) => (commit === 'merge' ? merged : now) };
   const state = {

@@ -4,7 +4,7 @@ import { manualClock } from '../slack/manual-clock.ts';
 import { onlyView } from '../support/fleet-of-one.ts';
 
 /** Returns a message whose card has this many steps, after its first update. */
-async function messageWith(length: number) {
+async function messageWith(length: number, card = { state: 'working' }) {
   const clock = manualClock();
   const update = vi.fn(async () => undefined);
   const call = { signal: new AbortController().signal, requestId: 'r' };
@@ -12,7 +12,7 @@ async function messageWith(length: number) {
   const entry = { phase: 'working', messageRef: { id: '1' }, actor: { id: 'U1' } };
   const message = new RunMessage(
     { clock, surface: { update }, ...onlyView({ permissions: { may: () => true } } as never) } as never,
-    { card: () => ({ state: 'working', title: 'Working', steps }) } as never,
+    { card: () => ({ ...card, title: 'Working', steps }) } as never,
     { entry } as never,
     { call, shutdownCall: call, state: () => ({}), elapsedMs: () => 0, logFields: () => ({}) },
   );
@@ -41,4 +41,15 @@ test('a delayed update is dropped once the operation has ended', async () => {
   entry.phase = 'ended';
   await clock.advance(60_000);
   expect(update).toHaveBeenCalledTimes(1);
+});
+
+test('only the update that first shows a result is urgent', async () => {
+  const card = { state: 'working' };
+  const { clock, update, message } = await messageWith(1, card);
+  for (const state of ['success', 'success', 'working', 'failure']) {
+    card.state = state;
+    message.showProgress();
+    await clock.advance(0);
+  }
+  expect(update.mock.calls.map((call) => call[2].isUrgent)).toEqual([false, true, false, false, true]);
 });

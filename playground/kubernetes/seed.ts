@@ -242,7 +242,7 @@ function seedWorkloads(): readonly Manifest[] {
     }),
     workload('StatefulSet', 'home', 'home-assistant', {
       image: 'ghcr.io/home-operations/home-assistant:2026.11.1',
-      ...mounted('home-assistant-secret', 'secrets.yaml'),
+      ...mounted('home-assistant-secret'),
     }),
     workload('Deployment', 'home', 'mealie', {
       image: 'ghcr.io/mealie-recipes/mealie:v3.2.1',
@@ -323,10 +323,10 @@ function env(name: string, secret: string, key: string): JsonObject {
   return { env: [{ name, valueFrom: { secretKeyRef: { name: secret, key } } }] };
 }
 
-function mounted(secret: string, subPath?: string): Pick<App, 'container' | 'pod'> {
+function mounted(secret: string): Pick<App, 'container' | 'pod'> {
   const mount = { name: 'secret', mountPath: '/secrets', readOnly: true };
   return {
-    container: { volumeMounts: [subPath === undefined ? mount : { ...mount, subPath }] },
+    container: { volumeMounts: [mount] },
     pod: { volumes: [{ name: 'secret', secret: { secretName: secret } }] },
   };
 }

@@ -30,7 +30,16 @@ function listOf<Shape extends z.ZodRawShape>(
 
 const delivery = {
   state: z
-    .enum(['verified', 'pending', 'failing', 'stale', 'unverifiable', 'unaffected', 'no-restart-needed'])
+    .enum([
+      'verified',
+      'pending',
+      'failing',
+      'stale',
+      'unverifiable',
+      'unaffected',
+      'no-restart-needed',
+      'no-workload',
+    ])
     .optional()
     .describe('Whether this object has the newest value. See [States](#states)'),
   cause: z

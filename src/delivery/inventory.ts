@@ -96,7 +96,8 @@ function hasNoPods({ kind, reason, why }: ConsumerProgress): boolean {
 }
 
 export function otherHolder(other: OtherHolder): Holder {
-  const { kind, namespace, name, state } = other;
+  const { kind, namespace, name, syncedBy } = other;
+  const state = syncedBy !== undefined && other.state === 'unaffected' ? 'no-workload' : other.state;
   const label = namespace === undefined ? name : `${namespace}/${name}`;
   return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, reason: reasonOf(other) };
 }

@@ -174,6 +174,11 @@ export const OtherHolder = z.strictObject({
   state: z.enum(['unverifiable', 'stale', 'unaffected']),
   reason: StoredReason,
   why: z.string(),
+  /**
+   * Set for a Secret that no workload uses: the ExternalSecrets that sync it. Unless it prevents success, it is stored as
+   * `unaffected`, which is the only such state that the previous release accepts. Read it with `otherHolder`.
+   */
+  syncedBy: z.array(z.string()).optional(),
 });
 
 export type OtherHolder = z.infer<typeof OtherHolder>;

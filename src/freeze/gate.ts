@@ -100,7 +100,14 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     // This only triggers validation of the store.
     'revalidateStore',
   ],
-  workloads: ['workloadsUsing', 'otherHolders', 'pods', 'watchRollout', 'awaitRollout'],
+  workloads: [
+    'workloadsUsing',
+    'otherHolders',
+    'explainUnusedSecrets',
+    'pods',
+    'watchRollout',
+    'awaitRollout',
+  ],
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
   // Taking a snapshot changes no secret, so a freeze doesn't stop it.
   snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],

@@ -210,7 +210,7 @@ function createAdapter(
     ...context,
     index: cache.workloads,
     requireWorkloads: () => cache.requireWorkloads(),
-    otherHolders: createHolderSearch({
+    holderSearch: createHolderSearch({
       api: sharedApi,
       clock,
       workloads: cache.workloads,

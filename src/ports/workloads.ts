@@ -6,8 +6,10 @@ import { namespaceFlags } from '../core/names/cluster-prefix.ts';
 import { type ObjectName, type QualifiedNamespace, ResourceName } from '../core/names/names.ts';
 import type { Reason } from '../core/reasons/reason.ts';
 import type { RolloutProgress } from '../core/reasons/rollouts.ts';
-import type { UnverifiableHolder, ValueLocations } from './other-holders.ts';
+import type { SecretLocation, UnverifiableHolder, ValueLocations } from './other-holders.ts';
 import type { Pod } from './pods.ts';
+
+export type HolderSearch = Pick<Workloads, 'otherHolders' | 'explainUnusedSecrets'>;
 
 export interface Workloads {
   /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
@@ -18,6 +20,14 @@ export interface Workloads {
    * may have the value. Safe to repeat. Throws cache-not-ready.
    */
   otherHolders(locations: ValueLocations, call: Call): Promise<readonly UnverifiableHolder[]>;
+  /**
+   * Returns an entry for each of these Secrets, which no workload uses. Its reason names the well-known resources that
+   * refer to the Secret, if any do. The Secret of a database user gets no entry. Safe to repeat.
+   */
+  explainUnusedSecrets(
+    secrets: readonly SecretLocation[],
+    call: Call,
+  ): Promise<readonly UnverifiableHolder[]>;
   /** Lists the current pods of a workload or a namespace, including terminating ones. Throws Kubernetes errors. */
   pods(scope: PodScope, call: Call): Promise<readonly Pod[]>;
 

@@ -2,9 +2,9 @@
 
 import { sentence, withFullStop } from '../core/cards/card.ts';
 import { locate, noFocus } from '../core/names/locate.ts';
-import { clauseOf } from '../core/reasons/phrase.ts';
+import { clauseOf, withSubject } from '../core/reasons/phrase.ts';
 import { describeReason, phraseOf } from '../core/reasons/reason.ts';
-import { count, nameOrCount, plural } from '../core/text.ts';
+import { count, listInProse, nameOrCount, plural } from '../core/text.ts';
 import type { Holder, Inventory } from './inventory.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -95,13 +95,26 @@ export function scopeLine(inventory: Inventory): string {
   return `Only ${namesCluster ? 'the configured clusters were' : 'this cluster was'} checked${found}.`;
 }
 
-/** Explains a success in which no running workload was verified. Returns no lines otherwise. */
-export function noWorkloadLines(inventory: Inventory): readonly string[] {
+/** Explains a success in which the workloads weren't seen running with the value. Returns no lines otherwise. */
+export function unconfirmedLines(inventory: Inventory): readonly string[] {
   if (verdictOf(inventory).verifiedWorkloads > 0) return [];
-  if (!inventory.some(({ type }) => type === 'external-secret')) return [];
-  return inventory.some(({ state }) => state === 'no-restart-needed')
-    ? [
-        'The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.',
-      ]
-    : ['Chatelaine found no running workload that uses this secret.'];
+  if (inventory.some(({ state }) => state === 'no-restart-needed'))
+    return [
+      'The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.',
+    ];
+  return inventory.some(({ type, state }) => type === 'other' && state === 'verified')
+    ? ['Chatelaine can’t see which running workloads get the value through Flux.']
+    : [];
+}
+
+/** Names every visible Secret that no workload uses, with what is known about its users. */
+export function unusedSecretLines(inventory: Inventory, canSee: Visibility = () => true): readonly string[] {
+  const unused = inventory.filter((each) => each.state === 'no-workload' && isVisible(each, canSee));
+  const groups = Map.groupBy(unused, ({ reason }) => reason && describeReason(reason));
+  return [...groups.values()].flatMap((group) => {
+    const reason = group[0]?.reason;
+    const subject = { names: listInProse(group.map(({ name }) => name)), amount: group.length };
+    const together = reason && withSubject(phraseOf(reason), subject);
+    return together === undefined ? group.map(describeHolder) : withFullStop(together);
+  });
 }

@@ -15,6 +15,7 @@ import type { ResultEntry } from '../core/result.ts';
  * - unaffected: shown not to use the value.
  * - no-restart-needed: a workload that reads its verified Secret without help, because it mounts the Secret as a file
  *   or has no running pods. The bot hasn't observed it with the new value.
+ * - no-workload: a Secret that no workload uses. Something else may read it, so messages name it and don't call it live.
  */
 export type HolderState =
   | 'verified'
@@ -23,7 +24,8 @@ export type HolderState =
   | 'stale'
   | 'unverifiable'
   | 'unaffected'
-  | 'no-restart-needed';
+  | 'no-restart-needed'
+  | 'no-workload';
 
 export interface Holder {
   /** `workload` is something that runs pods. `other` is anything else, such as a Vault path or a copy of a Secret. */

@@ -13,9 +13,16 @@ export interface Verdict {
   readonly open: Inventory;
   /** How many running workloads were verified. If none was, a message must not say "live" or "every app". */
   readonly verifiedWorkloads: number;
+  /** Whether some Secret has no workload. A message must not say "every app" then either. */
+  readonly hasUnusedSecret: boolean;
 }
 
-const settled: ReadonlySet<HolderState> = new Set(['verified', 'unaffected', 'no-restart-needed']);
+const settled: ReadonlySet<HolderState> = new Set([
+  'verified',
+  'unaffected',
+  'no-restart-needed',
+  'no-workload',
+]);
 
 export function verdictOf(inventory: Inventory): Verdict {
   const open = inventory.filter(({ state }) => !settled.has(state));
@@ -24,6 +31,7 @@ export function verdictOf(inventory: Inventory): Verdict {
     open,
     verifiedWorkloads: inventory.filter(({ type, state }) => type === 'workload' && state === 'verified')
       .length,
+    hasUnusedSecret: inventory.some(({ state }) => state === 'no-workload'),
   };
 }
 

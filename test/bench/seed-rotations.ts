@@ -36,7 +36,9 @@ export function clusterSeed(count: number): KubernetesSeed {
       ...names.flatMap((name) => [
         externalSecret('bench', name),
         externalSecret('bench-too', name),
-        deployment(name),
+        deployment('bench', name, 1),
+        // A leak isn't resolved while a Secret has no workload.
+        deployment('bench-too', name, 0),
       ]),
     ],
   };
@@ -57,7 +59,7 @@ function externalSecret(namespace: string, name: string): Manifest {
   };
 }
 
-function deployment(name: string): Manifest {
+function deployment(namespace: string, name: string, replicas: number): Manifest {
   const labels = { 'app.kubernetes.io/name': name };
   const envFrom = [{ secretRef: { name: `${name}-secret` } }];
   // With a probe, the message turns green without waiting for the settle time.
@@ -65,9 +67,9 @@ function deployment(name: string): Manifest {
   return {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
-    metadata: { name, namespace: 'bench', labels },
+    metadata: { name, namespace, labels },
     spec: {
-      replicas: 1,
+      replicas,
       selector: { matchLabels: labels },
       template: {
         metadata: { labels },

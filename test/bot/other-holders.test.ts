@@ -50,3 +50,43 @@ test('a Flagger primary is never reported as verified', async () => {
   ]);
   await expectUnverified('store/front', 'Deployment store/front-primary');
 });
+
+test('a Secret that Argo CD reads through the API is named with advice, and is not called live', async () => {
+  const data = [{ secretKey: 'api-key', remoteRef: { key: 'idp/clients', property: 'api-key' } }];
+  await addSecret('idp/clients', {}, [
+    { apiVersion: 'v1', kind: 'Secret', metadata: { namespace: 'cd', name: 'argocd-secret' }, data: {} },
+    manifest('cd/sso', { data, target: { name: 'argocd-secret', creationPolicy: 'Merge' } }),
+    deployment('idp/login', podUsing('clients')),
+  ]);
+  const advice = /Secret cd\/argocd-secret is used by Argo CD.* Restart argocd-server/;
+  const rotated = await world.say('/secret rotate idp/clients api-key --location vault-only');
+  expect(rotated.text).toContain('Version 2 is live in idp/clients. Synced v2 to cd/sso.');
+  expect(rotated.text).toMatch(advice);
+  for (const command of ['status', 'sync', 'uses']) {
+    const { text } = await world.say(`/secret ${command} idp/clients`);
+    expect(text, command).toMatch(advice);
+    expect(text, command).not.toContain('every app');
+  }
+});
+
+test('a leak is not resolved while a Secret has no known user, as when a Helm chart copies it', async () => {
+  await addSecret('vectors/db', {}, [deployment('vectors/db', podUsing('copied-by-helm'))]);
+  const { text } = await world.say('/secret leaked vectors --location vault-only --confirm');
+  expect(text).not.toContain('✅');
+  expect(text).toMatch(/Secret vectors\/db: Chatelaine found no workload/);
+  expect(world.vault.versions('vectors/db').map(({ state }) => state)).toEqual(['live', 'live']);
+});
+
+test('a leak is resolved if the Secret’s only user reads it on demand', async () => {
+  const cloudflare = { apiTokenSecretRef: { name: 'dns', key: 'api-key' } };
+  const issuer = {
+    apiVersion: 'cert-manager.io/v1',
+    kind: 'Issuer',
+    metadata: { namespace: 'edge', name: 'acme' },
+    spec: { acme: { solvers: [{ dns01: { cloudflare } }] } },
+  };
+  await addSecret('edge/dns', {}, [issuer]);
+  const { text } = await world.say('/secret leaked edge --location vault-only --confirm');
+  expect(text).toContain('✅');
+  expect(text).toContain('Secret edge/dns is used by Issuer edge/acme');
+});

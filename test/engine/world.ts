@@ -194,6 +194,7 @@ export class Replica {
       definingObjects: () => [],
       workloadsUsing: () => [],
       otherHolders: async () => [],
+      explainUnusedSecrets: async () => [],
       stores: () => [],
       failures: () => this.#call('failures', () => []),
       reconnect: async () => undefined,

@@ -187,3 +187,9 @@ export const clusterRepositories = {
   'a folder for each namespace': folderForEachNamespace,
   'a base for several clusters': baseForSeveralClusters,
 } as const;
+
+/** A Deployment without pods that uses the Secret of its name. A leak isn't resolved while a Secret has no workload. */
+export function idleDeploymentOf(name: string): object {
+  const app = deploymentOf(name, { envFrom: [{ secretRef: { name } }] }) as { readonly spec: object };
+  return { ...app, spec: { ...app.spec, replicas: 0 } };
+}

@@ -15,6 +15,7 @@ import { until } from '../servers/until.ts';
 import { startHashicorpVault } from '../servers/vault.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
+import { idleDeploymentOf } from './cluster-repositories.ts';
 import {
   addDynamicRole,
   addLoginsThatEnd,
@@ -202,6 +203,12 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       await addManagedRole(cluster(), managed, 'the-first-password');
       await addStaticRole(cluster(), kept);
       await addUsersInTurn(cluster(), twice);
+      for (const name of [kept, twice])
+        await cluster().adminApi.need(
+          'POST',
+          '/apis/apps/v1/namespaces/home/deployments',
+          idleDeploymentOf(name),
+        );
       // The bot stops long before the last good version would be dropped.
       const { address, rootToken } = cluster().vault;
       await vaultCall(address, rootToken)('POST', `kv/metadata/home/${managed}`, { max_versions: 500 });

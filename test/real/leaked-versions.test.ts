@@ -5,6 +5,7 @@ import { bot } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
+import { idleDeploymentOf } from './cluster-repositories.ts';
 import { policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
 
 const cluster = useCluster(async ({ adminApi }) => {
@@ -37,6 +38,7 @@ async function addReader(name: string, reads: object): Promise<void> {
     metadata: { name },
     spec: { refreshInterval: '1h', secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' }, ...reads },
   });
+  await adminApi.need('POST', '/apis/apps/v1/namespaces/shop/deployments', idleDeploymentOf(name));
   const isSynced = async (): Promise<boolean> =>
     Boolean((await adminApi.need('GET', `${externalSecrets}/${name}`)).status?.refreshTime);
   await until(isSynced, { what: `the first sync of ${name}` });

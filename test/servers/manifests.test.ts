@@ -61,6 +61,11 @@ describe("the bot's cluster permissions", () => {
       'ClusterRole secrets-store.csi.x-k8s.io/secretproviderclasses: list',
       'ClusterRole secrets.hashicorp.com/vaultstaticsecrets: list',
       'ClusterRole secrets.hashicorp.com/vaultdynamicsecrets: list',
+      'ClusterRole source.toolkit.fluxcd.io/helmrepositories: list',
+      'ClusterRole source.toolkit.fluxcd.io/ocirepositories: list',
+      'ClusterRole networking.k8s.io/ingresses: list',
+      'ClusterRole volsync.backube/replicationsources: list',
+      'ClusterRole barmancloud.cnpg.io/objectstores: list',
       'Role coordination.k8s.io/leases: get list watch create update patch delete',
       'Role batch/jobs: get list create',
     ]);

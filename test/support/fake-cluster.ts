@@ -21,7 +21,7 @@ import type {
   PasswordOutcome,
   ValueChange,
 } from '../../src/ports/databases.ts';
-import type { UnverifiableHolder } from '../../src/ports/other-holders.ts';
+import type { SecretLocation, UnverifiableHolder } from '../../src/ports/other-holders.ts';
 import type { Container, Pod } from '../../src/ports/pods.ts';
 import type {
   SecretEffect,
@@ -236,6 +236,18 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
 
   async otherHolders() {
     return this.unverifiable;
+  }
+
+  async explainUnusedSecrets(secrets: readonly SecretLocation[]): Promise<readonly UnverifiableHolder[]> {
+    const passwords = this.databases.map(({ reader }) => formatObjectName(reader));
+    return secrets
+      .filter((each) => !passwords.includes(formatObjectName(each)))
+      .map(({ namespace, name }) => ({
+        kind: 'Secret',
+        namespace,
+        name,
+        reason: { code: 'no-workload-found' },
+      }));
   }
 
   workloadsUsing(namespace: Namespace, secret: ResourceName) {

@@ -15,9 +15,10 @@ import type { Inventory } from '../../../src/verdict/inventory.ts';
 import {
   hiddenHolderLines,
   isVisible,
-  noWorkloadLines,
   reasonsOf,
   scopeLine,
+  unconfirmedLines,
+  unusedSecretLines,
   type Visibility,
 } from '../../../src/verdict/inventory-cards.ts';
 import { cardStateOf, type Verdict, verdictOf } from '../../../src/verdict/verdict.ts';
@@ -124,7 +125,7 @@ function outdatedLines(outdated: Inventory): readonly string[] {
 function titleOf(
   { name, target, paths: inKv }: Secret,
   notReady: readonly SyncedSecret[],
-  { outcome, verifiedWorkloads }: Verdict,
+  verdict: Verdict,
   paths: readonly PathStatus[],
 ): string {
   const versions = paths.flatMap(({ newest }) =>
@@ -139,9 +140,19 @@ function titleOf(
     return `External Secrets can’t sync ${nameOrCount(failing, 'ExternalSecret')}`;
   }
   if (!paths.every(({ known }) => known)) return `Can’t tell whether ${name} is up to date`;
+  return describeOutcome(name, newest, verdict);
+}
+
+function describeOutcome(
+  name: string,
+  newest: string,
+  { outcome, verifiedWorkloads, hasUnusedSecret }: Verdict,
+): string {
   if (outcome === 'incomplete') return `${name}: not every app has ${newest}`;
   if (outcome === 'unverified') return `${name}: some apps may not have ${newest}`;
-  return verifiedWorkloads > 0 ? `${name}: every app has ${newest}` : `${name} has synced ${newest}`;
+  return verifiedWorkloads > 0 && !hasUnusedSecret
+    ? `${name}: every app has ${newest}`
+    : `${name} has synced ${newest}`;
 }
 
 function visibleFailing({ open }: Verdict, canSee: Visibility): Inventory {
@@ -174,7 +185,8 @@ function holderLines(inventory: StatusInventory, canSee: Visibility): readonly s
     ...reasonsOf(visibleFailing(verdict, canSee)),
     ...outdatedLines(open.filter(({ state, reason }) => state === 'stale' && reason === undefined)),
     ...reasonsOf(open.filter(({ state, reason }) => state !== 'failing' && reason !== undefined)),
-    ...(verdict.outcome === 'success' ? noWorkloadLines(all) : []),
+    ...(verdict.outcome === 'success' ? unconfirmedLines(all) : []),
+    ...unusedSecretLines(all, canSee),
     ...hiddenHolderLines(all, canSee),
   ];
 }

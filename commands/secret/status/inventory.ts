@@ -17,6 +17,7 @@ import { findOtherHolders, uniqueHolders } from '../../../src/delivery/other-hol
 import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
 import { keepsPreviousValue } from '../../../src/delivery/plan/restart-decision.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
+import { findUnusedSecrets } from '../../../src/delivery/unused-secrets.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { Consumer, Secret } from '../../../src/permissions/visible-secrets.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
@@ -80,9 +81,11 @@ export async function takeInventory(
   );
   // `findOtherHolders` reports each named cluster that it couldn't check, so those don't prevent the search.
   const isCacheCurrent = staleCacheLinesBesideHolders(context.cluster).length === 0;
-  const [databases, unverifiable] = await Promise.all([
+  const locations = currentLocations(secret, newest);
+  const [databases, unverifiable, unused] = await Promise.all([
     Promise.all(versions.map((version) => databaseHolders(context, secret, version))),
-    isCacheCurrent ? findOtherHolders(context, currentLocations(secret, newest)) : [],
+    isCacheCurrent ? findOtherHolders(context, locations) : [],
+    isCacheCurrent ? findUnusedSecrets(context, secret.readers, locations.secrets) : [],
   ]);
   const sources = [...unusable.map(({ where }) => where), ...(isCacheCurrent ? [] : ['the cluster'])].map(
     (name): Holder => ({ type: 'other', name, state: 'unverifiable' }),
@@ -90,7 +93,7 @@ export async function takeInventory(
   return {
     externalSecrets,
     workloads,
-    others: [...databases.flat(), ...uniqueHolders([...others, ...unverifiable]).map(otherHolder)],
+    others: [...databases.flat(), ...uniqueHolders([...unused, ...others, ...unverifiable]).map(otherHolder)],
     sources,
   };
 }

@@ -22,6 +22,7 @@ import {
   describeHidden,
   describeHolder,
   isVisible,
+  unusedSecretLines,
   type Visibility,
 } from '../../../src/verdict/inventory-cards.ts';
 
@@ -96,7 +97,7 @@ export function usesCard(secret: Pick<Secret, 'name' | 'where' | 'dynamicRoles'>
       ...startupNotes,
       ...secret.dynamicRoles.map((role) => `This secret uses dynamic credentials from ${newUserPath(role)}.`),
       ...consumers.map(consumerLine),
-      ...others.map(otherLine),
+      ...otherLines(others),
       ...(hidden === 0 ? [] : [describeHidden(hidden)]),
       ...staleCacheNotes,
     ],
@@ -141,8 +142,12 @@ function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
     : `would be synced, but can’t be verified: ${describeReason(unverifiable)}`;
 }
 
-function otherLine(other: OtherHolder): string {
-  return describeHolder(otherHolder(other));
+function otherLines(others: readonly OtherHolder[]): readonly string[] {
+  const holders = others.map(otherHolder);
+  return [
+    ...holders.filter(({ state }) => state !== 'no-workload').map(describeHolder),
+    ...unusedSecretLines(holders),
+  ];
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {

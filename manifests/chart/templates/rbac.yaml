@@ -88,6 +88,19 @@ rules:
   - apiGroups: [secrets.hashicorp.com]
     resources: [vaultstaticsecrets, vaultdynamicsecrets]
     verbs: [list]
+  # Name the resource that refers to a Secret that no workload uses.
+  - apiGroups: [source.toolkit.fluxcd.io]
+    resources: [helmrepositories, ocirepositories]
+    verbs: [list]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [list]
+  - apiGroups: [volsync.backube]
+    resources: [replicationsources]
+    verbs: [list]
+  - apiGroups: [barmancloud.cnpg.io]
+    resources: [objectstores]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -16,6 +16,8 @@ export const resources = {
   Kustomization: { base: '/apis/kustomize.toolkit.fluxcd.io/v1', plural: 'kustomizations' },
   HelmRelease: { base: '/apis/helm.toolkit.fluxcd.io/v2', plural: 'helmreleases' },
   GitRepository: { base: '/apis/source.toolkit.fluxcd.io/v1', plural: 'gitrepositories' },
+  HelmRepository: { base: '/apis/source.toolkit.fluxcd.io/v1', plural: 'helmrepositories' },
+  OCIRepository: { base: '/apis/source.toolkit.fluxcd.io/v1', plural: 'ocirepositories' },
   Application: { base: '/apis/argoproj.io/v1alpha1', plural: 'applications' },
   ApplicationSet: { base: '/apis/argoproj.io/v1alpha1', plural: 'applicationsets' },
   Certificate: { base: '/apis/cert-manager.io/v1', plural: 'certificates' },
@@ -34,6 +36,10 @@ export const resources = {
   Event: { base: '/api/v1', plural: 'events' },
   Lease: { base: '/apis/coordination.k8s.io/v1', plural: 'leases' },
   Pod: { base: '/api/v1', plural: 'pods' },
+  Ingress: { base: '/apis/networking.k8s.io/v1', plural: 'ingresses' },
+  // These two belong to VolSync and to CloudNativePG's Barman Cloud plugin.
+  ReplicationSource: { base: '/apis/volsync.backube/v1alpha1', plural: 'replicationsources' },
+  ObjectStore: { base: '/apis/barmancloud.cnpg.io/v1', plural: 'objectstores' },
   PushSecret: { base: '/apis/external-secrets.io/v1alpha1', plural: 'pushsecrets' },
   SecretProviderClass: { base: '/apis/secrets-store.csi.x-k8s.io/v1', plural: 'secretproviderclasses' },
   // These two belong to Vault Secrets Operator. External Secrets also has a kind named VaultDynamicSecret.

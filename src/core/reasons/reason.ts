@@ -15,6 +15,7 @@ import { clauseOf, type Phrase } from './phrase.ts';
 import { podReasons } from './pods.ts';
 import { removalReasons } from './removals.ts';
 import { rolloutReasons } from './rollouts.ts';
+import { secretUserReasons } from './secret-users.ts';
 import { skipReasons } from './skips.ts';
 import { phraseIn, type ReasonIn, schemaOfReasons, withParameters } from './table.ts';
 import { blockerReasons } from './update-blockers.ts';
@@ -29,6 +30,7 @@ const reasons = {
   ...podReasons,
   ...skipReasons,
   ...otherHolderReasons,
+  ...secretUserReasons,
   ...leakReasons,
   ...removalReasons,
   ...mergeReasons,

@@ -16,9 +16,10 @@ import type { OperationStatus } from '../../engine/operation.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import {
   hiddenHolderLines,
-  noWorkloadLines,
   reasonsOf,
   scopeLine,
+  unconfirmedLines,
+  unusedSecretLines,
   type Visibility,
 } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, isSuccess, type Verdict, verdictOf } from '../../verdict/verdict.ts';
@@ -114,7 +115,11 @@ export function deliveryCard<State extends TargetedDelivery>(
   const conclusion = wording.failure ?? conclude({ state, inventory, error: status.fault }, wording);
   return {
     ...conclusion,
-    lines: [...(conclusion.lines ?? []), ...hiddenHolderLines(inventory, canSee)],
+    lines: [
+      ...(conclusion.lines ?? []),
+      ...unusedSecretLines(inventory, canSee),
+      ...hiddenHolderLines(inventory, canSee),
+    ],
     steps,
     details: [...details, scopeLine(inventory), took],
   };
@@ -146,7 +151,11 @@ function settlingCard<State extends TargetedDelivery>(
   const inventory = allHolders(settled, wording);
   if (!isSuccess(inventory)) return undefined;
   const { lines = [], ...success } = concludeSuccess(state, inventory, wording);
-  return { ...success, lines: [...lines, describeSettling(state)], actions: [] };
+  return {
+    ...success,
+    lines: [...lines, ...unusedSecretLines(inventory, canSee), describeSettling(state)],
+    actions: [],
+  };
 }
 
 function isProbedAndSettling({ state, reason }: ConsumerProgress): boolean {
@@ -205,11 +214,11 @@ function concludeSuccess(
   const verdict = verdictOf(inventory);
   const { lines = [], ...complete } = wording.complete(verdict);
   const unaffected = deliveryInventory(state).filter((each) => each.state === 'unaffected');
-  const noWorkload = wording.omitsUpToDateWorkloads ? [] : noWorkloadLines(inventory);
+  const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
   return {
     ...complete,
     state: cardStateOf(verdict),
-    lines: [...lines, ...noWorkload, ...reasonsOf(unaffected)],
+    lines: [...lines, ...unconfirmed, ...reasonsOf(unaffected)],
   };
 }
 

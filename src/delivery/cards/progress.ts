@@ -167,8 +167,11 @@ const otherStates: Record<OtherHolder['state'], StepState> = {
 };
 
 export function otherSteps(others: readonly OtherHolder[] = []): readonly Step[] {
-  return others.map((each) => ({
-    state: otherStates[each.state],
-    text: labelHolder(otherHolder(each)),
-  }));
+  // The card's lines name the Secrets that no workload uses.
+  return others
+    .filter((each) => otherHolder(each).state !== 'no-workload')
+    .map((each) => ({
+      state: otherStates[each.state],
+      text: labelHolder(otherHolder(each)),
+    }));
 }

@@ -9,17 +9,23 @@ import { type ConsumerProgress, type DeliveryState, formatWorkload, type ReaderP
 
 /**
  * Returns the sentences that say where a successful delivery put the value. They say "live" only if a running
- * workload was verified, and "Synced" otherwise. `version` is a name such as `v8`.
+ * workload was verified, and never of a Secret without workloads. `version` is a name such as `v8`.
  */
 export function describeDelivered(
   state: DeliveryState,
   { verifiedWorkloads }: Verdict,
   version?: string,
 ): string {
-  const names = nameOrCount(state.readers.map(formatObjectName), 'ExternalSecret');
-  const live = `${version?.replace(/^v/, 'Version ') ?? 'The new value'} is live in ${names}.`;
-  const synced = `Synced ${version ?? 'the new value'} to ${names}.`;
-  return `${verifiedWorkloads > 0 ? live : synced}${describeRestarts(state)}`;
+  const unused = new Set(state.others?.flatMap(({ syncedBy = [] }) => syncedBy));
+  const { live = [], synced = [] } = Object.groupBy(state.readers.map(formatObjectName), (name) =>
+    verifiedWorkloads > 0 && !unused.has(name) ? 'live' : 'synced',
+  );
+  const sentences = [
+    live.length > 0 &&
+      `${version?.replace(/^v/, 'Version ') ?? 'The new value'} is live in ${nameOrCount(live, 'ExternalSecret')}.`,
+    synced.length > 0 && `Synced ${version ?? 'the new value'} to ${nameOrCount(synced, 'ExternalSecret')}.`,
+  ];
+  return `${sentences.filter(Boolean).join(' ')}${describeRestarts(state)}`;
 }
 
 /** Returns a sentence with a leading space, such as ` Restarted media/jellyfin.` */

@@ -8,6 +8,7 @@ import type { PolicyStatus } from '../../ports/admission.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { findOtherHolders, uniqueHolders } from '../other-holders.ts';
 import { type DeliveryState, type OtherHolder, type ReaderProgress, unverifiableHolder } from '../state.ts';
+import { findUnusedSecrets } from '../unused-secrets.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
 import type { PlanContext } from './context.ts';
 import { planDatabaseUsers } from './database-usage.ts';
@@ -54,9 +55,10 @@ export async function previewDelivery(
   const { permissions, actor, settings } = context;
   const { readers, databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
   const { consumers, others } = settlePossibleConsumers(recipients, mode);
-  const [policyStatusOf, unverifiable] = await Promise.all([
+  const [policyStatusOf, unverifiable, unused] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
     recipients.holders ?? findOtherHolders(context, recipients.locations),
+    findUnusedSecrets(context, readers, recipients.locations.secrets),
   ]);
   const reasonToSkip = (reader: SyncedSecret): Reason | undefined => {
     if (!maySync(reader.namespace))
@@ -66,6 +68,7 @@ export async function previewDelivery(
     return syncProblem(reader, policyStatusOf('ExternalSecret', reader.namespace));
   };
   const allOthers = uniqueHolders([
+    ...unused,
     ...others,
     ...(databases?.unchecked ?? []),
     ...unloaded.map(unloadedHolder),

@@ -73,6 +73,8 @@ export interface SecretSummary {
   readonly toolAnnotations: ToolAnnotations | undefined;
   /** Whether its Secret has the label `reconcile.fluxcd.io/watch: Enabled`. */
   readonly watchedByFlux: boolean;
+  /** Set if its Secret has the label `argocd.argoproj.io/secret-type`. */
+  readonly isArgoCdCredential?: true;
   /** Whether its Secret holds exactly the values that are read, under their own keys. */
   readonly isPlain: boolean;
   /** The properties that its template uses. Absent if it may use all of them. */
@@ -460,7 +462,14 @@ function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Mani
     immutable: target.immutable,
     toolAnnotations: toolAnnotationsOf(annotations),
     watchedByFlux: labels?.['reconcile.fluxcd.io/watch'] === 'Enabled',
+    ...argoCdFields(labels),
   };
+}
+
+function argoCdFields(
+  labels: Readonly<Record<string, string>> | null | undefined,
+): Pick<SecretSummary, 'isArgoCdCredential'> {
+  return labels?.['argocd.argoproj.io/secret-type'] === undefined ? {} : { isArgoCdCredential: true };
 }
 
 function statusFields(status: Manifest['status']) {

@@ -383,6 +383,11 @@ export class SecretIndex {
     return this.#watchedTargets.has(`${namespace}/${secret}`);
   }
 
+  isArgoCdCredential(namespace: QualifiedNamespace, secret: ResourceName): boolean {
+    const target = `${namespace}/${secret}`;
+    return [...this.#summaries.values()].some((each) => each.isArgoCdCredential && targetOf(each) === target);
+  }
+
   stores(): readonly Store[] {
     return [...this.#stores.values()]
       .filter((store) => pointsAtMount(store, this.#identity))

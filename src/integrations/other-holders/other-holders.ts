@@ -5,12 +5,13 @@ import type { ResourceKind } from '../../clients/kubernetes/resources.ts';
 import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { UnverifiableHolder } from '../../ports/other-holders.ts';
-import type { Workloads } from '../../ports/workloads.ts';
+import type { HolderSearch } from '../../ports/workloads.ts';
 import type { HoldersContext } from './context.ts';
 import { flaggerPrimaries, secretCopies } from './copies.ts';
 import { agentWorkloads, directReaderSources } from './direct-readers.ts';
 import { type HolderSource, listHolders } from './list-holders.ts';
 import { pushSecretSource } from './push-secrets.ts';
+import { explainUnusedSecrets } from './secret-users.ts';
 import { podSource } from './unwatched-pods.ts';
 
 /**
@@ -20,10 +21,10 @@ import { podSource } from './unwatched-pods.ts';
 const notInstalledMs = 5_000;
 
 /**
- * Implements `Workloads.otherHolders`. Kinds that aren't in the cache are listed again for each search, so that they
+ * Implements the searches of the Workloads port. Kinds that aren't in the cache are listed again for each search, so that they
  * need no watch and don't delay startup.
  */
-export function createHolderSearch(context: HoldersContext): Workloads['otherHolders'] {
+export function createHolderSearch(context: HoldersContext): HolderSearch {
   const skippedUntil = new Map<ResourceKind, number>();
   async function list(source: HolderSource, call: Call): Promise<readonly UnverifiableHolder[]> {
     const now = context.clock.monotonic();
@@ -32,7 +33,7 @@ export function createHolderSearch(context: HoldersContext): Workloads['otherHol
     if (holders === undefined) skippedUntil.set(source.kind, now + notInstalledMs);
     return holders ?? [];
   }
-  return async (locations, call) => {
+  const otherHolders: HolderSearch['otherHolders'] = async (locations, call) => {
     context.requireCaches();
     const namespaces = new Set(locations.secrets.map(({ namespace }) => namespace));
     const sources = [
@@ -52,5 +53,9 @@ export function createHolderSearch(context: HoldersContext): Workloads['otherHol
       ...agentWorkloads(context, locations),
       ...listed.flat(),
     ];
+  };
+  return {
+    otherHolders,
+    explainUnusedSecrets: (secrets, call) => explainUnusedSecrets(context, list, secrets, call),
   };
 }

@@ -17,6 +17,11 @@ export const otherHolderPermissions: DeclaredPermissions = {
     },
     { group: 'secrets.hashicorp.com', resource: 'vaultstaticsecrets', verbs: ['list'], optional: true },
     { group: 'secrets.hashicorp.com', resource: 'vaultdynamicsecrets', verbs: ['list'], optional: true },
+    { group: 'source.toolkit.fluxcd.io', resource: 'helmrepositories', verbs: ['list'], optional: true },
+    { group: 'source.toolkit.fluxcd.io', resource: 'ocirepositories', verbs: ['list'], optional: true },
+    { group: 'networking.k8s.io', resource: 'ingresses', verbs: ['list'], optional: true },
+    { group: 'volsync.backube', resource: 'replicationsources', verbs: ['list'], optional: true },
+    { group: 'barmancloud.cnpg.io', resource: 'objectstores', verbs: ['list'], optional: true },
   ],
   dangerous: [],
 };

@@ -1,6 +1,6 @@
 /** Implements the Workloads port. */
 
-import type { Workloads } from '../../ports/workloads.ts';
+import type { HolderSearch, Workloads } from '../../ports/workloads.ts';
 import { awaitRollout, watchRollout } from './await-rollout.ts';
 import type { RolloutContext } from './context.ts';
 import { listPods } from './list-pods.ts';
@@ -9,7 +9,7 @@ import { restart } from './restart.ts';
 export interface WorkloadsOptions extends RolloutContext {
   /** Throws cache-not-ready until the index has every workload. */
   readonly requireWorkloads: () => void;
-  readonly otherHolders: Workloads['otherHolders'];
+  readonly holderSearch: HolderSearch;
 }
 
 export function createWorkloads(options: WorkloadsOptions): Workloads {
@@ -18,7 +18,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
       options.requireWorkloads();
       return options.index.using(namespace, secret);
     },
-    otherHolders: options.otherHolders,
+    ...options.holderSearch,
     pods: (scope, call) => listPods(options, scope, call),
     restart: (workload, mark, call) => restart(options, workload, mark, call),
     watchRollout: (workload, call) => watchRollout(options, workload, call),

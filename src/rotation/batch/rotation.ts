@@ -1,15 +1,21 @@
 /** Runs the rotation of one item as a child of its batch. */
 
+import { z } from 'zod';
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { deliveryInventory } from '../../delivery/inventory.ts';
+import { uniqueHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
+import { visibilityFor } from '../../delivery/visible-state.ts';
 import { type ChildState, childContext, runChild } from '../../engine/child.ts';
 import type { Context, StepContext } from '../../engine/operation.ts';
+import { visibleNamespaces } from '../../permissions/permissions.ts';
 import { secretsVisibleTo } from '../../permissions/visible-secrets.ts';
 import { leakedVersionsPatch } from '../../secrets/metadata/leaked-versions.ts';
+import { isVisible } from '../../verdict/inventory-cards.ts';
 import type { BatchNote } from '../kinds/batch-notes.ts';
 import { type BatchResult, withNotes } from '../kinds/definition.ts';
 import { kvRotation } from '../kinds/kv.ts';
-import { findUnrestartedWorkloads } from '../leaks/holders.ts';
+import { findUnrestartedWorkloads, unaccountedSecrets } from '../leaks/holders.ts';
 import { Delivery } from './progress.ts';
 import {
   type PlannedRotation,
@@ -30,9 +36,18 @@ export async function runRotation(
   const unmarked = isLeak ? await markLeakedVersions(context, rotation) : undefined;
   await runChild(rotation.kind.operation, context);
   const planning = planContextOf(context, settings);
-  if (isLeak) await addUnrestartedWorkloads(context, planning, rotation);
+  if (isLeak) await addLeakHolders(context, planning, rotation);
   const result = await rotation.kind.finishInBatch(context, isLeak, planning);
-  return result === 'repeat' ? result : withNotes(result, unmarked);
+  return result === 'repeat' ? result : withNotes(result, unusedSecretNote(context), unmarked);
+}
+
+function unusedSecretNote({ state, permissions, actor }: StepContext<ChildState>): BatchNote | undefined {
+  const delivery = Delivery.extend({ target: z.string() }).parse(state);
+  const canSee = visibilityFor(delivery, { maySee: visibleNamespaces(permissions, actor) });
+  const secrets = deliveryInventory(delivery).filter(
+    (each) => each.state === 'no-workload' && isVisible(each, canSee),
+  );
+  return secrets.length === 0 ? undefined : { code: 'secrets-unused', secrets };
 }
 
 export function rotationContext(
@@ -73,10 +88,10 @@ async function markLeakedVersions(
 }
 
 /**
- * Adds the workloads that may still have the leaked value to the rotation's state, so that the rotation isn't
+ * Adds the workloads and Secrets that may still have the leaked value to the rotation's state, so that the rotation isn't
  * reported as verified.
  */
-async function addUnrestartedWorkloads(
+async function addLeakHolders(
   context: StepContext<ChildState>,
   planning: PlanContext,
   planned: PlannedRotation,
@@ -84,6 +99,9 @@ async function addUnrestartedWorkloads(
   const delivery = Delivery.parse(context.state);
   const kv = stateOfKind(kvRotation, planned);
   const write = kv && { path: kv.path, keys: kv.properties.map(({ name }) => name) };
-  const found = await findUnrestartedWorkloads(planning, delivery, write);
-  if (found.length > 0) context.show({ others: [...(delivery.others ?? []), ...found] });
+  const found = [
+    ...(await findUnrestartedWorkloads(planning, delivery, write)),
+    ...unaccountedSecrets(delivery),
+  ];
+  if (found.length > 0) context.show({ others: [...uniqueHolders([...(delivery.others ?? []), ...found])] });
 }

@@ -4,7 +4,8 @@ import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
-import { hiddenHolderLines, type Visibility } from '../../verdict/inventory-cards.ts';
+import type { Inventory } from '../../verdict/inventory.ts';
+import { hiddenHolderLines, unusedSecretLines, type Visibility } from '../../verdict/inventory-cards.ts';
 
 interface UnverifiedDelivery {
   readonly code: 'delivery-unverified';
@@ -16,6 +17,7 @@ interface UnverifiedDelivery {
 
 export type BatchNote =
   | UnverifiedDelivery
+  | { readonly code: 'secrets-unused'; readonly secrets: Inventory }
   | { readonly code: 'response-lost' | 'old-versions-readable' }
   | { readonly code: 'metadata-not-saved' | 'leak-not-marked'; readonly error: string }
   | { readonly code: 'frozen'; readonly error: string; readonly advice: string }
@@ -31,6 +33,8 @@ function describeNote(note: BatchNote): string {
   switch (note.code) {
     case 'delivery-unverified':
       return describeDelivery(note);
+    case 'secrets-unused':
+      return unusedSecretLines(note.secrets).join(' ');
     case 'response-lost':
       return 'Vault’s response was lost, so Chatelaine can’t confirm that it wrote the new version.';
     case 'old-versions-readable':

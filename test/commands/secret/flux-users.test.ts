@@ -41,7 +41,7 @@ test('a rotation triggers a Flux reconciliation, and waits for it', async () => 
   expect(shownText(card)).toMatchInlineSnapshot(`
     "✓ Rotated “token” in media/sonarr   asked by @robin
       Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
-      Chatelaine found no running workload that uses this secret.
+      Chatelaine can’t see which running workloads get the value through Flux.
       ✓ wrote v8 to Vault, replacing v7 TOOK
       ✓ media/sonarr has v8 TOOK
       ✓ Flux reconciled Kustomization media/apps with the new value TOOK

@@ -19,6 +19,12 @@ function versionsOf(harness: Harness, path: string): readonly string[] {
 
 const role = { mount: 'database' as VaultMount, name: 'linkding' as RoleName };
 
+/** Gives a workload to each of these Secrets. Without one, a leak isn't resolved. */
+function withWorkloads(harness: Harness, ...names: readonly string[]): Harness {
+  for (const name of names) harness.cluster.run(workload(name));
+  return harness;
+}
+
 /** Adds an app that uses a static role. */
 function addRole(harness: Harness): Harness {
   harness.cluster.add(externalSecret('media/linkding', [], { staticRoles: [role] }));
@@ -91,6 +97,7 @@ describe('secret leaked', () => {
     const harness = openHarness();
     harness.vault.put('media/radarr', { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 1);
     harness.cluster.add(externalSecret('media/radarr', ['media/radarr#token']));
+    withWorkloads(harness, 'media/radarr');
     await harness.ask('secret leaked media --confirm --reason laptop', mediaPerson);
     const report = [...harness.replies.values()].map(wordsOf).join('\n');
     const lasting = report.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d/g, 'TIME').replace(/ID [0-9a-f]{8}/, 'ID …');
@@ -139,7 +146,7 @@ describe('secret leaked', () => {
   });
 
   test('stops if Vault is sealed, and can be continued', async () => {
-    const harness = openHarness();
+    const harness = withWorkloads(openHarness(), 'media/sonarr');
     await harness.ask('secret policy media/sonarr token --location vault-only');
     harness.vault.fails.set('patch', fault('vault-sealed'));
     const stopped = await harness.ask('secret leaked media/jellyfin media/sonarr --confirm');
@@ -156,7 +163,7 @@ describe('secret leaked', () => {
   });
 
   test('retries an undelivered value, and skips the finished ones', async () => {
-    const harness = openHarness();
+    const harness = withWorkloads(openHarness(), 'media/sonarr');
     await harness.ask('secret policy media/sonarr token --location vault-only');
     harness.cluster.syncs.set('media/sonarr', {
       state: 'failed',
@@ -174,7 +181,7 @@ describe('secret leaked', () => {
   });
 
   test('keeps a pinned version, and names the ExternalSecrets that use find', async () => {
-    const harness = openHarness();
+    const harness = withWorkloads(openHarness(), 'media/pinned', 'media/found');
     harness.vault.put(
       'media/pinned',
       { key: canary, license: canary },
@@ -197,7 +204,7 @@ describe('secret leaked', () => {
 
   describe('when the newest version lacks a key', () => {
     function withDroppedKey(): Harness {
-      const harness = openHarness();
+      const harness = withWorkloads(openHarness(), 'apps/web');
       const custom = { 'chatelaine-locations': 'api-key=vault-only' };
       harness.vault.put('apps/web', { 'api-key': canary, 'enc-key': canary }, custom, 1);
       harness.vault.overwrite('apps/web', { 'api-key': canary });
@@ -299,7 +306,7 @@ describe('secret leaked', () => {
   });
 
   test('skips a path that is only refused once the batch reaches it', async () => {
-    const harness = openHarness();
+    const harness = withWorkloads(openHarness(), 'apps/a', 'apps/b', 'apps/c');
     for (const path of ['apps/a', 'apps/b', 'apps/c']) {
       harness.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 1);
       harness.cluster.add(externalSecret(path, [`${path}#token`]));
@@ -416,6 +423,7 @@ async function play(at?: CallPoint): Promise<{
 }> {
   const injector = new CrashInjector(at, 'die after');
   const a = addRole(openHarness({ through: injector.through, leaseSeconds: 30 }));
+  withWorkloads(a, 'media/sonarr');
   a.vault.put('media/sonarr', { token: canary }, { 'chatelaine-locations': 'token=vault-only' });
   let wasWriting = false;
   injector.onDeath = () => {

@@ -10,7 +10,7 @@ describe('a successful rotation with no verified workload', () => {
       [workload('media/radarr', { uses: ['volume'] })],
       /can’t confirm when they get the new value/,
     ],
-    ['doesn’t exist', [], /no running workload/i],
+    ['doesn’t exist', [], /no workload that uses Secret media\/radarr/],
   ])('says so if the app %s', async (_case, workloads, caveat) => {
     const harness = openHarness();
     harness.vault.put('media/radarr', { token: 'old' });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
-import { externalSecret } from '../../support/fake-cluster.ts';
+import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { admin, canary, type Harness, openHarness, shownText } from '../../support/harness.ts';
 
 const paths = ['apps/a', 'apps/b', 'apps/c'];
@@ -31,6 +31,7 @@ test.each([
   for (const path of paths) {
     harness.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 2);
     harness.cluster.add(externalSecret(path, [`${path}#token`]));
+    harness.cluster.run(workload(path));
   }
   const generated = [{ by: 'generator', name: 'Password/database' }] as const;
   harness.cluster.add(externalSecret('apps/b', ['apps/b#token'], { generated }));

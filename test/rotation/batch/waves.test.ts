@@ -100,6 +100,7 @@ describe('two apps are in different waves if they share', () => {
   test('an ExternalSecret', async () => {
     const harness = withApps('abcd');
     harness.cluster.add(externalSecret('other/both', ['apps/b#token', 'apps/c#token']));
+    harness.cluster.run(workload('other/both'));
     expect(await wavesOf(harness)).toEqual(['a', 'bd', 'c']);
   });
 
@@ -124,6 +125,7 @@ describe('two apps are in different waves if they share', () => {
     for (const name of 'abcd') {
       const role = { mount: VaultMount.parse('database'), name: RoleName.parse(name) };
       harness.cluster.add(externalSecret(`apps/${name}`, [], { staticRoles: [role] }));
+      harness.cluster.run(workload(`apps/${name}`));
     }
     const staticRole = harness.vault.staticRole.bind(harness.vault);
     harness.vault.staticRole = async (role) => ({

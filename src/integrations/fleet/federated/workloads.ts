@@ -37,6 +37,19 @@ export function federateWorkloads(members: Members): Workloads {
       });
       return (await Promise.all(found)).flat();
     },
+    async explainUnusedSecrets(secrets, call) {
+      const byCluster = Map.groupBy(secrets, ({ namespace }) => members.of(namespace));
+      // `otherHolders` reports a cluster that can't be searched.
+      const found = [...byCluster]
+        .filter(([member]) => member.firstProblem() === undefined)
+        .map(async ([member, own]) => {
+          const unused = await member.request(({ workloads }) =>
+            workloads.explainUnusedSecrets(own.map(unqualify), call),
+          );
+          return unused.map(member.qualify);
+        });
+      return (await Promise.all(found)).flat();
+    },
     pods(scope, call) {
       const member = members.of(scope.namespace);
       // Don't make a command wait for a cluster that is known to be unreachable.

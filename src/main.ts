@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
+import { restoreWithOwnLogin } from './app/connect/own-login.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { runInit } from './app/init/init.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
@@ -247,8 +248,9 @@ function terminalLog(): Log {
 async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Promise<number> {
   const { output, failIfUnhealthy, words } = options;
   const progress = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
+  const ownLogin = restoreWithOwnLogin(loaded.configuration, process.env);
   const runner = await startTerminal(
-    { loaded, clock: systemClock, log: terminalLog(), version },
+    { loaded, clock: systemClock, log: terminalLog(), version, ownLogin },
     createTerminalSurface({ ...progress, redraws: process.stdout.isTTY }),
   );
   const signal = abortOnStop(interrupted);

@@ -46,6 +46,12 @@ const args = z.object({
       'Rotate a database password without downtime. The apps switch to a second database user, and the old credentials stay valid until the next rotation',
     isAskedLater: true,
   }),
+  rollback: z.boolean().optional().meta({
+    title: 'Roll back automatically',
+    description:
+      'Restore the previous value if the new one breaks a workload. This is the default if the worker is installed. With --no-rollback, the new value stays',
+    isAskedLater: true,
+  }),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   location: z.enum(rotationLocations).optional().meta({

@@ -132,7 +132,7 @@ async function enterOnPage(
 export async function byHand(
   context: CommandContext,
   state: SetState,
-  more: Partial<Pick<SetByHandState, 'command' | 'restores'>> = {},
+  more: Partial<Pick<SetByHandState, 'command' | 'restores' | 'effects'>> = {},
 ): Promise<Answer> {
   const { vault, clock } = context;
   const byHand: SetByHandState = {

@@ -2,32 +2,38 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/cards/card.ts';
-import { commandExample, say, storedCommand, suggest, type Wording } from '../../src/core/cards/message.ts';
+import { say, suggest } from '../../src/core/cards/message.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
-import { formatObjectName, KeyName, type VaultPath } from '../../src/core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../../src/core/names/names.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { type Command, type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { typedCommand } from '../../src/dispatcher/help.ts';
 import { requestCancellation } from '../../src/engine/cancellation.ts';
+import { start } from '../../src/engine/start.ts';
+import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
-import { type SecretMetadata, undeleteCommand } from '../../src/ports/vault.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
-import { mayHaveLeaked } from '../../src/secrets/metadata/leaked-versions.ts';
-import { readPreviousVerifiedVersion, readVerifiedVersion } from '../../src/secrets/metadata/versions.ts';
-import { planSet } from '../../src/secrets/set/plan.ts';
+import { restorePreviewCard } from '../../src/secrets/restore/cards.ts';
+import { findRestore, undoError } from '../../src/secrets/restore/choose-version.ts';
+import { type RestoreState, restoreType } from '../../src/secrets/restore/state.ts';
+import { planSet, type SetContext } from '../../src/secrets/set/plan.ts';
+import type { SetState } from '../../src/secrets/set/state.ts';
 import { restoreCommand } from '../../src/secrets/write/command-by-hand.ts';
+import { vaultLock } from '../../src/secrets/write/vault-lock.ts';
 import { byHand } from './set.ts';
 
-/** The bot can't read the old value, so the user restores it. The bot then delivers and verifies it. */
-export const undo = defineCommand({
+/** The bot can't read the old value, so the worker or the user restores it. The bot then delivers and verifies it. */
+export const undo: Command = defineCommand({
   name: 'secret undo',
   notDone: (target) => `${target} was not rolled back`,
   summary: 'Roll back a secret to an earlier version',
   details: [
-    'Chatelaine can’t read secret values, so it shows a rollback command for you to run with your own Vault login. The rollback restores all keys at the secret’s Vault path. After you run it, Chatelaine syncs the secret and restarts its workloads.',
+    'Shows what a rollback would change. After you confirm, the worker restores all keys at the secret’s Vault path, and Chatelaine syncs the secret and restarts its workloads.',
+    'Chatelaine itself can’t read secret values. If the worker isn’t installed, it shows a Vault command for you to run instead. In the CLI, --own-login runs the rollback with your own Vault token.',
     'If you rotated a database password with --overlap, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous database user.',
   ],
   guide: 'history.md',
@@ -39,7 +45,7 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description: 'Version to restore (default: the last known good version before the current one)',
+      description: 'Version to restore (default: the last version on which the workloads were healthy)',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Two database users',
@@ -49,6 +55,23 @@ export const undo = defineCommand({
     reason: reasonArgument(),
     regenerate: regenerateArgument(),
     path: pathArgument(),
+    confirm: z.boolean().optional().meta({
+      title: 'Confirm',
+      description:
+        'Start the rollback without a preview. To revert more than one version, also specify --from',
+      isAskedLater: true,
+    }),
+    from: z.int().min(1).max(1_000_000).optional().meta({
+      title: 'Current version',
+      description: 'Only roll back if this is still the newest version',
+      isAskedLater: true,
+    }),
+    ownLogin: z.boolean().optional().meta({
+      title: 'Own Vault login',
+      description:
+        'Restore the version with your own Vault token instead of the worker. Only works in the CLI',
+      isAskedLater: true,
+    }),
     cancel: z
       .string()
       .regex(/^[0-9a-f]{8}$/, 'is not a request ID')
@@ -61,7 +84,7 @@ export const undo = defineCommand({
   }),
   positional: ['target'],
   handler: (context, { cancel, ...request }) =>
-    cancel === undefined ? startUndo(context, request) : cancelUndo(context, request.target, cancel),
+    cancel === undefined ? startUndo(context, request) : cancelUndo(context, request, cancel),
 });
 
 interface UndoRequest {
@@ -71,87 +94,112 @@ interface UndoRequest {
   readonly reason?: string;
   readonly regenerate?: boolean;
   readonly path?: VaultPath;
+  readonly confirm?: boolean;
+  readonly from?: number;
+  readonly ownLogin?: boolean;
 }
 
+type Planning = CommandContext & SetContext;
+
 async function startUndo(context: CommandContext, request: UndoRequest): Promise<Answer> {
-  const { target, version, overlap, reason, regenerate, path: chosen } = request;
-  const { secrets, vault } = context;
+  const { target, version, overlap, path } = request;
+  assertOwnLoginApplies(context, request);
   // Disable the approval checks. They only guard the first value of a new key, and an undo writes none.
   const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
-  if (chosen === undefined && overlap !== true) assertPathIsClear(secrets.identify(target, 'set'), version);
-  const secret = await findSecretToChange(context, {
-    target,
-    permission: 'set',
+  if (path === undefined && overlap !== true)
+    assertPathIsClear(context.secrets.identify(target, 'set'), version);
+  const secret = await findSecretToChange(context, { target, permission: 'set', properties: [], path });
+  const hasLogin = secret.target.dualLogin !== undefined;
+  if (overlap === true || (hasLogin && secret.paths.length === 0))
+    return switchLoginBack(planning, secret, request);
+  if (hasLogin && (version ?? path) === undefined) throw ambiguousUndoError(secret.name);
+  return restoreVersion(context, await planRestore(planning, secret, request), request);
+}
+
+function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest): Promise<Answer> {
+  const { version, from, ownLogin, reason, regenerate } = request;
+  if ((version ?? from) !== undefined || ownLogin === true) throw loginHasNoVersionsError(secret.name);
+  return startRotation(context, {
+    secret,
     properties: [],
-    path: chosen,
+    overlap: true,
+    mode: 'needed',
+    reason,
+    regenerate,
+    isUndo: true,
   });
-  const { paths, target: reader } = secret;
-  if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
-    if (version !== undefined) throw loginHasNoVersionsError(secret.name);
-    return startRotation(planning, {
-      secret,
-      properties: [],
-      overlap: true,
-      mode: 'needed',
-      reason,
-      regenerate,
-      isUndo: true,
-    });
-  }
-  if (reader.dualLogin !== undefined && (version ?? chosen) === undefined)
-    throw ambiguousUndoError(secret.name);
-  const path = singlePath(secret, vault.mount);
-  const { restores, properties, warnings } = await findRestore(context, secret.name, path, version);
-  const state = await planSet(planning, {
+}
+
+async function planRestore(context: Planning, secret: Secret, request: UndoRequest): Promise<RestoreState> {
+  const { version, reason, regenerate } = request;
+  const path = singlePath(secret, context.vault.mount);
+  const { restores, keys, effects, current } = await findRestore(context, {
     target: secret.name,
-    properties,
+    path,
+    version,
+  });
+  const planned = await planSet(context, {
+    target: secret.name,
+    properties: keys,
     mode: 'needed',
     reason,
     regenerate,
     path,
     isRestore: true,
   });
-  return byHand(
-    context,
-    { ...state, warnings: [...warnings, ...state.warnings] },
-    { restores, command: renderShellCommand(restoreCommand(state, restores)) },
-  );
+  const expected = request.from ?? current;
+  if (planned.before !== expected) throw changedSincePreviewError(planned, expected);
+  const writer = request.ownLogin === true ? 'requester' : 'worker';
+  return { ...planned, restores, effects, writer };
 }
 
-interface Restore {
-  readonly restores: number;
-  /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
-  readonly properties: readonly KeyName[];
-  readonly warnings: readonly string[];
+/** Previews the rollback or runs it. If nothing can write the version, the user gets the Vault command instead. */
+async function restoreVersion(
+  context: CommandContext,
+  state: RestoreState,
+  request: UndoRequest,
+): Promise<Answer> {
+  const { confirm, from } = request;
+  const { target, path, before, restores, writer, effects, ...planned } = state;
+  if (writer === 'worker' && context.worker === undefined) {
+    const command = renderShellCommand(restoreCommand(state, restores));
+    return byHand(context, { ...planned, target, path, before }, { restores, effects, command });
+  }
+  // The user has to see a rollback that reverts several versions, because they may be thinking of only one.
+  if (confirm !== true || (from === undefined && before - restores > 1)) {
+    const flags = { ...request, target, path, version: restores, from: before, confirm: true };
+    const maySee = visibleNamespaces(context.permissions, context.actor);
+    const card = restorePreviewCard(state, typedCommand(undo, flags).slice(1), { maySee });
+    return { card, planned: { kind: restoreType.kind, state } };
+  }
+  const lock = vaultLock(context.vault, path, `rolling back ${target}`);
+  return { operationCard: await start(context, restoreType, state, [lock]) };
 }
 
-async function findRestore(
-  { vault, call }: CommandContext,
-  target: string,
-  path: VaultPath,
-  version: number | undefined,
-): Promise<Restore> {
-  const [metadata, current] = await Promise.all([vault.metadata(path, call), vault.keys(path, call)]);
-  const restores = findVersion(target, `${vault.mount}/${path}`, metadata, version);
-  const restored = (await vault.versionKeys(path, restores, call)).flatMap(
-    ([name]) => KeyName.safeParse(name).data ?? [],
-  );
-  const removed = current.filter((name) => !restored.includes(name));
-  const removal = `The rollback will remove ${removed.join(', ')}, which didn’t exist in v${restores}.`;
-  return {
-    restores,
-    properties: [...new Set([...current, ...restored])].toSorted(),
-    warnings: [...leakWarnings(metadata.custom, restores), ...(removed.length === 0 ? [] : [removal])],
-  };
+function changedSincePreviewError({ target, mount, path, before }: SetState, from: number): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-conflict',
+    activity: `rolling back ${target}`,
+    problem: `the newest version of ${mount}/${path} is v${before}, not v${from}`,
+    state: 'Nothing was changed.',
+    next: say`To see what a rollback would change now, run ${suggest(`/secret undo ${target} --path ${path}`)}.`,
+  });
 }
 
-function leakWarnings(custom: SecretMetadata['custom'], version: number): readonly string[] {
-  return mayHaveLeaked(custom, version)
-    ? [`Warning: v${version} was reported as leaked. Restoring it would put the leaked values back into use.`]
-    : [];
+function assertOwnLoginApplies({ actor }: CommandContext, { target, ownLogin }: UndoRequest): void {
+  if (ownLogin === true && actor.surface !== 'terminal')
+    throw undoError(
+      target,
+      '`--own-login` only works in the CLI',
+      'Run the command in a terminal, or remove the flag.',
+    );
 }
 
-async function cancelUndo(context: CommandContext, typed: string, requestId: string): Promise<Answer> {
+async function cancelUndo(
+  context: CommandContext,
+  { target: typed, ...flags }: UndoRequest,
+  requestId: string,
+): Promise<Answer> {
   const { name: target, target: reader } = context.secrets.identify(typed, 'set');
   // The rollback may know its secret with or without the cluster, for example if it started before a second cluster
   // was added. It only notices a cancellation under that name.
@@ -165,6 +213,9 @@ async function cancelUndo(context: CommandContext, typed: string, requestId: str
     );
   const lines = [
     'This will take a few seconds. If you have already run the rollback command, its result will still be synced.',
+    ...(Object.values(flags).some((value) => value !== undefined)
+      ? ['The other flags had no effect, because `--cancel` only needs the request ID.']
+      : []),
   ];
   return {
     card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines },
@@ -202,55 +253,5 @@ function ambiguousUndoError(target: string): ChatelaineError {
       'the secret contains both KV values and database credentials, and you didn’t specify which to roll back',
     state: 'Nothing was changed.',
     next: say`To switch back to the previous database user, run ${suggest(`/secret undo ${target} --overlap`)}. To roll back the KV values, add \`--version N\`.`,
-  });
-}
-
-/** Returns the version to restore. Throws bad-argument, with advice, if Vault can't restore it. */
-function findVersion(
-  target: string,
-  where: string,
-  { versions, currentVersion, custom }: SecretMetadata,
-  wanted: number | undefined,
-): number {
-  const earlier = versions.filter((each) => each.version < currentVersion);
-  const proven = readVerifiedVersion(custom);
-  const known = proven === currentVersion ? readPreviousVerifiedVersion(custom) : proven;
-  const version = wanted ?? known;
-  const found = earlier.find((each) => each.version === version);
-  if (found?.state === 'live') return found.version;
-  const history = say`To list the versions, run ${suggest(`/secret history ${target}`)}.`;
-  if (found !== undefined) {
-    // Warn even if the version isn't recorded as leaked, because earlier releases deleted leaked versions without
-    // recording that.
-    const [warning = 'Don’t restore it if it was deleted because of a leak.'] = leakWarnings(
-      custom,
-      found.version,
-    );
-    const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: ${storedCommand(undeleteCommand(where, found.version))}.`;
-    const next = found.state === 'deleted' ? undelete : history;
-    throw undoError(
-      target,
-      `version ${found.version} of ${where} can’t be restored, because it has been ${found.state}`,
-      next,
-    );
-  }
-  if (version !== undefined)
-    throw undoError(target, `${where} has no earlier version numbered ${version}`, history);
-  const next = say`Specify the version to restore with ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
-  throw undoError(
-    target,
-    'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
-    next,
-  );
-}
-
-function undoError(target: string, problem: string, next: Wording): ChatelaineError {
-  const activity = `rolling back ${target}`;
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity,
-    problem,
-    state: 'Nothing was changed.',
-    next,
   });
 }

@@ -7,6 +7,7 @@ import { access } from '../access/access.ts';
 import { renew } from '../certificates/renew/renew.ts';
 import type { VaultAdapter } from '../clients/vault/connect.ts';
 import { maxSnapshotAge, mentionedUsers, shareHolderIds } from '../config/load.ts';
+import { Configuration } from '../config/schema/schema.ts';
 import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import { createDispatcher } from '../dispatcher/dispatcher.ts';
@@ -15,7 +16,7 @@ import type { Operation, Operations, View } from '../engine/operation.ts';
 import { createOperations } from '../engine/operations.ts';
 import { RecordStore } from '../engine/records/records.ts';
 import type { Signer } from '../engine/records/signature.ts';
-import { openStoredView, operationsInView } from '../engine/views.ts';
+import { mountViews, openStoredView, operationsInView } from '../engine/views.ts';
 import { createGates } from '../freeze/gate.ts';
 import { Freezes } from '../freeze/store.ts';
 import type { KubernetesAdapter } from '../integrations/connect.ts';
@@ -32,7 +33,11 @@ import type { Recovery } from '../recovery/readiness.ts';
 import { takeSnapshot } from '../recovery/snapshot/snapshot.ts';
 import { batchOperation, type Schedule } from '../rotation/batch/batch.ts';
 import { rotationOperations } from '../rotation/kinds/kinds.ts';
+import { type RollbackOptions, rollbackOperation } from '../rotation/rollback/rollback.ts';
+import { withRollback } from '../rotation/rollback/trigger.ts';
 import { staged } from '../rotation/staged/staged.ts';
+import { restoreOperation } from '../secrets/restore/restore.ts';
+import type { OwnLoginRestore } from '../secrets/restore/write.ts';
 import { setByHand } from '../secrets/set/by-hand.ts';
 import { handleSetValues, setOperation } from '../secrets/set/set.ts';
 import { sync } from '../secrets/sync/sync.ts';
@@ -120,7 +125,18 @@ export async function assemble(
   const shared = { ...home, freezes, clock, log, gitops };
   const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
   const pendingValues = new PendingValues();
-  const kinds = operationKinds({ pendingValues, random: randomBytes, gitops, schedule: scheduleOf(options) });
+  const kinds = operationKinds({
+    pendingValues,
+    random: randomBytes,
+    gitops,
+    schedule: scheduleOf(options),
+    ownLogin: options.ownLogin,
+    rollback: {
+      hasWorker: mountViews(fleet).some(({ worker }) => worker !== undefined),
+      isAutomatic: configuration.rollback.automatic,
+      settings: configuration.limits,
+    },
+  });
   const metrics = configuration.web?.metrics && createMetrics({ commands, kinds });
   const operations = createOperations({
     ...shared,
@@ -212,10 +228,16 @@ export async function assemble(
 
 /** Lists every kind of operation, so that any bot pod can resume any of them. */
 export function operationKinds(
-  options: ApplyOptions & { readonly pendingValues: PendingValues; readonly schedule?: Schedule | undefined },
+  options: ApplyOptions & {
+    readonly pendingValues: PendingValues;
+    readonly schedule?: Schedule | undefined;
+    readonly rollback?: Omit<RollbackOptions, 'mention'>;
+    readonly ownLogin?: OwnLoginRestore | undefined;
+  },
 ): readonly Operation[] {
-  const { pendingValues, gitops } = options;
-  return [
+  const { pendingValues, gitops, schedule } = options;
+  const rollback = { ...noRollback, ...options.rollback, mention: schedule?.mention ?? [] };
+  const kinds: readonly Operation[] = [
     ...rotationOperations,
     batchOperation(options.schedule),
     renew,
@@ -223,12 +245,18 @@ export function operationKinds(
     staged,
     setOperation(pendingValues),
     setByHand,
+    restoreOperation(options.ownLogin),
+    rollbackOperation(rollback),
     takeSnapshot,
     access,
     proposeOperation(gitops),
     applyOperation(options),
   ];
+  return kinds.map((each) => withRollback(each, rollback));
 }
+
+/** For callers that only read journals. */
+const noRollback = { hasWorker: false, isAutomatic: false, settings: Configuration.shape.limits.parse({}) };
 
 function scheduleOf({ loaded: { configuration } }: StartOptions): Schedule | undefined {
   const { alerts } = configuration;

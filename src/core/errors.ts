@@ -39,6 +39,7 @@ export const errorCodes = [
   'kubernetes-unexpected',
   'policy-not-enforced',
   'cache-not-ready',
+  'restore-failed',
   // Git host
   'forge-unreachable',
   'forge-denied',

@@ -163,6 +163,29 @@ const batch = z
     'Result or preview of a command that rotates several secrets: either a bulk `secret rotate` or `secret leaked`',
   );
 
+const rollbacks = listOf(
+  'Automatic rollbacks of values that broke a workload. After a single rotation, `externalSecrets`, `workloads` and `databaseUsers` then describe the delivery of the restored value',
+  {
+    secret: text('`namespace/name` of the ExternalSecret'),
+    path: text('Vault path, relative to the mount'),
+    state: z
+      .enum(['recovered', 'still-failing', 'unverified', 'not-restored'])
+      .describe(
+        '`recovered` means that the old value was restored and verified everywhere. `unverified` means that it was or may have been restored, but wasn’t verified',
+      ),
+    reason: text(
+      'Why the old value was not restored, such as `superseded`, `leaked` or an error code',
+    ).optional(),
+    failedVersion: integer('Version that broke the workload'),
+    restoredVersion: integer('Version with the old value'),
+    version: integer('New version, which is a copy of `restoredVersion`').optional(),
+    failedForMs: integer(
+      'Time from the first sign of the failure until the workloads were ready again',
+    ).optional(),
+    pausedKeys: texts('Keys whose automatic rotation was paused').optional(),
+  },
+);
+
 const certificate = z
   .strictObject({
     name: text('`namespace/name`'),
@@ -264,6 +287,7 @@ export const CommandResult = z.strictObject({
       'Counts of the entries that you don’t have permission to view. These entries still affect `outcome` and `upToDate`',
     ),
   batch: batch.optional(),
+  rollbacks: rollbacks.optional(),
   certificate: certificate.optional(),
   pullRequest: z
     .strictObject({ number: integer('Number of the pull request'), url: text('URL of the pull request') })

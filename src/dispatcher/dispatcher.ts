@@ -183,7 +183,7 @@ async function runCommand(
         return shared.operations.start({
           ...operation,
           onFinalState(final) {
-            ended = { kind: operation.kind, ...final };
+            ended = final;
           },
         });
       },

@@ -70,6 +70,11 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> extends Oper
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
   readonly watch?: OperationWatch<z.infer<State>>;
   /**
+   * Returns the operation that continues this one, if any. It is asked after the last step, and when the watch finds a
+   * change. The successor takes over the journal, the locks and the message in one save, so a crash can't come between.
+   */
+  successor?(state: z.infer<State>, ending: OperationEnding): OperationStart | undefined;
+  /**
    * Slack can apply an old edit late, and so overwrite a finished message. The bot then restores the message, normally
    * to the operation's result. If later operations reuse the message, that result may be outdated. Such an operation
    * defines this method, which returns content that stays true whatever happened afterwards.
@@ -96,7 +101,14 @@ export interface OperationWatch<State> {
   findChange(context: WatchContext<State>, timeoutMs: number): Promise<Partial<NoInfer<State>> | undefined>;
 }
 
-export type WatchContext<State> = Pick<StepContext<State>, 'state' | 'within' | keyof Context>;
+export interface OperationEnding extends Pick<OperationStatus, 'fault'> {
+  readonly view: ViewName;
+  readonly now: number;
+}
+
+export type OperationStart = Pick<JournalEntry, 'kind' | 'state'>;
+
+export type WatchContext<State> = Pick<StepContext<State>, 'state' | 'within' | 'portsFor' | keyof Context>;
 
 /** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';
@@ -154,7 +166,7 @@ export interface StepContext<State> extends Context {
     change: Partial<Whole>,
   ): Promise<StepContext<Whole>>;
   /** Returns ports whose freeze check covers `touches` instead of everything that the operation changes. */
-  portsFor(touches: () => Touched): Ports;
+  portsFor(touches: () => Touched, view?: ViewName): Ports;
   /** Shows a change without saving it. Use it for progress that can be read again after a crash. */
   show(change: Partial<State>): void;
   /**
@@ -227,6 +239,8 @@ export interface StartRequest {
 }
 
 export interface FinalState extends Pick<OperationStatus, 'fault'> {
+  /** Differs from the kind that was started if a successor has taken over. */
+  readonly kind: string;
   readonly state: unknown;
 }
 

@@ -23,7 +23,6 @@ import { type RunOptions, runOperation, watchOperation } from './run.ts';
 import { toStoredError } from './stored-error.ts';
 
 export interface OperationsOptions extends RunOptions {
-  readonly kinds: readonly Operation[];
   /** Identifies this process. No later process uses the same value. */
   readonly holder: string;
   /** A pod that doesn't renew its lease for this long counts as gone. */
@@ -74,10 +73,11 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     journal.startRenewing(call);
     try {
       if (journal.entry.phase === 'working') await reacquireLocks(journal, call);
-      const operation = findOperation(journal.entry.kind);
-      if (journal.entry.watch === undefined) await runOperation(options, operation, journal, call);
-      if (journal.entry.phase !== 'closed' && journal.entry.watch !== undefined)
-        await watchOperation(options, operation, journal, call);
+      // The watch may hand the journal to a successor, which has its own steps and its own watch.
+      do {
+        const runPart = journal.entry.watch === undefined ? runOperation : watchOperation;
+        await runPart(options, findOperation(journal.entry.kind), journal, call);
+      } while (journal.entry.phase !== 'closed' && !journal.removed);
     } finally {
       journal.stopRenewing();
       // At shutdown, release the journal so that the next pod needn't wait for the lease to expire.

@@ -24,6 +24,7 @@ import { parseStored } from './records/unknown-fields.ts';
 import { cardInView, visibleInView } from './views.ts';
 
 export interface RunMessageOptions extends View {
+  readonly kinds: readonly Operation[];
   readonly records: RecordStore;
   readonly surface: OperationSurface;
   readonly clock: Clock;
@@ -139,10 +140,10 @@ export class RunMessage {
 
   async #reply(card: Card, name: string): Promise<void> {
     const { surface, clock, log } = this.#options;
-    const { messageRef } = this.#journal.entry;
+    const { messageRef, predecessors } = this.#journal.entry;
     if (messageRef === undefined) return;
-    const reply = (): Promise<void> =>
-      surface.reply(messageRef, card, this.#run.call, `${this.#journal.id} ${name}`);
+    const author = predecessors === undefined ? this.#journal.id : `${this.#journal.id}+${predecessors}`;
+    const reply = (): Promise<void> => surface.reply(messageRef, card, this.#run.call, `${author} ${name}`);
     await retryWhileUnavailable(clock, this.#run.call, reply).catch((error: unknown) => {
       if (this.#run.call.signal.aborted) throw this.#run.call.signal.reason as Error;
       log.warn({ ...this.#run.logFields(), reason: describeUnknown(error) }, 'reply not shown');
@@ -211,21 +212,22 @@ export class RunMessage {
     const { messageRef } = this.#journal.entry;
     const stored = await this.#journal.readStored(this.#run.shutdownCall);
     if (messageRef === undefined || stored === undefined || stored.phase === 'working') return;
-    const state = parseStored(this.#operation.state, stored.state);
-    const lasting = stored.fault === undefined ? this.#operation.lastingCard?.(state) : undefined;
+    const operation = this.#options.kinds.find(({ kind }) => kind === stored.kind) ?? this.#operation;
+    const state = parseStored(operation.state, stored.state);
+    const lasting = stored.fault === undefined ? operation.lastingCard?.(state) : undefined;
     const card =
       lasting === undefined
-        ? this.#cardOf(stored, state)
+        ? this.#cardOf(operation, stored, state)
         : { askedBy: stored.actor, requestId: stored.requestId, ...lasting };
     await this.#options.surface.update(messageRef, card, { final: true }, this.#run.shutdownCall);
   }
 
   /** If `endedBy` is given, the card shows the operation as ended by that error, regardless of the journal. */
   card(endedBy?: OperationStatus['fault']): Card {
-    return this.#cardOf(this.#journal.entry, this.#run.state(), endedBy);
+    return this.#cardOf(this.#operation, this.#journal.entry, this.#run.state(), endedBy);
   }
 
-  #cardOf(entry: JournalEntry, state: State, endedBy?: OperationStatus['fault']): Card {
+  #cardOf(operation: Operation, entry: JournalEntry, state: State, endedBy?: OperationStatus['fault']): Card {
     const fault = endedBy ?? entry.fault;
     const status: OperationStatus = {
       phase: entry.phase === 'working' && endedBy === undefined ? 'working' : 'ended',
@@ -235,8 +237,8 @@ export class RunMessage {
       requestId: entry.requestId,
       fault,
     };
-    const card = { askedBy: entry.actor, requestId: entry.requestId, ...this.#operation.card(state, status) };
-    if (this.#operation.spansMounts === true) return card;
+    const card = { askedBy: entry.actor, requestId: entry.requestId, ...operation.card(state, status) };
+    if (operation.spansMounts === true) return card;
     return cardInView(this.#options.fleet, entry.view, card, fault?.code);
   }
 

@@ -21,6 +21,7 @@ import {
   type FinalState,
   type Gate,
   type Operation,
+  type OperationStart,
   openGate,
   type Ports,
   type StepContext,
@@ -58,8 +59,9 @@ export async function runOperation(
   const run = new OperationRun(options, operation, journal, shutdownCall);
   journal.startRenewing(shutdownCall);
   try {
-    if (journal.entry.phase === 'working') await run.runSteps();
-    return await run.finish();
+    const successor = journal.entry.phase === 'working' ? await run.runSteps() : undefined;
+    if (successor === undefined) return await run.finish();
+    return await runOperation(options, successor, journal, shutdownCall);
   } catch (error) {
     if (journal.removed) return await run.endWithoutJournal(error);
     await run.message.removeUnsavedCard();
@@ -70,8 +72,8 @@ export async function runOperation(
 }
 
 /**
- * Runs the watch of an operation that has shown its final card, and closes the journal. Throws only lease-lost or
- * stopping, in which case another pod continues the watch.
+ * Runs the watch of an operation that has shown its final card. Then it closes the journal, or hands it to a successor.
+ * Throws only lease-lost or stopping, in which case another pod continues the watch.
  */
 export async function watchOperation(
   options: RunOptions,
@@ -164,8 +166,8 @@ class OperationRun {
     };
   }
 
-  #createGate(touches: () => Touched): Gate {
-    return this.#options.createGate(touches, () => this.#journal.assertHeld(), this.#unguardedView);
+  #createGate(touches: () => Touched, view = this.#unguardedView): Gate {
+    return this.#options.createGate(touches, () => this.#journal.assertHeld(), view);
   }
 
   async #moveTo(view: ViewName, change: Partial<State>): Promise<StepContext<State>> {
@@ -179,9 +181,10 @@ class OperationRun {
 
   /**
    * Runs the remaining steps, and saves the operation as ended. An error in a step becomes the operation's result. A
-   * lost lease or a shutdown is thrown instead, so that another pod can resume the operation.
+   * lost lease or a shutdown is thrown instead, so that another pod can resume the operation. If a successor has
+   * taken over the journal, that is returned.
    */
-  async runSteps(): Promise<void> {
+  async runSteps(): Promise<Operation | undefined> {
     this.message.showFirst();
     let fault: JournalEntry['fault'];
     try {
@@ -200,6 +203,13 @@ class OperationRun {
       fault = this.#toStoredErrorOrRethrow(error);
     }
     const tookMs = this.#elapsedMs();
+    const successor = this.#findSuccessor(fault);
+    if (successor !== undefined) {
+      const next = await this.#handOver(successor);
+      const { kind } = this.#operation;
+      this.#options.onEnd?.({ kind, outcome: 'failure', code: fault?.code, tookMs });
+      return next;
+    }
     await this.#journal.save(
       {
         phase: 'ended',
@@ -209,6 +219,34 @@ class OperationRun {
       },
       this.#call,
     );
+    return undefined;
+  }
+
+  #findSuccessor(fault: JournalEntry['fault']): OperationStart | undefined {
+    const ending = { fault, view: this.#view.view };
+    return this.#operation.successor?.(this.#state, { ...ending, now: this.#options.clock.now() });
+  }
+
+  async #handOver({ kind, state }: OperationStart): Promise<Operation> {
+    const successor = this.#options.kinds.find((each) => each.kind === kind);
+    if (successor === undefined) throw new Error(`${kind} is not a kind of operation`);
+    // The successor would post a second card if the first one were still on its way.
+    await this.message.reference();
+    const { phase, locks, predecessors = 0 } = this.#journal.entry;
+    const fresh = { step: 0, tookMs: undefined, fault: undefined, watch: undefined };
+    await this.#journal.save(
+      {
+        kind,
+        state: toStored(successor.state, successor.state.parse(state)),
+        ...fresh,
+        phase: 'working',
+        locks: phase === 'working' ? locks : [],
+        predecessors: predecessors + 1,
+      },
+      this.#call,
+    );
+    this.#options.log.info({ ...this.#fields(), step: successor.kind }, 'operation handed over');
+    return successor;
   }
 
   /**
@@ -259,7 +297,7 @@ class OperationRun {
       await this.#journal.save(watchMs > 0 ? { watch: { until } } : { phase: 'closed' }, this.#call);
     }
     this.#reportEnd(card);
-    return { card, shown, state: this.#state, fault: this.#journal.entry.fault };
+    return { card, shown, kind: this.#operation.kind, state: this.#state, fault: this.#journal.entry.fault };
   }
 
   async watch(): Promise<void> {
@@ -267,6 +305,11 @@ class OperationRun {
     const change = watch === undefined || watch.hasChanged ? undefined : await this.#findChange(watch.until);
     if (watch !== undefined && change !== undefined) {
       this.#state = { ...this.#state, ...change };
+      const successor = this.#findSuccessor(this.#journal.entry.fault);
+      if (successor !== undefined) {
+        await this.#handOver(successor);
+        return;
+      }
       await this.#journal.save(
         { state: this.#stateToSave(), watch: { ...watch, hasChanged: true } },
         this.#call,
@@ -309,7 +352,13 @@ class OperationRun {
     await this.#release(this.#shutdownCall);
     const shown = await this.message.showLast(card, this.#shutdownCall);
     this.#reportEnd(card);
-    return { card, shown, state: this.#state, fault: endedBy ?? this.#journal.entry.fault };
+    return {
+      card,
+      shown,
+      kind: this.#operation.kind,
+      state: this.#state,
+      fault: endedBy ?? this.#journal.entry.fault,
+    };
   }
 
   /**
@@ -354,7 +403,10 @@ class OperationRun {
         this.message.showProgress();
       },
       lock: (locks) => this.#lock(locks),
-      portsFor: (touches) => portsOf(this.#createGate(touches).guard(this.#unguardedView)),
+      portsFor: (touches, name) => {
+        const view = name === undefined ? this.#unguardedView : this.#options.fleet.viewOf(name);
+        return portsOf(this.#createGate(touches, view).guard(view));
+      },
       show: (change) => {
         this.#state = { ...this.#state, ...change };
         this.message.showProgress();

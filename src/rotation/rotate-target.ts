@@ -29,6 +29,7 @@ export interface RotateArguments extends RecipeOptions {
   readonly overlap?: boolean;
   readonly reason?: string;
   readonly regenerate?: boolean;
+  readonly rollback?: boolean;
   readonly location?: RotationLocation;
   readonly path?: VaultPath;
   /** `before` and `confirm` apply only to batches. */
@@ -49,6 +50,7 @@ export function isBatchTarget(target: string): boolean {
 }
 
 export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
+  if (args.rollback === true && context.worker === undefined) throw rollbackNeedsWorker(args.target);
   if (isBatchTarget(args.target)) return rotateAsBatch(context, args);
   const { confirm: _confirm, before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
@@ -70,10 +72,11 @@ function rotateStages(
     location,
     overlap,
     regenerate,
+    rollback,
     path,
     ...format
   } = args;
-  const options = { properties: [...properties], reason, location, overlap, regenerate, path };
+  const options = { properties: [...properties], reason, location, overlap, regenerate, rollback, path };
   const request = {
     action: 'rotate',
     mode: restartModeOf(restart),
@@ -108,9 +111,19 @@ function beforeNeedsBatch(target: string): ChatelaineError {
   });
 }
 
+function rollbackNeedsWorker(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `rotating ${target}`,
+    problem: '`--rollback` requires the worker, which isn’t enabled',
+    state: 'Nothing was changed.',
+    next: 'Remove `--rollback`, or set `worker.enabled` in the chart.',
+  });
+}
+
 async function rotateAsBatch(
   context: RequestContext,
-  { target, properties, reason, location, confirm, before, ...rest }: RotateArguments,
+  { target, properties, reason, location, confirm, before, rollback, ...rest }: RotateArguments,
 ): Promise<Answer> {
   const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
   const unusable = [...properties, ...Object.keys(withoutUndefined(rest))];
@@ -121,6 +134,7 @@ async function rotateAsBatch(
     reason,
     location,
     isLeak: false,
+    rollback,
     confirm,
     before,
   });
@@ -130,14 +144,23 @@ async function rotateOne(
   context: RotateContext,
   args: Omit<RotateArguments, 'confirm' | 'before'>,
 ): Promise<Answer> {
-  const { target, properties, restart, reason, location, overlap, regenerate, path, ...format } = args;
+  const { target, properties, restart, reason, location, overlap, regenerate, rollback, path, ...format } =
+    args;
   const recipeOptions = withoutUndefined(format);
   const find = (): Secret => context.secrets.identify(target, 'rotate', properties);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
   // Certificates are handled here instead of in src/rotation/kinds/kinds.ts, because cert-manager renews them without Vault or External
   // Secrets.
   if ('certificate' in found) {
-    const flags = withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate, path });
+    const flags = withoutUndefined({
+      ...recipeOptions,
+      restart,
+      location,
+      overlap,
+      regenerate,
+      rollback,
+      path,
+    });
     const notApplicable = [...properties, ...Object.keys(flags)];
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
@@ -154,6 +177,7 @@ async function rotateOne(
       mode,
       reason,
       regenerate,
+      rollback,
     });
   } catch (error) {
     if (!isKnownError(error, 'location-unknown')) throw error;
@@ -163,6 +187,7 @@ async function rotateOne(
       restart,
       reason,
       regenerate,
+      rollback,
       path: path ?? secret.paths.find((each) => each === found.secret.namedPath),
     };
     return { card: await askLocation(context, secret, error, flags), facts: () => errorFacts(error) };

@@ -135,6 +135,9 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   readonly hanging = new Set<string>();
   /** The state of each workload's container until its first restart. By default it has been running since 1970. */
   readonly containers = new Map<string, Partial<Container>>();
+  /** The state of each workload's container after a restart. By default it works. */
+  readonly restartedContainers = new Map<string, Partial<Container>>();
+  onRollOut: (name: string) => void = () => undefined;
   problems: string[] = [];
   /** Each workload's generation, by name. Reloader increments it when a Secret changes. */
   readonly generations = new Map<string, number>();
@@ -329,13 +332,19 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
       owner: { kind: owner.kind, name: owner.name } as Pod['owner'],
       revision: `${generation}`,
       restartMark: this.restartMarks.get(name),
-      containers: [container({ references, ...(generation === 1 && this.containers.get(name)) })],
+      containers: [
+        container({
+          references,
+          ...(generation === 1 ? this.containers : this.restartedContainers).get(name),
+        }),
+      ],
     });
   }
 
   /** Starts a rollout, as the bot, Reloader or a person would. */
   rollOut(name: ObjectName): void {
     this.generations.set(formatObjectName(name), this.#generationOf(name) + 1);
+    this.onRollOut(formatObjectName(name));
   }
 
   #generationOf(name: ObjectName): number {

@@ -25,6 +25,7 @@ import { bootstrapValueHandler } from '../../src/proposals/plan/bootstrap-values
 import type { ProposalServices } from '../../src/proposals/services.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
 import type { Schedule } from '../../src/rotation/batch/batch.ts';
+import type { OwnLoginRestore } from '../../src/secrets/restore/write.ts';
 import { handleSetValues } from '../../src/secrets/set/set.ts';
 import { PendingValues } from '../../src/secrets/values/pending.ts';
 import type { ValueHandler } from '../../src/secrets/values/request.ts';
@@ -35,6 +36,7 @@ import { clusterPorts, externalSecret, FakeCluster, workload } from './fake-clus
 import { FakeFlux } from './fake-flux.ts';
 import { FakeLeases } from './fake-leases.ts';
 import { FakeVault } from './fake-vault.ts';
+import type { FakeWorker } from './fake-worker.ts';
 import { fastClock } from './fast-clock.ts';
 import { onlyView } from './fleet-of-one.ts';
 import { recordsIn } from './records.ts';
@@ -143,6 +145,12 @@ export function openHarness(
     readonly random?: Random;
     readonly snapshots?: Snapshots;
     readonly schedule?: Schedule;
+    /** Whether the bot watches ended operations and resumes others. By default, only a second instance does. */
+    readonly watches?: boolean;
+    readonly worker?: FakeWorker;
+    /** The setting `rollback.automatic`. Default: true. */
+    readonly isRollbackAutomatic?: boolean;
+    readonly ownLogin?: OwnLoginRestore;
     /** A bot instance counts as dead after this many seconds of real time without renewing its Lease. */
     readonly leaseSeconds?: number;
   } = {},
@@ -160,6 +168,8 @@ export function openHarness(
   const log = keepingLog(lines);
   const messages = over?.messages ?? [];
   const replies = over?.replies ?? new Map<string, Card>();
+  const { worker } = options;
+  worker?.useVault(vault);
   const hand = new PendingValues();
   const leases = over?.leases ?? new FakeLeases();
   const reached = through('leases', leases);
@@ -175,6 +185,7 @@ export function openHarness(
       vault: through('vault', vault),
       ...clusterPorts(through('cluster', cluster)),
       snapshots: options.snapshots,
+      worker: worker && through('worker', worker),
       deployer: through('deployer', flux),
       certificates: through('certificates', certificates),
       permissions,
@@ -187,10 +198,16 @@ export function openHarness(
       random: options.random ?? randomBytes,
       gitops,
       schedule: options.schedule,
+      ownLogin: options.ownLogin,
+      rollback: {
+        hasWorker: worker !== undefined,
+        isAutomatic: options.isRollbackAutomatic ?? true,
+        settings: { ...settings, ...options.settings },
+      },
     }),
     holder: over === undefined ? 'test' : 'other',
     leaseSeconds: (options.leaseSeconds ?? 15) * haste,
-    takesOver: over !== undefined,
+    takesOver: options.watches ?? over !== undefined,
   });
   const store = createRequestStore({
     records: recordsIn(leases, { clock }),
@@ -201,6 +218,7 @@ export function openHarness(
   const view = onlyView({
     ...clusterPorts(cluster),
     snapshots: options.snapshots,
+    worker,
     deployer: flux,
     certificates,
     vault,

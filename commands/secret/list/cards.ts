@@ -88,6 +88,7 @@ function overdueLine(each: OverdueRotation, now: number): Text {
   return [
     `${each.property === undefined ? '' : `${each.property} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))} (due every ${each.days === 1 ? 'day' : `${each.days} days`}). Last rotated on ${each.last.slice(0, 10)}`,
     ...by,
+    ...(each.isPaused ? ['. Automatic rotation is paused after a rollback'] : []),
   ];
 }
 

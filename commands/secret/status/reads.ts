@@ -225,7 +225,7 @@ function missingKeys({ target }: Secret, path: VaultPath, keys: readonly KeyName
   return [...new Set(named.filter((each) => !keys.includes(each)))];
 }
 
-function dueField({ property, days, last, by, due }: RotationPolicy, now: number): Field {
+function dueField({ property, days, last, by, due, isPaused }: RotationPolicy, now: number): Field {
   const left = Date.parse(due) - now;
   const when = left > 0 ? `due in ${describeDuration(left)}` : `overdue for ${describeDuration(-left)}`;
   const who = by === undefined ? '' : ` by ${by}`;
@@ -233,7 +233,7 @@ function dueField({ property, days, last, by, due }: RotationPolicy, now: number
     label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
     value: mentionActor(
       by,
-      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}`,
+      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}${isPaused ? '. Automatic rotation is paused after a rollback' : ''}`,
     ),
   };
 }

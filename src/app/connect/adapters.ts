@@ -29,12 +29,15 @@ import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
 import { createManifests } from '../../proposals/manifests/plan/plan.ts';
 import { proposalRecords } from '../../proposals/proposal.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
+import type { OwnLoginRestore } from '../../secrets/restore/write.ts';
 
 export interface StartOptions {
   readonly loaded: LoadedConfiguration;
   readonly clock: Clock;
   readonly log: Log;
   readonly version: string;
+  /** Only the CLI has it. */
+  readonly ownLogin?: OwnLoginRestore;
 }
 
 /**

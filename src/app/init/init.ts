@@ -27,6 +27,7 @@ import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
 import { exitCodes } from '../../terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../terminal/terminal-commands.ts';
+import { readOwnAddress, readOwnToken } from '../connect/own-login.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 
 export interface InstallOptions extends CheckOptions {
@@ -138,7 +139,7 @@ async function runVaultSetup(options: InstallOptions, session: Session, name?: s
   let settings: ReturnType<typeof openVaultSettings>;
   try {
     const target = await findVaultTarget(prompt, checkout, name);
-    announceVault(prompt, target, cliAddress(options));
+    announceVault(prompt, target, readOwnAddress(options.env));
     settings = openVaultSettings(options, target.vaultNamespace);
     const isDone = await setUpVault({ prompt, settings, target, call });
     return isDone ? exitCodes.done : exitCodes.failed;
@@ -148,18 +149,12 @@ async function runVaultSetup(options: InstallOptions, session: Session, name?: s
   }
 }
 
-function cliAddress({ env }: Pick<InstallOptions, 'env'>): string | undefined {
-  return env['BAO_ADDR'] ?? env['VAULT_ADDR'];
-}
-
 /** Connects with the address and token that the Vault CLI would use. Returns undefined if either is missing. */
 function openVaultSettings({ env, clock }: InstallOptions, namespace: string | undefined) {
-  const address = cliAddress({ env });
-  const file = join(env['HOME'] ?? homedir(), '.vault-token');
-  const kept = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
-  const token = env['BAO_TOKEN'] ?? env['VAULT_TOKEN'] ?? kept;
+  const address = readOwnAddress(env);
+  const token = readOwnToken(env);
   if (address === undefined || token === undefined) return undefined;
-  return openSettings({ address, namespace, token: () => token.trim(), clock });
+  return openSettings({ address, namespace, token: () => token, clock });
 }
 
 interface InitArguments {

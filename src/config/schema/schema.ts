@@ -87,6 +87,15 @@ export const Configuration = z.strictObject({
       'Access rules. Each entry, called a grant, gives a set of permissions to users or groups. Anything that no grant allows is denied.',
   }),
   limits: Limits,
+  rollback: z
+    .strictObject({
+      automatic: z.boolean().default(true).meta({
+        description:
+          'Whether the bot restores the previous value by itself if a rotation breaks a workload. For one rotation, `--rollback` and `--no-rollback` override this.',
+      }),
+    })
+    .prefault({})
+    .meta({ description: 'Automatic rollback. It requires the worker.' }),
   git: Git.optional().meta({
     description:
       'Git repository in which the bot opens pull requests. If unset, commands that open pull requests are unavailable.',

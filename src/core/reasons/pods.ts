@@ -99,6 +99,26 @@ export function isFailure(reason: Coded): reason is FailureReason {
   return reason?.code === 'pod-failing' || reason?.code === 'pods-not-created';
 }
 
+/** Describes a failure that may be over. */
+export function describePastFailure(reason: FailureReason): string {
+  const cause =
+    reason.code === 'pod-failing'
+      ? pastCauses[reason.problem.cause](reason.problem)
+      : 'Kubernetes couldn’t create its new pods';
+  return `${cause}, ${reason.serving === 0 ? 'and no pod was serving' : `while ${count(reason.serving, 'other pod')} kept serving`}`;
+}
+
+const pastCauses: Readonly<Record<PodProblem['cause'], (problem: PodProblem) => string>> = {
+  crash: describePodProblem,
+  'out-of-memory': describePodProblem,
+  evicted: describePodProblem,
+  'config-error': (problem) => `${nameContainer(problem)} couldn’t start because of its configuration`,
+  'start-error': (problem) => `${nameContainer(problem)} couldn’t be started`,
+  'image-pull': (problem) => `${nameContainer(problem)} couldn’t pull its image`,
+  unschedulable: (problem) => `${nameContainer(problem)} couldn’t be scheduled`,
+  'not-ready': (problem) => `${nameContainer(problem)} wasn’t ready`,
+};
+
 function namePods({ pod, oldPods }: { readonly pod: string; readonly oldPods: number }): string {
   return oldPods === 1 ? `pod ${pod}` : `pod ${pod} and ${oldPods - 1} more`;
 }

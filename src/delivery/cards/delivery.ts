@@ -9,7 +9,6 @@ import {
   type Text,
 } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
-import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
@@ -24,7 +23,7 @@ import {
 } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, isSuccess, type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
-import { type ConsumerProgress, settleMsOf, type TargetedDelivery } from '../state.ts';
+import { type ConsumerProgress, hasFailure, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
 import { isFailingConsumer } from './failures.ts';
@@ -77,8 +76,8 @@ interface IncompleteWording {
   /** Extra lines and buttons, shown after the advice and the sync button. */
   readonly lines?: readonly Text[];
   readonly actions?: readonly Action[];
-  /** Whether `/secret undo` can restore the previous value. It is offered if a workload fails with the new one. */
-  readonly canUndo?: boolean;
+  /** The button that restores the previous value, if that is possible. It is offered if anything failed. */
+  readonly rollBack?: Action | undefined;
   /** Whether Vault has changed a database password itself, so that the old one no longer works. */
   readonly isPasswordSetByVault?: boolean;
 }
@@ -235,30 +234,31 @@ function concludeIncomplete(
     incomplete.explain(problem.why).trim(),
     describeLockOut(state, incomplete.isPasswordSetByVault),
   ].filter((each): each is string => Boolean(each));
-  const undo = undoActions(state, incomplete);
+  const remedies = remediesFor(state, incomplete, isFrozen);
   return {
     title: problem.isAboutOthers === true ? `${target}: ${problem.clause ?? problem.title}` : problem.title,
     lines: [
       ...explanation,
       ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),
-      ...undo.map(({ command }) => [
-        'To go back to the previous value, run ',
-        { command: `/${command}` },
-        '.',
-      ]),
+      ...remedies.lines,
       ...adviceLines(state, target, isFrozen),
       ...lines,
     ],
-    actions: [...undo, ...(canSync(state) ? [syncAction(target, isFrozen)] : []), ...actions],
+    actions: [...remedies.actions, ...actions],
   };
 }
 
-function undoActions(
-  { target, consumers }: TargetedDelivery,
-  { canUndo }: IncompleteWording,
-): readonly Action[] {
-  const isOffered = canUndo === true && consumers.some(isFailingConsumer);
-  return isOffered ? [{ label: 'Undo', command: `secret undo ${withoutCluster(target)}` }] : [];
+/** A sync finishes a delivery that got stuck, but doesn't help an app that rejects the value. */
+function remediesFor(
+  state: TargetedDelivery,
+  { rollBack }: IncompleteWording,
+  isFrozen: boolean,
+): { readonly lines: readonly Text[]; readonly actions: readonly Action[] } {
+  const sync = canSync(state) ? [syncAction(state.target, isFrozen)] : [];
+  if (rollBack === undefined || !hasFailure(state)) return { lines: [], actions: sync };
+  if (!state.consumers.some(isFailingConsumer)) return { lines: [], actions: [...sync, rollBack] };
+  const line = ['To go back to the previous value, run ', { command: `/${rollBack.command}` }, '.'];
+  return { lines: [line], actions: [rollBack, ...sync] };
 }
 
 function stopProblem(

@@ -6,7 +6,9 @@ import type { OperationStatus, OperationType } from '../../engine/operation.ts';
 import { proposeType } from '../../proposals/propose/propose.ts';
 import { batchType } from '../../rotation/batch/batch.ts';
 import { rotationOperations } from '../../rotation/kinds/kinds.ts';
+import { rollbackType } from '../../rotation/rollback/rollback.ts';
 import { staged } from '../../rotation/staged/staged.ts';
+import { restoreType } from '../../secrets/restore/state.ts';
 import { setByHand } from '../../secrets/set/by-hand.ts';
 import { setType } from '../../secrets/set/state.ts';
 import { sync } from '../../secrets/sync/sync.ts';
@@ -36,6 +38,8 @@ const operationsWithFacts: readonly OperationType[] = [
   staged,
   setType,
   setByHand,
+  restoreType,
+  rollbackType,
   sync,
   renew,
   proposeType,

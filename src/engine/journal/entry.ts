@@ -32,6 +32,8 @@ export const JournalEntry = z.strictObject({
   fault: StoredError.optional(),
   /** Set on an ended operation whose final card has been shown, while it checks that the card stays true. */
   watch: z.strictObject({ until: z.iso.datetime(), hasChanged: z.literal(true).optional() }).optional(),
+  /** How many operations have used this journal before the current one, which is their successor. */
+  predecessors: z.int().optional(),
   messageRef: strings.optional(),
   continues: z.string().optional(),
   /** The cluster and Vault mount that the operation works on. Absent means the bot's own cluster and the main mount. */

@@ -18,6 +18,7 @@ import { describeFailing } from '../../delivery/cards/failures.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { locationWarnings, unknownFormatWarning } from '../../secrets/location-cards.ts';
+import { rollBackAction } from '../../secrets/write/cards.ts';
 import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
 import { batchInventory } from './inventory.ts';
@@ -46,10 +47,14 @@ export function itemLabel(rotation: ItemRotation): string {
 }
 
 /** Builds the command that runs this batch again, with any extra flags. */
-function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: readonly string[]): string {
+function commandFor(
+  { scope, isLeak, location, reason, rollback }: BatchState,
+  ...more: readonly string[]
+): string {
   const scopes = scope.split(', ');
   const flags = location === undefined ? more : ['--location', location, ...more];
   const words = [...(isLeak ? scopes : [scopes.join(',')]), ...flags];
+  if (rollback !== undefined) words.push(rollback ? '--rollback' : '--no-rollback');
   const why = reason === undefined ? [] : ['--reason', reason];
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
@@ -263,6 +268,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
     ? leakTitle(describeScope(scope), countValues(done), verdict.open.length)
     : rotationTitle(state, rotations);
   const isFailing = verdict.outcome === 'failing';
+  const [undo, resume] = [undoActions(fullState), continueActions(state, rotations)];
   return {
     state: cardStateOf(verdict, done.length === 0 ? 'failure' : 'warning'),
     title: isFailing ? failingTitle(state) : summary,
@@ -275,8 +281,21 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
       ...(isLeak ? [leakCoverage(state)] : []),
     ],
     steps,
-    actions: [...undoActions(fullState), ...continueActions(state, rotations)],
+    actions: isFailing ? [...undo, ...resume] : [...resume, ...undo],
   };
+}
+
+/** Describes the other items of a batch in which some were rolled back. */
+export function restOfBatch(
+  state: BatchState,
+  status: OperationStatus,
+): Pick<Card, 'lines' | 'steps' | 'actions'> {
+  if (state.rotations.length === 1 && state.left.length === 0) return {};
+  const { title, lines = [], steps, actions } = batchCard(state, status);
+  const waiting = finalItems(state).filter((each) => each.state === 'waiting').length;
+  const isExplained = waiting === 0 || stopLines(state, status.fault).length > 0;
+  const stop = ` Stopped to avoid affecting other apps, so ${count(waiting, 'secret')} ${plural(waiting, 'wasn’t', 'weren’t')} started.${consequenceOfStop(state)}`;
+  return { lines: [[...[title].flat(), `.${isExplained ? '' : stop}`], ...lines], steps, actions };
 }
 
 function continueActions(state: BatchState, items: readonly ItemRotation[]): readonly Action[] {
@@ -292,17 +311,13 @@ function failingTitle(state: BatchState): string {
 
 const maxUndoActions = 3;
 
-/** Offers to restore the KV values with which apps fail. A leaked value must never come back. */
+/** Offers to restore the KV values whose delivery failed. A leaked value must never come back. */
 function undoActions(state: BatchState): readonly Action[] {
   if (state.isLeak) return [];
-  const failing = failingWorkloads(state);
-  const items = state.rotations.flatMap((item, index) =>
-    failing.has(index) && !isRoleItem(item) ? item : [],
+  const items = [...problemItems(state).values()].flatMap((item) =>
+    isRoleItem(item) || (item.version ?? 0) < 2 ? [] : item,
   );
-  return items.slice(0, maxUndoActions).map(({ target, path }) => ({
-    label: `Undo ${target}`,
-    command: `secret undo ${target} --path ${path}`,
-  }));
+  return items.slice(0, maxUndoActions).map((item) => rollBackAction(item, `Roll back ${item.target}`));
 }
 
 /** Says why the batch ended early, and what that means for the secrets that it didn't reach. */

@@ -61,6 +61,7 @@ import {
 } from './state.ts';
 
 export interface BatchRequest extends BatchOptions {
+  readonly rollback?: boolean | undefined;
   readonly scopes: readonly FreezeScope[];
   /** Skips values that were replaced at or after this time (ISO 8601) and are verified everywhere. */
   readonly before?: string | undefined;
@@ -93,6 +94,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     ...clusterFields(context),
     reason,
     location,
+    rollback: request.rollback,
     rotations: inOrder(plans, context.fleet.clusters),
     left: [
       ...plans.flatMap(({ left }) =>

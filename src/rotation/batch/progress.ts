@@ -135,6 +135,17 @@ export function finalItems(batch: BatchState): readonly ItemRotation[] {
   return batch.rotations.map((item, index) => problems.get(index) ?? item);
 }
 
+/** Returns a batch that has ended, in which the items at these positions count as failed, because they were rolled back. */
+export function withRolledBack(batch: BatchState, indexes: readonly number[]): BatchState {
+  const isOther = ({ index }: { readonly index: number }): boolean => !indexes.includes(index);
+  const why = 'Not rotated, because the new value broke an app.';
+  const rotations = batch.rotations.map((item, index) =>
+    isOther({ index }) ? item : { ...item, state: 'failed' as const, why },
+  );
+  const running = runningRotations(batch).filter(isOther);
+  return { ...batch, ...withRunning(rotations, running), watched: batch.watched?.filter(isOther) };
+}
+
 function describeWrite(rotation: PlannedRotation): string {
   const kv = stateOfKind(kvRotation, rotation);
   if (kv !== undefined) {

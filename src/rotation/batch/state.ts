@@ -78,6 +78,8 @@ export const BatchState = z.strictObject({
   clusters: z.array(ClusterName).optional(),
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
+  /** Whether to roll back automatically. Absent if the user left that to the configuration. */
+  rollback: z.boolean().optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
   left: z.array(ManualStep),
   /**

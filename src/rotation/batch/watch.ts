@@ -5,7 +5,7 @@ import type { OperationWatch, StepContext } from '../../engine/operation.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
 import { Delivery } from './progress.ts';
 import type { RunningRotation } from './running.ts';
-import type { BatchState } from './state.ts';
+import { type BatchState, isRoleItem } from './state.ts';
 
 /** Limits the size of the journal. The workloads that got their values last are kept. */
 const maxWatchedWorkloads = 200;
@@ -39,7 +39,14 @@ export const batchWatch: OperationWatch<BatchState> = {
     watched.some(({ consumers }) => consumers.some(isWatched)) ? settings.watchSeconds * 1000 : 0,
   async findChange(context, timeoutMs) {
     const { watched = [], rotations } = context.state;
-    const deliveries = watched.map(({ index, consumers }) => ({ view: rotations[index]?.view, consumers }));
+    const deliveries = watched.map(({ index, consumers }) => {
+      const item = rotations[index];
+      return {
+        view: item?.view,
+        consumers,
+        written: item === undefined || isRoleItem(item) ? undefined : item,
+      };
+    });
     const changes = await watchDeliveries(context, deliveries, timeoutMs);
     return (
       changes && {

@@ -41,6 +41,8 @@ export interface RotationRequest {
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
   readonly regenerate?: boolean | undefined;
+  /** Whether to roll back automatically if the new value breaks an app. By default, the configuration decides. */
+  readonly rollback?: boolean | undefined;
 }
 
 /** The format that the user chose for a generated value. An option that wasn't given is absent. */
@@ -131,7 +133,7 @@ export function unverifiedResult(
  * any extra arguments.
  */
 export function assertNoValueOptions(
-  { secret, recipeOptions = {}, location, path }: RotationRequest,
+  { secret, recipeOptions = {}, location, path, rollback }: RotationRequest,
   extraArguments: readonly string[] = [],
 ): void {
   const unusable = [
@@ -139,6 +141,7 @@ export function assertNoValueOptions(
     ...Object.keys(recipeOptions),
     ...(location === undefined ? [] : ['location']),
     ...(path === undefined ? [] : ['path']),
+    ...(rollback === true ? ['rollback'] : []),
   ];
   if (unusable.length === 0) return;
   throw new ChatelaineError({

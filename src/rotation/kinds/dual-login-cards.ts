@@ -79,7 +79,7 @@ function notSwitched({ target, old, rotation, isUndo }: DualLoginState, error: S
 }
 
 function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
-  return isUndo ? [] : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
+  return isUndo ? [] : [{ label: 'Roll back', command: `secret undo ${target} --overlap` }];
 }
 
 function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<Conclusion, 'state'> {

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { namespaceOf } from '../../core/names/names.ts';
-import { afterDelivery } from '../../delivery/afterwards.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
@@ -18,7 +17,7 @@ import { recipesPatch } from '../../secrets/metadata/recipes.ts';
 import { alphabets, generate, valueKinds } from '../../secrets/values/generate.ts';
 import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
 import { touchedByVersion, versionFacts, versionFields } from '../../secrets/write/state.ts';
-import { versionSteps, writeVersion } from '../../secrets/write/steps.ts';
+import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
 import { deleteLeakedVersions, findRetention } from '../leaks/delete-versions.ts';
 import type { BatchNote } from './batch-notes.ts';
 import {
@@ -45,6 +44,8 @@ export const KvRotationState = z.strictObject({
    * that have no such setting yet.
    */
   location: z.enum(rotationLocations).optional(),
+  /** Whether to roll back automatically. Absent if the user left that to the configuration. */
+  rollback: z.boolean().optional(),
 });
 
 export type KvRotationState = z.infer<typeof KvRotationState>;
@@ -63,7 +64,7 @@ export const kvRotation = defineRotation({
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
-    ...afterDelivery,
+    ...afterVersion,
     steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
   },
 });
@@ -119,6 +120,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
       recipe: chooseRecipe(structure, name, recipeOptions),
     })),
     location,
+    rollback: request.rollback,
   };
   checkPermission({ ...context, state });
   return state;

@@ -168,8 +168,10 @@ export async function startDueRotations(
   const since = new Date(context.clock.now()).toISOString();
   // If the batch doesn't end in this pod, another pod is still running it and its result is unknown.
   let outcome: ScheduledOutcome = 'stopped';
-  const onFinalState: StartRequest['onFinalState'] = ({ state }) => {
-    outcome = problemItems(BatchState.parse(state)).size > 0 ? 'stopped' : 'continue';
+  const onFinalState: StartRequest['onFinalState'] = ({ kind, state }) => {
+    // Another kind means that a rollback has taken over.
+    outcome =
+      kind !== batchType.kind || problemItems(BatchState.parse(state)).size > 0 ? 'stopped' : 'continue';
   };
   const operations = {
     start: (request: StartRequest) => context.operations.start({ ...request, onFinalState }),

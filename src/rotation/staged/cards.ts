@@ -43,6 +43,20 @@ export function stagedCard(state: StagedState, status: OperationStatus): Card {
   return { state: cardStateOf(verdictOf(inventory)), title, lines: results.map(resultLine), steps, details };
 }
 
+/** Says what became of the clusters whose values were not rolled back. */
+export function otherStageLines(
+  state: StagedState,
+  status: OperationStatus,
+  rolledBack: readonly number[],
+): readonly Text[] {
+  const results = state.stages.flatMap((stage, index) => {
+    const card = cardOfStage(stage, statusOfStage(state, index, status));
+    return card === undefined || rolledBack.includes(index) ? [] : [resultLine({ stage, card })];
+  });
+  const waiting = state.stages.filter(({ work }) => work === undefined);
+  return [...results, ...(waiting.length === 0 ? [] : [`Nothing was changed in ${nameClusters(waiting)}.`])];
+}
+
 /** The work in one cluster (a stage) that has started, with the card that it would have as an operation of its own. */
 interface StageResult {
   readonly stage: StoredStage;
@@ -167,6 +181,7 @@ function continueAction({ request }: StagedState, { target }: StoredStage): Acti
     ...flags,
     ...restart,
     ...(overlap ? ['--overlap'] : []),
+    ...(request.rollback === false ? ['--no-rollback'] : []),
   ];
   return { label: `${verbs[action].label} in ${clusterOf(target)}`, command: words.join(' ') };
 }

@@ -14,6 +14,7 @@ import { defineOperation, type StepContext, type WatchContext } from '../../engi
 import { notificationOf } from '../../engine/operation-message.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { Delivery } from '../batch/progress.ts';
+import { KvRotationState } from '../kinds/kv.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
 import { stagedCard, stagedFacts } from './cards.ts';
 import { planStage, stageLocks } from './plan.ts';
@@ -61,7 +62,11 @@ async function findFailedStages(
   timeoutMs: number,
 ): Promise<Partial<StagedState> | undefined> {
   const { stages } = context.state;
-  const deliveries = stages.map((stage) => ({ view: stage.view, consumers: consumersOf(stage) }));
+  const deliveries = stages.map((stage) => {
+    const kv = KvRotationState.safeParse(stage.work?.state).data;
+    const written = kv && { path: kv.path, version: kv.write.version };
+    return { view: stage.view, consumers: consumersOf(stage), written };
+  });
   const changes = await watchDeliveries(context, deliveries, timeoutMs);
   if (changes === undefined) return undefined;
   return {

@@ -30,6 +30,7 @@ export const StagedRequest = z.strictObject({
     .optional(),
   location: z.enum(rotationLocations).optional(),
   overlap: z.boolean().optional(),
+  rollback: z.boolean().optional(),
   reason: z.string().optional(),
 });
 

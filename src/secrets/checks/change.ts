@@ -21,7 +21,7 @@ export type PathMetadata = Pick<
 export interface KvWrite {
   readonly type: 'kv';
   readonly action: WriteAction;
-  /** Whether a person writes an earlier version of the whole path. */
+  /** Whether the whole path goes back to an earlier version. */
   readonly isRestore: boolean;
   readonly path: VaultPath;
   readonly keys: readonly KeyName[];

@@ -38,7 +38,7 @@ function checkRateLimits(
   { source: { action, isRestore, metadata } }: PlannedChange<KvWrite>,
   { clock, settings: { pauseSeconds, rotationsPerDay } }: PlanContext,
 ): Refusal | undefined {
-  // The user writes a restore with their own Vault login, and it makes an earlier version the newest.
+  // A restore makes an earlier version the newest, so it can't push the last good value out.
   if (isRestore) return undefined;
   const now = clock.now();
   const recent = readWriteTimes(metadata)

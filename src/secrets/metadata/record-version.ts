@@ -1,14 +1,15 @@
 /** Records the author and the verification of a KV version in its metadata. */
 
-import { isInterruption } from '../../core/async/interruption.ts';
+import { isInterruption, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { WriteProgress } from '../write/write-step.ts';
 import type { MetadataPatch } from './lists.ts';
+import { healthyVersionPatch, type PodsBefore, restorePatch } from './restores.ts';
 import { lastRotationPatch } from './rotation-policy.ts';
-import { verifiedVersionPatch, versionRecordPatch } from './versions.ts';
+import { retractedVersionPatch, verifiedVersionPatch, versionRecordPatch } from './versions.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;
@@ -17,6 +18,10 @@ export interface AuthorRequest {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly properties: readonly KeyName[];
+  /** The version of which this one is a copy. */
+  readonly restores?: number | undefined;
+  /** The version that it replaces, and the workloads that had that one. */
+  readonly replaces?: { readonly version: number; readonly consumers: readonly PodsBefore[] };
   /** Returns additional changes to store in the same request, given the current custom_metadata. */
   readonly moreMetadata?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
 }
@@ -27,7 +32,7 @@ export interface AuthorRequest {
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, properties, moreMetadata = () => ({}) }: AuthorRequest,
+  { path, write, properties, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
   const record = {
@@ -43,7 +48,10 @@ export async function recordAuthor(
     const metadata = await withRetry(() => context.vault.metadata(path, call));
     const change = {
       ...versionRecordPatch(metadata.custom, record),
-      ...lastRotationPatch(metadata, properties, record),
+      ...(restores === undefined
+        ? lastRotationPatch(metadata, properties, record)
+        : restorePatch(metadata, { version: record.version, restores, keys: properties })),
+      ...(replaces && healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
       ...moreMetadata(metadata.custom),
     };
     await withRetry(() => context.vault.annotate(path, change, call));
@@ -77,6 +85,27 @@ export async function recordVerifiedVersion(
     return describeRecordError(error);
   }
 }
+
+/**
+ * Records that a version isn't verified after all, because its app failed while it was being watched. A failure is only
+ * logged, so that it doesn't keep the requester from being told about the app.
+ */
+export async function retractVerifiedVersion(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
+): Promise<void> {
+  if (version === undefined) return;
+  const call = context.within(retractTimeoutMs);
+  try {
+    const patch = retractedVersionPatch((await context.vault.metadata(path, call)).custom, version);
+    if (Object.keys(patch).length > 0) await context.vault.annotate(path, patch, call);
+  } catch (error) {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    context.log.warn({ path, reason: describeUnknown(error) }, 'verified version not retracted');
+  }
+}
+
+const retractTimeoutMs = 5_000;
 
 /** Why metadata couldn't be saved, for the card. */
 export function describeRecordError(error: unknown): string {

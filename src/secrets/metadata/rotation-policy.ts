@@ -35,6 +35,8 @@ export interface RotationPolicy {
   readonly due: string;
   /** The ID of the actor whose permissions automatic rotation uses; absent if rotation is manual. */
   readonly autoBy?: string | undefined;
+  /** Set if automatic rotation is off because the key was rolled back. Setting the policy again resumes it. */
+  readonly isPaused?: true;
 }
 
 /** Converts `90d` or `12w` to days. Returns undefined for anything else. */
@@ -64,6 +66,27 @@ export function rotationPolicyPatch(
     ...entriesPatch(custom, policyKey, entries),
     ...entriesPatch(custom, rotatedKey, rotationEntries(metadata, entries.keys())),
   };
+}
+
+/** A third field turns automatic rotation off in every release (see `readRotationPolicies`). */
+const pausedField = 'paused';
+
+/** Pauses the automatic rotation of these keys. Safe to repeat. */
+export function pausedSchedulePatch(metadata: SecretMetadata, keys: readonly string[]): MetadataPatch {
+  const entries = readEntries(metadata.custom, policyKey);
+  const paused = findScheduled(metadata, keys);
+  for (const { property } of paused) entries.set(property, `${entries.get(property)}|${pausedField}`);
+  return paused.length === 0 ? {} : entriesPatch(metadata.custom, policyKey, entries);
+}
+
+/** Returns the policies of those keys that are rotated automatically. */
+export function findScheduled(
+  metadata: SecretMetadata,
+  keys: readonly string[],
+): { readonly property: string; readonly days: number }[] {
+  return readRotationPolicies(metadata).flatMap(({ property, days, autoBy }) =>
+    property !== undefined && autoBy !== undefined && keys.includes(property) ? { property, days } : [],
+  );
 }
 
 /** Records who rotated these properties, and when. Safe to repeat. */
@@ -111,7 +134,9 @@ export function readRotationPolicies(metadata: SecretMetadata): readonly Rotatio
     if (name === wholeSecret) return [{ days, ...last, due }];
     // With a malformed actor ID the policy still applies, but automatic rotation has no permissions to run with.
     const autoBy = /^[UW][A-Z0-9]{2,30}$/.test(by) ? by : undefined;
-    return [{ property: name, days, ...last, due, autoBy }];
+    return [
+      { property: name, days, ...last, due, autoBy, ...(rest[1] === pausedField && { isPaused: true }) },
+    ];
   });
 }
 

@@ -109,6 +109,12 @@ export function verifiedVersionPatch(version: number, before?: number): Record<s
   };
 }
 
+/** Takes back the verification of a version whose app has failed since. Safe to repeat. */
+export function retractedVersionPatch(custom: CustomMetadata, version: number): MetadataPatch {
+  if (readVerifiedVersion(custom) !== version) return {};
+  return { [verifiedKey]: custom[previousVerifiedKey] ?? null, [previousVerifiedKey]: null };
+}
+
 /**
  * Lists, for each database user, the version that its Kubernetes Secret had before the last write to Vault. A later
  * sync compares this with the version that the operator reports, to tell whether the database has the new password.

@@ -8,7 +8,6 @@ import { say, suggest } from '../../core/cards/message.ts';
 import { renderShellCommand } from '../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { VaultPath } from '../../core/names/names.ts';
-import { afterDelivery } from '../../delivery/afterwards.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
 import { recordRolloutBaselines } from '../../delivery/steps/prepare.ts';
@@ -17,7 +16,7 @@ import { readVersionRecords } from '../metadata/versions.ts';
 import { commandByHand } from '../write/command-by-hand.ts';
 import { compareRestored } from '../write/compare-restored.ts';
 import { describeSubject, touchedByVersion, versionFacts } from '../write/state.ts';
-import { versionSteps } from '../write/steps.ts';
+import { afterVersion, versionSteps } from '../write/steps.ts';
 import { undoCard } from '../write/undo-cards.ts';
 import { isWriteFinished } from '../write/write-step.ts';
 import { setByHandCard } from './cards.ts';
@@ -43,7 +42,7 @@ export const setByHand = defineOperation({
   check: checkSet,
   touches: touchedByVersion,
   timeToVerifyMs,
-  ...afterDelivery,
+  ...afterVersion,
   steps: versionSteps({ name: 'wait', run: wait }),
 });
 

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
-import { afterDelivery } from '../../delivery/afterwards.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import {
   defineOperation,
@@ -17,7 +16,7 @@ import { type AnsweredRequest, outcomeOfCard, outcomeOfWrite, refusedOutcome } f
 import { failedWriteResult, type PendingValues } from '../values/pending.ts';
 import { type ValueHandler, writeOperationId } from '../values/request.ts';
 import { describeSubject, touchedByVersion } from '../write/state.ts';
-import { versionSteps, writeVersion } from '../write/steps.ts';
+import { afterVersion, versionSteps, writeVersion } from '../write/steps.ts';
 import { vaultLock } from '../write/vault-lock.ts';
 import { setCard } from './cards.ts';
 import { checkSet, planSet, type SetContext } from './plan.ts';
@@ -32,7 +31,7 @@ export function setOperation(pendingValues: PendingValues): Operation {
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
-    ...afterDelivery,
+    ...afterVersion,
     steps: versionSteps<SetState>({ name: 'write', run: (context) => write(context, pendingValues) }),
   });
 }

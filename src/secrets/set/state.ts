@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { OperationType } from '../../engine/operation.ts';
 import { KeyChoice } from '../keys/nested.ts';
+import { RestoreEffects } from '../restore/effects.ts';
 import { versionFacts, versionFields } from '../write/state.ts';
 
 /** The state of `set` when a person enters the values on the one-time page. It never contains a value. */
@@ -28,6 +29,7 @@ export const SetByHandState = z.strictObject({
   lock: z.string(),
   /** For an undo, the version that the command restores. */
   restores: z.int().optional(),
+  effects: RestoreEffects.optional(),
 });
 
 export type SetByHandState = z.infer<typeof SetByHandState>;

@@ -1,6 +1,6 @@
 /** The card of an operation that writes a KV version. */
 
-import { type Card, capitalise, type Step, sentence, type Text } from '../../core/cards/card.ts';
+import { type Action, type Card, capitalise, type Step, sentence, type Text } from '../../core/cards/card.ts';
 import { errorLines } from '../../core/cards/error-card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
@@ -12,6 +12,7 @@ import {
   reasonLines,
   type StopReason,
 } from '../../delivery/cards/delivery.ts';
+import { describeFailing } from '../../delivery/cards/failures.ts';
 import { describeLockOut } from '../../delivery/cards/logins.ts';
 import { describeDelivered, partitionByAction } from '../../delivery/cards/workloads.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
@@ -37,7 +38,6 @@ export interface VersionWording {
    * response was lost.
    */
   readonly isWriterKnown?: boolean;
-  readonly isUndo?: true;
   /** Notes to show both during and after the operation. */
   readonly lines?: readonly Text[];
 }
@@ -59,7 +59,7 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
     failure: fault && stoppedCard(state, fault, wording),
     incomplete: {
       explain: (reason) => `${inVault(state)}. ${reason}`,
-      canUndo: state.before > 0 && wording.isUndo !== true,
+      rollBack: rollBackActions(state)[0],
       lines: [...unknownWriterLines(state, wording), ...unsavedMetadataLines(state), ...lines],
     },
     unverified: unknownWriter(state, wording),
@@ -68,6 +68,18 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
       lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
     }),
   }));
+}
+
+/** The button opens the preview of `/secret undo`. The secret keeps its cluster, which may have a value of its own. */
+export function rollBackAction(
+  { target, path }: Pick<VersionState, 'target' | 'path'>,
+  label = 'Roll back',
+): Action {
+  return { label, command: `secret undo ${target} --path ${path}` };
+}
+
+function rollBackActions(state: VersionState): readonly Action[] {
+  return state.before > 0 && state.restores === undefined ? [rollBackAction(state)] : [];
 }
 
 function detailsOf(
@@ -136,17 +148,23 @@ function stoppedCard(state: VersionState, fault: StopReason, wording: VersionWor
   const status = { label: 'Status', command: `secret status ${state.target}` };
   if (state.write.version !== undefined) {
     const isFrozen = fault.code === 'frozen';
+    const failing = describeFailing(state.consumers, describeKeys(state));
     return {
-      state: 'warning',
-      title: `${capitalise(wording.done)} ${subject}, but ${missingDelivery(state)}`,
+      state: failing === undefined ? 'warning' : 'failure',
+      title: failing?.title ?? `${capitalise(wording.done)} ${subject}, but ${missingDelivery(state)}`,
       lines: [
+        ...(failing === undefined ? [] : [failing.why]),
         `${inVault(state)}, but the operation stopped before it finished. ${sentence(fault.problem)}`,
         ...[describeLockOut(state) ?? []].flat(),
         ...unknownWriterLines(state, wording),
         ...unsavedMetadataLines(state),
         ...adviceLines(state, state.target, isFrozen),
       ],
-      actions: [...(canSync(state) ? [syncAction(state.target, isFrozen)] : []), status],
+      actions: [
+        ...(canSync(state) ? [syncAction(state.target, isFrozen)] : []),
+        ...rollBackActions(state),
+        status,
+      ],
     };
   }
   if (state.write.state === 'intended') {

@@ -6,7 +6,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { withSentence } from '../../core/reasons/reason.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import type { SetByHandState } from '../set/state.ts';
+import type { VersionState } from './state.ts';
 
 const kind = 'Version';
 
@@ -18,7 +18,7 @@ const listTimeoutMs = 20_000;
  * values, so the keys are all that it can compare.
  */
 export async function compareRestored(
-  context: StepContext<SetByHandState>,
+  context: StepContext<VersionState>,
   versions: { readonly written: number; readonly restores: number },
 ): Promise<OtherHolder | undefined> {
   const { written, restores } = versions;
@@ -45,6 +45,6 @@ export async function compareRestored(
 }
 
 /** Whether the written version is known to differ from the one that the undo asked for. */
-export function isOtherVersion({ others = [] }: Pick<SetByHandState, 'others'>): boolean {
+export function isOtherVersion({ others = [] }: Pick<VersionState, 'others'>): boolean {
   return others.some((each) => each.kind === kind && each.state === 'stale');
 }

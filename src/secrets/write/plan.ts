@@ -17,6 +17,7 @@ import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import type { KvWrite, PathMetadata } from '../checks/change.ts';
 import { checkManager, checkPinsSurvive, checkSomeReaderUpdates } from '../checks/path-checks.ts';
 import { planChange } from '../checks/plan-change.ts';
+import { existingKeys } from '../keys/existing.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from '../keys/nested.ts';
 import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } from '../keys/select.ts';
 import { readLocations } from '../metadata/locations.ts';
@@ -61,7 +62,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const { secret, path, mode, action, location, hasFormat, regenerate, approved = [] } = request;
   const target = secret.name;
   const activity = `${actionWording[action].activity} ${target}`;
-  const { metadata, tree } = await readPath(context, path);
+  const { metadata, tree } = await readPath(context, path, request.isRestore);
   const existing = request.isRestore ? request.properties : findLeaves(tree).names;
   const readers = secretSync.readersOf(path);
   const assertPlain = (names: readonly KeyName[]): void => {
@@ -127,9 +128,12 @@ function isCheckedElsewhere(
 async function readPath(
   { vault, call }: PlanContext,
   path: VaultPath,
+  isRestore = false,
 ): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
   try {
-    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+    // A restore doesn't build on the newest version, so that one may be deleted.
+    const readTree = isRestore ? existingKeys : readKeyTree;
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readTree(vault, path, call)]);
     return { metadata, tree };
   } catch (error) {
     if (!isKnownError(error, 'vault-missing')) throw error;

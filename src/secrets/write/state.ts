@@ -19,6 +19,8 @@ export interface VersionState extends DeliveryState {
   readonly properties: readonly KeyChoice[];
   readonly reason?: string | undefined;
   readonly before: number;
+  /** For a rollback, the version that is copied. */
+  readonly restores?: number | undefined;
   readonly write: WriteProgress;
   readonly lastProvenVersion?: number | undefined;
   readonly recorded?: boolean | undefined;
@@ -60,7 +62,7 @@ export function touchedByVersion(state: VersionState): Touched {
   return [...touchedByWrite(state), state.path];
 }
 
-export function versionFacts(state: VersionState & { readonly restores?: number | undefined }): ResultFacts {
+export function versionFacts(state: VersionState): ResultFacts {
   const { mount, path, write, before, properties } = state;
   const written = {
     mount,

@@ -1,11 +1,18 @@
 /** The pipeline steps of an operation that writes a KV version. */
 
 import { isInterruption } from '../../core/async/interruption.ts';
-import { deliverySteps } from '../../delivery/pipeline.ts';
-import type { OperationStep, StepContext } from '../../engine/operation.ts';
+import { afterDelivery } from '../../delivery/afterwards.ts';
+import { type DeliveryHooks, deliverySteps } from '../../delivery/pipeline.ts';
+import type { DeliveryState } from '../../delivery/state.ts';
+import type { OperationStep, StepContext, WatchContext } from '../../engine/operation.ts';
 import type { SecretValues } from '../../ports/vault.ts';
 import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
-import { describeRecordError, recordAuthor, recordVerifiedVersion } from '../metadata/record-version.ts';
+import {
+  describeRecordError,
+  recordAuthor,
+  recordVerifiedVersion,
+  retractVerifiedVersion,
+} from '../metadata/record-version.ts';
 import { seenSecretsPatch } from '../metadata/versions.ts';
 import { leavesEarlierWriteUndelivered } from './earlier-writes.ts';
 import type { VersionState } from './state.ts';
@@ -15,6 +22,7 @@ import { writeValues } from './write-step.ts';
 export function versionSteps<State extends VersionState>(
   write: OperationStep<State>,
   moreMetadata?: (state: Readonly<State>, custom: CustomMetadata) => MetadataPatch,
+  hooks: Pick<DeliveryHooks<State>, 'beforeRestart' | 'onVerified'> = {},
 ): readonly OperationStep<State>[] {
   return deliverySteps<State>({
     write: [write],
@@ -22,8 +30,25 @@ export function versionSteps<State extends VersionState>(
     written: ({ path, properties }) => ({ path, keys: properties.map(({ name }) => name) }),
     duringSync: (context) => recordVersion(context, (custom) => moreMetadata?.(context.state, custom) ?? {}),
     onVerified: recordVerified,
+    ...hooks,
   });
 }
+
+const watch = {
+  durationMs: (state: VersionState): number => afterDelivery.watch.durationMs(state),
+  async findChange(
+    context: WatchContext<VersionState>,
+    timeoutMs: number,
+  ): Promise<Partial<DeliveryState> | undefined> {
+    const change = await afterDelivery.watch.findChange(context, timeoutMs);
+    const { path, write } = context.state;
+    if (change !== undefined) await retractVerifiedVersion(context, { path, version: write.version });
+    return change;
+  },
+};
+
+/** Like `afterDelivery`, but a version whose app fails afterwards also stops counting as verified. */
+export const afterVersion = { ...afterDelivery, watch };
 
 /** Writes the version that the operation's state describes; see `writeValues`. */
 export function writeVersion(
@@ -38,12 +63,14 @@ async function recordVersion(
   context: StepContext<VersionState>,
   moreMetadata: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
-  const { path, write, properties, databaseUsers } = context.state;
+  const { path, write, properties, databaseUsers, restores, before, consumers } = context.state;
   const names = properties.map(({ name }) => name);
   const unrecorded = await recordAuthor(context, {
     path,
     write,
     properties: names,
+    restores,
+    replaces: { version: before, consumers },
     moreMetadata: (custom) => ({
       ...(write.version === undefined ? {} : seenSecretsPatch(custom, write.version, databaseUsers)),
       ...moreMetadata(custom),
@@ -52,7 +79,7 @@ async function recordVersion(
   context.show(unrecorded === undefined ? { recorded: true } : { unrecorded });
 }
 
-async function recordVerified(context: StepContext<VersionState>): Promise<void> {
+export async function recordVerified(context: StepContext<VersionState>): Promise<void> {
   const { write, path, lastProvenVersion } = context.state;
   if (write.version === undefined) return;
   let unrecorded: string | undefined;

@@ -3,6 +3,7 @@
 import type { Card, Step, Text } from '../../core/cards/card.ts';
 import { parseShellCommand } from '../../core/cards/shell-command.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { effectLines } from '../restore/effects.ts';
 import type { SetByHandState } from '../set/state.ts';
 import { versionCard } from './cards.ts';
 import { isOtherVersion } from './compare-restored.ts';
@@ -21,8 +22,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     value: `written by a person, who was asked to restore v${restores}`,
     write: writeStep(state),
     isWriterKnown: true,
-    isUndo: true,
-    lines: [...state.warnings, ...rollbackLines(state, restores, status)],
+    lines: [...effectLines(state, status), ...state.warnings, ...rollbackLines(state, restores, status)],
   });
   if (status.phase === 'working') {
     const cancel = { label: 'Cancel', command: `secret undo ${target} --cancel ${status.requestId}` };

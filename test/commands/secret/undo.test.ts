@@ -1,6 +1,15 @@
 import { describe, expect, test, vi } from 'vitest';
 import { fault } from '../../support/fake-vault.ts';
-import { canary, grant, type Harness, openHarness, shownText } from '../../support/harness.ts';
+import { FakeWorker, newestValue } from '../../support/fake-worker.ts';
+import {
+  canary,
+  grant,
+  type Harness,
+  mediaPerson,
+  openHarness,
+  shell,
+  shownText,
+} from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 /** Starts an undo, and resolves once its message shows the rollback command. */
@@ -37,6 +46,16 @@ describe('secret undo', () => {
     await expect.poll(shown).toContain('bao kv rollback -mount=kv -version=6 media/jellyfin');
     harness.vault.overwrite('media/jellyfin', { 'api-key': 'the value of v6' });
     expect((await asked).state).toBe('success');
+  });
+
+  test('restores the version from before the first rotation, if the workloads were healthy on it', async () => {
+    const harness = openHarness();
+    delete harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven'];
+    await harness.ask('secret rotate media/jellyfin');
+    const { result, waiting } = await startUndo(harness);
+    expect(wordsOf(waiting)).toContain('-version=7');
+    harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
+    await result;
   });
 
   test('is not blocked by the daily limit or the pause', async () => {
@@ -79,6 +98,8 @@ describe('secret undo', () => {
     expect(wordsOf(waiting)).toContain('will remove webhook, which didn’t exist in v6');
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect((await result).state).toBe('success');
+    expect(wordsOf(await result)).toContain('The rollback removed webhook');
+    expect(wordsOf(await result)).not.toContain('will');
     expect(harness.cluster.marks.toSorted()).toEqual(['home/homarr', 'media/jellyfin']);
     expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
   });
@@ -127,5 +148,85 @@ describe('secret undo', () => {
     await expect.poll(() => metadata.mock.calls.length, { timeout: 5_000 }).toBeGreaterThan(1);
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect((await result).state).toBe('success');
+  });
+});
+
+describe('secret undo with the worker', () => {
+  const path = 'media/jellyfin';
+  const undo = `secret undo ${path}`;
+
+  /** v7 is verified, and has a second key. */
+  async function openRotated(options: Parameters<typeof openHarness>[0] = {}) {
+    const worker = new FakeWorker();
+    const harness = openHarness({ worker, ...options });
+    const custom = {
+      'chatelaine-locations': 'api-key=vault-only,other=vault-only',
+      'chatelaine-proven': 'v7',
+    };
+    harness.vault.put(path, { 'api-key': canary, other: canary }, custom);
+    await harness.ask(`secret rotate ${path} api-key`);
+    return { harness, worker };
+  }
+
+  test('shows a preview, whose button restores, syncs and restarts', async () => {
+    const { harness, worker } = await openRotated();
+    const preview = await harness.ask(undo);
+    expect(wordsOf(preview)).toMatch(/^Roll back media\/jellyfin to v7\?.*will revert api-key\.$/s);
+    expect(worker.jobs.size).toBe(0);
+    const card = await harness.ask(preview.actions![0]!.command);
+    expect(card).toMatchObject({ state: 'success', title: `Rolled back ${path} to v7` });
+    expect(wordsOf(card)).not.toContain('will');
+    expect(newestValue(harness, path)).toBe(canary);
+    expect(harness.cluster.restarted).toEqual([path, path]);
+  });
+
+  test('never reverts another key’s newer value unseen', async () => {
+    const { harness, worker } = await openRotated();
+    const preview = await harness.ask(undo);
+    harness.vault.overwrite(path, { 'api-key': 'rotated', other: 'newer' });
+    expect(wordsOf(await harness.ask(preview.actions![0]!.command))).toContain('is v9, not v8');
+    const again = await harness.ask(`${undo} --version 7 --confirm`);
+    expect(wordsOf(again)).toContain('will revert api-key, and any other key that was changed after v7');
+    expect([worker.jobs.size, newestValue(harness, path, 'other')]).toEqual([0, 'newer']);
+  });
+
+  test('replaces a deleted newest version', async () => {
+    const { harness } = await openRotated();
+    harness.vault.store.mark(path, [8], 'deleted', 'somebody');
+    harness.vault.fails.set('keys', fault('vault-deleted'));
+    expect((await harness.ask(`${undo} --confirm`)).title).toBe(`Rolled back ${path} to v7`);
+  });
+
+  test('marks the copy of a leaked version as leaked', async () => {
+    const { harness } = await openRotated();
+    const custom = () => harness.vault.secrets.get(path)!.custom;
+    custom()['chatelaine-leaked'] = 'v7';
+    expect(wordsOf(await harness.ask(`${undo} --confirm`))).toContain('The leaked values are back in Vault');
+    expect(custom()['chatelaine-leaked']).toBe('v9');
+  });
+
+  test('gives the manual command if the Job fails', async () => {
+    const { harness, worker } = await openRotated();
+    worker.run = () => ({ state: 'not-written', reason: 'image-pull' });
+    const card = await harness.ask(`${undo} --confirm`);
+    expect(card).toMatchObject({ state: 'failure', title: `${path} was not rolled back` });
+    expect(wordsOf(card)).toMatch(
+      /image couldn’t be pulled.*Nothing was restored.*kv rollback -mount=kv -version=7/s,
+    );
+  });
+
+  test('needs the set permission', async () => {
+    const { harness, worker } = await openRotated();
+    expect((await harness.ask(`${undo} --confirm`, mediaPerson)).state).toBe('failure');
+    expect(worker.jobs.size).toBe(0);
+  });
+
+  test('--own-login restores without a Job, and only in the CLI', async () => {
+    const { harness, worker } = await openRotated({
+      ownLogin: async (_view, request) => worker.restore(request),
+    });
+    expect(wordsOf(await harness.ask(`${undo} --own-login --confirm`))).toContain('only works in the CLI');
+    expect((await harness.ask(`${undo} --own-login --confirm`, shell)).state).toBe('success');
+    expect([worker.jobs.size, newestValue(harness, path)]).toEqual([0, canary]);
   });
 });

@@ -1,0 +1,159 @@
+/** The cards of an automatic rollback. */
+
+import { type Card, sentence, type Text } from '../../core/cards/card.ts';
+import { adviceLine } from '../../core/cards/error-card.ts';
+import type { Actor } from '../../core/names/names.ts';
+import { describePastFailure } from '../../core/reasons/pods.ts';
+import { nameKeys, nameOrCount, plural } from '../../core/text.ts';
+import { describeDuration } from '../../core/time.ts';
+import { isFailingConsumer } from '../../delivery/cards/failures.ts';
+import { formatWorkload } from '../../delivery/state.ts';
+import { visibilityFor } from '../../delivery/visible-state.ts';
+import type { OperationEnd, OperationStatus } from '../../engine/operation.ts';
+import { notificationOf } from '../../engine/operation-message.ts';
+import { incompleteTitle, manualRestoreLines, restoreDeliveryCard } from '../../secrets/restore/cards.ts';
+import { pauseLines } from '../../secrets/restore/effects.ts';
+import type { RestoreState } from '../../secrets/restore/state.ts';
+import { rollBackAction } from '../../secrets/write/cards.ts';
+import { BatchState, isScheduled } from '../batch/state.ts';
+import { describeObstacle, isBrokenByChange } from './conditions.ts';
+import {
+  failedForMs,
+  mayBeRestored,
+  openOrigin,
+  type RollbackItem,
+  type RollbackState,
+  resultOfRollback,
+} from './state.ts';
+import { notRolledBackLine, obstacleLines, type RollbackPolicy, withLines } from './trigger.ts';
+
+/** The card is never green: even if every app has recovered, the rotation that was asked for has failed. */
+export function rollbackCard(rollback: RollbackState, status: OperationStatus, policy: RollbackPolicy): Card {
+  const { origin, state } = openOrigin(rollback);
+  const originStatus: OperationStatus = { ...status, phase: 'ended', fault: rollback.origin.fault };
+  // An error that ended the whole operation, such as a freeze, is also the error of each item that it cut short.
+  const items = rollback.items.map((each) => (each.hasEnded ? each : { ...each, fault: status.fault }));
+  const current = items.find(({ hasEnded }) => hasEnded !== true) ?? items.at(-1);
+  if (status.phase === 'working' && current !== undefined) return workingCard(current, status);
+  const restored = items.filter(mayBeRestored);
+  const refused = items.filter((each) => !mayBeRestored(each));
+  const reasons = [...refused.flatMap(notRestoredLines), ...obstacleLines(origin, state, policy)];
+  const cards = restored.flatMap((item) => (item.restore ? restoredCard(item, item.restore, status) : []));
+  const main = cards.find((card) => card.state === 'failure') ?? cards[0];
+  if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
+  const rest = origin.others?.describe(
+    state,
+    originStatus,
+    restored.map(({ index }) => index),
+  );
+  const parts = [
+    main,
+    ...cards.filter((each) => each !== main).map(withTitleAsLine),
+    { lines: reasons },
+    { ...rest },
+  ];
+  return {
+    ...main,
+    ...(reasons.length > 0 && { state: 'failure' }),
+    lines: parts.flatMap(({ lines = [] }) => lines),
+    steps: parts.flatMap(({ steps = [] }: Partial<Card>) => steps),
+    actions: parts.flatMap(({ actions = [] }: Partial<Card>) => actions),
+  };
+}
+
+function withTitleAsLine(card: Card): Card {
+  return { ...card, lines: [[...[card.title].flat(), '.'], ...(card.lines ?? [])] };
+}
+
+function nameValue({ keys, target }: RollbackItem): string {
+  return `${nameKeys(keys)} in ${target}`;
+}
+
+function brokenWorkloads(item: RollbackItem, status: OperationStatus): RollbackItem['consumers'] {
+  const canSee = visibilityFor(item, status);
+  return item.consumers.filter((each) => isBrokenByChange(each) && canSee(each.namespace));
+}
+
+function nameBroken(item: RollbackItem, status: OperationStatus): string {
+  const names = brokenWorkloads(item, status).map(formatWorkload);
+  return names.length === 0 ? 'a workload that you can’t access' : nameOrCount(names, 'workload');
+}
+
+/** Says what broke, for how long, and why. */
+function describeFailure(item: RollbackItem, status: OperationStatus): string {
+  const broken = brokenWorkloads(item, status).filter(isFailingConsumer);
+  const causes = broken.slice(0, 2).map(({ reason }) => sentence(describePastFailure(reason)));
+  const ms = failedForMs(item);
+  const duration =
+    ms === undefined ? '' : ` for about ${describeDuration(Math.max(1, Math.round(ms / 1000)) * 1000)}`;
+  return [`Version ${item.version} broke ${nameBroken(item, status)}${duration}.`, ...causes].join(' ');
+}
+
+function workingCard(item: RollbackItem, status: OperationStatus): Card {
+  return {
+    state: 'working',
+    title: `Rolling back ${nameValue(item)}, because it broke ${nameBroken(item, status)}`,
+    lines: [describeFailure(item, status)],
+    steps: item.restore && restoreDeliveryCard(item.restore, status, []).steps,
+  };
+}
+
+function notRestoredLines({ target, mount, path, version, obstacle, fault }: RollbackItem): readonly Text[] {
+  if (obstacle !== undefined) return [notRolledBackLine(target, describeObstacle(obstacle))];
+  if (fault === undefined) return [];
+  const line = notRolledBackLine(target, fault.problem);
+  if (fault.code === 'frozen') return [line, adviceLine(fault)];
+  return [line, ...manualRestoreLines({ target, mount, path, restores: version - 1 }, fault.code)];
+}
+
+function restoredCard(item: RollbackItem, restore: RestoreState, outer: OperationStatus): Card {
+  const status = { ...outer, fault: item.fault };
+  const { lines = [], ...card } = restoreDeliveryCard(restore, status, pauseLines(restore));
+  const failure = describeFailure(item, status);
+  if (restore.write.version === undefined)
+    return {
+      ...card,
+      state: 'failure',
+      title: `${nameValue(item)} broke ${nameBroken(item, status)}, and the rollback is unconfirmed`,
+      lines: [failure, ...lines, ...manualRestoreLines(restore, undefined)],
+      actions: [rollBackAction(item), ...(card.actions ?? [])],
+    };
+  const result = resultOfRollback(item);
+  if (result === 'recovered')
+    return {
+      ...card,
+      state: 'warning',
+      title: `Rolled back ${nameValue(item)}, because the new value broke ${nameBroken(item, status)}`,
+      lines: [failure, describeRecovery(item, restore), ...lines],
+    };
+  const advice = result === 'still-failing' ? stillFailingLines(restore) : [];
+  return {
+    ...card,
+    state: item.recoveredAt === undefined || result === 'still-failing' ? 'failure' : 'warning',
+    title: incompleteTitle(restore, status),
+    lines: [failure, ...advice, ...lines],
+  };
+}
+
+function describeRecovery({ keys, consumers }: RollbackItem, { restores, write }: RestoreState): string {
+  const workloads = plural(consumers.filter(isBrokenByChange).length, 'The workload is', 'The workloads are');
+  return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated. Version ${write.version} is a copy of v${restores}.`;
+}
+
+function stillFailingLines({ restores, write }: RestoreState): readonly Text[] {
+  return [
+    `Version ${write.version} is a copy of v${restores}, but that didn’t fix the app, so the value may not be the cause. Chatelaine won’t roll back again.`,
+  ];
+}
+
+/** An edit notifies nobody, and nobody watches a scheduled rotation. */
+export function rollbackReplies(
+  rollback: RollbackState,
+  { card, actor }: OperationEnd,
+  mention: readonly Actor[],
+): readonly Card[] {
+  const batch = BatchState.safeParse(openOrigin(rollback).state).data;
+  const others = batch !== undefined && isScheduled(batch) ? mention.filter(({ id }) => id !== actor.id) : [];
+  const reply = notificationOf(card, actor);
+  return [{ ...reply, title: [...others.flatMap((person) => [{ person }, ' ']), ...[reply.title].flat()] }];
+}

@@ -1,0 +1,56 @@
+/** The conditions for an automatic rollback, and the reasons for going without one. */
+
+import { z } from 'zod';
+import type { KeyName } from '../../core/names/names.ts';
+import { isFailingConsumer } from '../../delivery/cards/failures.ts';
+import type { ConsumerProgress } from '../../delivery/state.ts';
+import type { KeyPath, SecretMetadata } from '../../ports/vault.ts';
+import { mayHaveLeaked } from '../../secrets/metadata/leaked-versions.ts';
+
+/** Each reason completes "Chatelaine didn't roll back automatically, because …". */
+const obstacles = {
+  flag: 'you specified --no-rollback',
+  setting: 'rollback.automatic is switched off in its configuration',
+  'no-worker': 'the worker isn’t enabled for this Vault',
+  entered: 'it didn’t generate this value, so another system may already depend on it',
+  'writer-unknown': 'it can’t confirm that it wrote the new version',
+  'password-replaced': 'Vault has replaced the password in the database, and doesn’t keep the old one',
+  'database-login': 'it only does so for KV values',
+  leaked: 'the old value was reported as leaked',
+  'not-healthy-before': 'the workload isn’t known to have been healthy before the change',
+  'no-old-value': 'there is no earlier value',
+  superseded: 'a newer version has been written since, and a rollback would revert that too',
+  'old-version-gone': 'the previous version has been deleted or has expired',
+  'too-late':
+    'no bot pod was running for a long time after the failure, and someone may have fixed the app since',
+} as const;
+
+export const Obstacle = z.enum(Object.keys(obstacles) as (keyof typeof obstacles)[]);
+
+export type Obstacle = z.infer<typeof Obstacle>;
+
+export function describeObstacle(obstacle: Obstacle): string {
+  return obstacles[obstacle];
+}
+
+/** Whether the workload was healthy before the change, and is failing now. */
+export function isBrokenByChange(consumer: ConsumerProgress): boolean {
+  const health = isFailingConsumer(consumer) ? consumer.reason.before : undefined;
+  return health === 'healthy' || health === 'restarted';
+}
+
+/** Checks the conditions that Vault's metadata decides. `version` is the one that broke the app. */
+export function findObstacleInVault(
+  { currentVersion, versions, custom }: SecretMetadata,
+  version: number,
+): Obstacle | undefined {
+  if (currentVersion !== version) return 'superseded';
+  if (mayHaveLeaked(custom, version - 1)) return 'leaked';
+  const isKept = versions.some((each) => each.version === version - 1 && each.state === 'live');
+  return isKept ? undefined : 'old-version-gone';
+}
+
+/** A rollback would remove a key that got its first value, and its ExternalSecret would then stop syncing. */
+export function findMissingValue(old: readonly KeyPath[], keys: readonly KeyName[]): Obstacle | undefined {
+  return keys.every((key) => old.some((path) => path.join('.') === key)) ? undefined : 'no-old-value';
+}

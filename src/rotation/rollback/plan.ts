@@ -1,0 +1,64 @@
+/** Plans the automatic rollback of one version. */
+
+import { isFailingConsumer } from '../../delivery/cards/failures.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
+import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
+import { formatWorkload } from '../../delivery/state.ts';
+import { chooseKey } from '../../secrets/keys/nested.ts';
+import { findEffects } from '../../secrets/restore/effects.ts';
+import type { RestoreState } from '../../secrets/restore/state.ts';
+import { planVersion, type VersionPlan } from '../../secrets/write/plan.ts';
+import { findMissingValue, findObstacleInVault, type Obstacle } from './conditions.ts';
+import type { RollbackItem } from './state.ts';
+
+/**
+ * Returns the restore to run, or the condition that isn't met. Throws if the delivery is refused. Changes nothing.
+ *
+ * Only the version just before the rotation is ever restored, and only over the rotation's own. The two differ in
+ * nothing but the rotated keys, so no other key's newer value can be lost.
+ */
+export async function planRollback(
+  context: PlanContext,
+  item: RollbackItem,
+): Promise<RestoreState | Obstacle> {
+  const { vault, call } = context;
+  const { path, keys, version } = item;
+  const restores = version - 1;
+  const metadata = await vault.metadata(path, call);
+  const obstacle =
+    findObstacleInVault(metadata, version) ??
+    findMissingValue(await vault.versionKeys(path, restores, call), keys);
+  if (obstacle !== undefined) return obstacle;
+  const needed = await planDelivery(context, item, 'needed');
+  const { state, tree } = missesRestart(needed, item) ? await planDelivery(context, item, 'all') : needed;
+  if (state.before !== version) return 'superseded';
+  return {
+    ...state,
+    // The old value has been tested everywhere, and a cluster in which the app stays broken mustn't hold up the others.
+    ...(state.clusters && { ignoresRolloutOrder: true }),
+    properties: keys.map((name) => chooseKey(tree, name)),
+    warnings: [],
+    restores,
+    effects: findEffects(metadata, restores, { keys }),
+    writer: 'worker',
+  };
+}
+
+function planDelivery(
+  context: PlanContext,
+  { target, path, keys }: RollbackItem,
+  mode: RestartMode,
+): Promise<VersionPlan> {
+  const secret = context.secrets.find(target, 'rotate', keys, path);
+  // A restore creates no key, so there is nothing to approve.
+  const planning = { ...context, assertApproved: async (): Promise<void> => undefined };
+  return planVersion(planning, { secret, path, properties: keys, mode, action: 'set', isRestore: true });
+}
+
+/** Whether the plan leaves a workload to its mounted file, although it has failed or the rotation restarted it. */
+function missesRestart({ state }: VersionPlan, { consumers }: RollbackItem): boolean {
+  const wanted = new Set(
+    consumers.filter((each) => each.by === 'bot' || isFailingConsumer(each)).map(formatWorkload),
+  );
+  return state.consumers.some((each) => each.by === 'nobody' && wanted.has(formatWorkload(each)));
+}

@@ -1,0 +1,210 @@
+/**
+ * The operation that rolls back the versions with which a rotation broke an app. It is the rotation's successor, so it
+ * has the same journal, message and requester. Releases without automatic rollback don't know its kind, and leave it alone.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { poll } from '../../core/async/poll.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { type Actor, namespaceOf } from '../../core/names/names.ts';
+import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
+import { isWatched, watchIntervalMs } from '../../delivery/pods/recheck.ts';
+import { otherHoldersOf } from '../../delivery/reach.ts';
+import { narrowContext } from '../../engine/child.ts';
+import {
+  defineOperation,
+  lockWithRetry,
+  type Operation,
+  type OperationStep,
+  type Settings,
+  type StepContext,
+  type WatchContext,
+} from '../../engine/operation.ts';
+import { toStored } from '../../engine/records/stored-names.ts';
+import { toStoredError } from '../../engine/stored-error.ts';
+import { secretsIn } from '../../permissions/visible-secrets.ts';
+import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import type { RestoreState } from '../../secrets/restore/state.ts';
+import { writeRestored } from '../../secrets/restore/write.ts';
+import { touchedByVersion } from '../../secrets/write/state.ts';
+import { recordVerified, versionSteps } from '../../secrets/write/steps.ts';
+import { vaultLock } from '../../secrets/write/vault-lock.ts';
+import { watchDeliveries } from '../watch-deliveries.ts';
+import { rollbackCard, rollbackReplies } from './cards.ts';
+import { rollbackFacts } from './facts.ts';
+import { planRollback } from './plan.ts';
+import { findFailureStart, findRecovery, keepUntouchedPods } from './pods.ts';
+import { openOrigin, type RollbackItem, RollbackState } from './state.ts';
+import { type RollbackPolicy, rollbackKind, withNewItems } from './trigger.ts';
+
+export const rollbackType = { kind: rollbackKind, state: RollbackState, facts: rollbackFacts } as const;
+
+export interface RollbackOptions extends RollbackPolicy {
+  readonly settings: Settings;
+  /** The users to alert if a scheduled rotation is rolled back. */
+  readonly mention: readonly Actor[];
+}
+
+type RollbackContext = StepContext<RollbackState>;
+
+export function rollbackOperation(options: RollbackOptions): Operation<typeof RollbackState> {
+  return defineOperation({
+    ...rollbackType,
+    card: (state, status) => rollbackCard(state, status, options),
+    check: checkPermission,
+    touches(state) {
+      const item = currentItem(state);
+      if (item === undefined) return [];
+      const { restore, target, path } = item;
+      return restore === undefined ? [target, namespaceOf(target), path] : touchedByVersion(restore);
+    },
+    repliesAtEnd: (state, end) => rollbackReplies(state, end, options.mention),
+    watch: { durationMs: watchDurationMs, findChange: findLaterFailure },
+    successor: (state, ending) => withNewItems(state, ending, options),
+    steps: [{ name: 'roll back', run: (context) => rollBackAll(context, options.settings) }],
+  });
+}
+
+function currentItem({ items }: RollbackState): RollbackItem | undefined {
+  return items.find(({ hasEnded }) => hasEnded !== true);
+}
+
+/** A rollback is part of the rotation, so it needs the same permission. */
+function checkPermission(context: RollbackContext): void {
+  const item = currentItem(context.state);
+  if (item === undefined) return;
+  const { permissions } = item.view === undefined ? context : context.fleet.viewOf(item.view);
+  const holders = otherHoldersOf(item.restore ?? {});
+  permissions.require(context.actor, 'rotate', {
+    namespace: namespaceOf(item.target),
+    path: item.path,
+    holders,
+  });
+}
+
+/** One item's error doesn't stop the others, because each has an app to repair. */
+async function rollBackAll(context: RollbackContext, settings: Settings): Promise<void> {
+  const item = currentItem(context.state);
+  if (item === undefined) return;
+  const { view = context.view } = item;
+  const inView = isDeepStrictEqual(view, context.view) ? context : await context.moveTo(view, {});
+  const itemContext = narrowContext<RollbackState, RollbackItem>(inView, {
+    read: ({ items }) => items.find(({ index }) => index === item.index) ?? item,
+    write: ({ items }, change) => ({
+      items: items.map((each) => (each.index === item.index ? { ...each, ...change } : each)),
+    }),
+  });
+  try {
+    checkPermission(inView);
+    await rollBack(itemContext, settings);
+    await itemContext.save({ hasEnded: true });
+  } catch (error) {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    await itemContext.save({ hasEnded: true, fault: toStoredError(error) });
+  }
+  return rollBackAll(inView, settings);
+}
+
+/** How long to wait for another operation's lock, or for Vault and the cluster to respond. */
+const patienceMs = 30_000;
+
+/** A failure that is older than this isn't acted on. */
+const maxDelayMs = 30 * 60_000;
+
+async function rollBack(context: StepContext<RollbackItem>, settings: Settings): Promise<void> {
+  const { path, target, noticedAt } = context.state;
+  // This equals the rotation's lock, so that a lock that is still held isn't released in between.
+  await lockWithRetry(context, vaultLock(context.vault, path, `rotating ${target}`), patienceMs);
+  const isUnwritten = (context.state.restore?.write.state ?? 'waiting') === 'waiting';
+  if (isUnwritten && context.clock.now() - noticedAt > maxDelayMs)
+    return context.show({ obstacle: 'too-late' });
+  if (context.state.restore === undefined) await plan(context, settings);
+  const { restore, index } = context.state;
+  if (restore === undefined) return;
+  const restoreContext = narrowContext<RollbackItem, RestoreState>(
+    context,
+    {
+      read: (item) => item.restore ?? restore,
+      write: (item, change) => ({ restore: { ...(item.restore ?? restore), ...change } }),
+    },
+    // Sync and restart annotations must differ from the rotation's, or nothing would react to them.
+    { id: `${context.id}-r${index + 1}` },
+  );
+  for (const [position, step] of stepsFor(context.state).entries()) {
+    if (position < context.state.step) continue;
+    await step.run(restoreContext);
+    context.show({ step: position + 1 });
+  }
+  context.show({ recoveredAt: await findRecovery(context, context.state) });
+}
+
+async function plan(context: StepContext<RollbackItem>, settings: Settings): Promise<void> {
+  const { clock, call, actor, state: item } = context;
+  if (context.worker === undefined) return context.show({ obstacle: 'no-worker' });
+  if (context.takenOver > 0) await waitForClusters(context);
+  const planning = { ...context, settings, secrets: secretsIn(context, actor) };
+  const [planned, failedAt] = await Promise.all([
+    retryWhileUnavailable(clock, call, () => planRollback(planning, item), { timeoutMs: patienceMs }),
+    findFailureStart(context, item),
+  ]);
+  context.show({ failedAt, ...(typeof planned === 'string' ? { obstacle: planned } : { restore: planned }) });
+}
+
+function stepsFor(item: RollbackItem): readonly OperationStep<RestoreState>[] {
+  return versionSteps<RestoreState>(
+    { name: 'restore', run: (context) => writeRestored(context) },
+    undefined,
+    {
+      beforeRestart: (context) => keepUntouchedPods(context, item),
+      onVerified: recordRestoreVerified,
+    },
+  );
+}
+
+/** A copy of a verified version is verified too, once everything that got the version in between has the copy. */
+async function recordRestoreVerified(context: StepContext<RestoreState>): Promise<void> {
+  const { path, write, restores, lastProvenVersion } = context.state;
+  if (write.state !== 'written' || write.version === undefined) return;
+  if (lastProvenVersion !== restores) return recordVerified(context);
+  const unrecorded = await recordVerifiedVersion(context, path, write.version, restores);
+  if (unrecorded !== undefined) context.show({ unrecorded });
+}
+
+function watchDurationMs(rollback: RollbackState): number {
+  const { origin, state } = openOrigin(rollback);
+  const own = rollback.items.map(({ restore }) =>
+    restore?.consumers.some(isWatched) ? (restore.watchMs ?? 0) : 0,
+  );
+  return Math.max(...own, origin.others?.watch?.durationMs(state) ?? 0);
+}
+
+/** Watches the pods that got the old value back, and those of the origin's other deliveries. */
+function findLaterFailure(
+  context: WatchContext<RollbackState>,
+  timeoutMs: number,
+): Promise<Partial<RollbackState> | undefined> {
+  const { items, origin: stored } = context.state;
+  const { origin, state } = openOrigin(context.state);
+  const deliveries = items.map(({ view, path, restore }) => ({
+    view,
+    consumers: restore?.consumers ?? [],
+    written: { path, version: restore?.write.version },
+  }));
+  const intervalMs = watchIntervalMs([
+    ...deliveries.flatMap(({ consumers }) => consumers),
+    ...origin.deliveries(state).flatMap(({ consumers }) => consumers),
+  ]);
+  return poll(context, { intervalMs, timeoutMs }, async () => {
+    const changes = await watchDeliveries(context, deliveries, 0);
+    if (changes !== undefined) return { items: items.map((item, at) => withConsumers(item, changes[at])) };
+    const change = await origin.others?.watch?.findChange({ ...context, state }, 0);
+    return change && { origin: { ...stored, state: toStored(origin.state, { ...state, ...change }) } };
+  });
+}
+
+function withConsumers(item: RollbackItem, consumers: RestoreState['consumers'] | undefined): RollbackItem {
+  return item.restore && consumers
+    ? { ...item, recoveredAt: undefined, restore: { ...item.restore, consumers } }
+    : item;
+}

@@ -1,0 +1,123 @@
+/** Decides, when an operation ends with a failing workload, whether an automatic rollback follows it. */
+
+import type { Card, Text } from '../../core/cards/card.ts';
+import type { Operation, OperationEnding, OperationStart } from '../../engine/operation.ts';
+import { toStored } from '../../engine/records/stored-names.ts';
+import type { ViewName } from '../../ports/fleet.ts';
+import { describeObstacle, isBrokenByChange, type Obstacle } from './conditions.ts';
+import {
+  type FailedDelivery,
+  findFailedDeliveries,
+  type GeneratedVersion,
+  type Origin,
+  originNamed,
+} from './origins.ts';
+import { openOrigin, type RollbackItem, type RollbackState } from './state.ts';
+
+export const rollbackKind = 'rollback';
+
+/** It comes from the configuration, so a pod that takes over has it too. */
+export interface RollbackPolicy {
+  /** Whether any Vault has the worker. Without one, messages don't mention automatic rollback. */
+  readonly hasWorker: boolean;
+  /** The default for a request without `--rollback` or `--no-rollback`. */
+  readonly isAutomatic: boolean;
+}
+
+type State = Record<string, unknown>;
+
+/** Makes an operation hand over to a rollback if it broke an app, or else say why it doesn't. */
+export function withRollback(operation: Operation, policy: RollbackPolicy): Operation {
+  const origin = originNamed(operation.kind);
+  if (origin === undefined || !policy.hasWorker) return operation;
+  return {
+    ...operation,
+    card(state, status) {
+      const card = operation.card(state, status);
+      return status.phase === 'working' ? card : withLines(card, obstacleLines(origin, state, policy));
+    },
+    successor(state, ending) {
+      const items = findItems(origin, state, ending, policy);
+      if (items.length === 0) return undefined;
+      const stored = { kind: origin.kind, state: toStored(origin.state, state), fault: ending.fault };
+      return { kind: rollbackKind, state: { origin: stored, items } satisfies RollbackState };
+    },
+  };
+}
+
+/** Continues a rollback if another of the origin's deliveries has failed since. */
+export function withNewItems(
+  rollback: RollbackState,
+  ending: OperationEnding,
+  policy: RollbackPolicy,
+): OperationStart | undefined {
+  const { origin, state } = openOrigin(rollback);
+  const isNew = ({ index }: RollbackItem): boolean => rollback.items.every((each) => each.index !== index);
+  const added = findItems(origin, state, ending, policy).filter(isNew);
+  if (added.length === 0) return undefined;
+  // An item that an error cut short isn't tried again.
+  const ended = rollback.items.map((each) =>
+    each.hasEnded ? each : { ...each, hasEnded: true, fault: ending.fault },
+  );
+  return { kind: rollbackKind, state: { ...rollback, items: [...ended, ...added] } };
+}
+
+/** Returns the version to roll back, or the first of the conditions that can be checked without asking anyone. */
+function judge(
+  { written, consumers, rollback }: FailedDelivery,
+  policy: RollbackPolicy,
+): GeneratedVersion | Obstacle {
+  if (typeof written === 'string') return written;
+  if (!(rollback ?? policy.isAutomatic)) return rollback === false ? 'flag' : 'setting';
+  if (written.version < 2) return 'no-old-value';
+  return consumers.some(isBrokenByChange) ? written : 'not-healthy-before';
+}
+
+function findItems(
+  origin: Origin,
+  state: State,
+  ending: OperationEnding,
+  policy: RollbackPolicy,
+): RollbackItem[] {
+  return findFailedDeliveries(origin, state).flatMap((delivery) => {
+    const written = judge(delivery, policy);
+    if (typeof written === 'string') return [];
+    const { index, target, consumers } = delivery;
+    const view = delivery.view ?? (ending.view.only === undefined ? undefined : ending.view);
+    const { mount } = view ?? ending.view;
+    return {
+      index,
+      target,
+      mount,
+      view: view && inEveryCluster(view),
+      ...written,
+      consumers,
+      noticedAt: ending.now,
+      step: 0,
+    };
+  });
+}
+
+/** A cluster that the user left out may have picked up the value at a refresh. */
+function inEveryCluster({ only: _only, ...view }: ViewName): ViewName {
+  return view;
+}
+
+/** Says why failing deliveries are not rolled back, as far as `judge` can tell. */
+export function obstacleLines(origin: Origin, state: State, policy: RollbackPolicy): readonly Text[] {
+  const lines = findFailedDeliveries(origin, state).flatMap((delivery) => {
+    const obstacle = judge(delivery, policy);
+    return typeof obstacle === 'string' ? notRolledBackLine(delivery.target, describeObstacle(obstacle)) : [];
+  });
+  return lines.slice(0, 3);
+}
+
+export function notRolledBackLine(target: string, reason: string): string {
+  return `Chatelaine didn’t roll back ${target} automatically, because ${reason}.`;
+}
+
+/** Adds lines after the first, which says what is failing. */
+export function withLines(card: Card, added: readonly Text[]): Card {
+  const { lines = [] } = card;
+  return added.length === 0 ? card : { ...card, lines: lines.toSpliced(1, 0, ...added) };
+}

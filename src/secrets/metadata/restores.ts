@@ -1,0 +1,95 @@
+/** Reads and writes the custom_metadata that says which version to roll back to, and what a rollback changes. */
+
+import type { KeyName } from '../../core/names/names.ts';
+import type { ConsumerProgress } from '../../delivery/state.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
+import { leakedVersionsPatch, mayHaveLeaked } from './leaked-versions.ts';
+import type { CustomMetadata, MetadataPatch } from './lists.ts';
+import { lastRotationPatch, pausedSchedulePatch, readRotationTimes } from './rotation-policy.ts';
+import { readPreviousVerifiedVersion, readVerifiedVersion, readVersionRecords } from './versions.ts';
+
+/** The last version that the bot replaced while its workloads were healthy, such as `v7`. */
+const healthyKey = 'chatelaine-healthy';
+
+/** The last rollback: `v9|v7` means that v9 was requested as a copy of v7. */
+const restoredKey = 'chatelaine-restored';
+
+export type PodsBefore = Pick<ConsumerProgress, 'before'>;
+
+/** Returns the newest earlier version on which the workloads are known to have worked. */
+export function findLastHealthyVersion({ custom, currentVersion }: SecretMetadata): number | undefined {
+  const healthy = Number(/^v(\d{1,9})$/.exec(custom[healthyKey] ?? '')?.[1]);
+  const known = [readVerifiedVersion(custom), readPreviousVerifiedVersion(custom), healthy];
+  const earlier = known.flatMap((each) => (each !== undefined && each < currentVersion ? each : []));
+  return earlier.length === 0 ? undefined : Math.max(...earlier);
+}
+
+/** Records `version` as healthy if every workload was working just before it was replaced. Safe to repeat. */
+export function healthyVersionPatch(
+  metadata: SecretMetadata,
+  version: number,
+  consumers: readonly PodsBefore[],
+): MetadataPatch {
+  const running = consumers.flatMap(({ before }) => (before?.health === undefined ? [] : before));
+  const writtenAt = createdTimeOf(metadata, version);
+  if (writtenAt === undefined || running.length === 0) return {};
+  if (running.some(({ health }) => health !== 'healthy' && health !== 'restarted')) return {};
+  // Pods that are older than the version haven't tested it, so a version that is known to work is the better choice.
+  const isUntested = running.some(({ lastStartAt }) => lastStartAt + 1_000 <= Date.parse(writtenAt));
+  return isUntested && findLastHealthyVersion(metadata) !== undefined ? {} : { [healthyKey]: `v${version}` };
+}
+
+export interface LastRestore {
+  readonly version: number;
+  readonly restores: number;
+}
+
+export function readLastRestore(custom: CustomMetadata): LastRestore | undefined {
+  const match = /^v(\d{1,9})\|v(\d{1,9})$/.exec(custom[restoredKey] ?? '');
+  return match === null ? undefined : { version: Number(match[1]), restores: Number(match[2]) };
+}
+
+/**
+ * Records a rollback of `keys`. Their values are old again, so they no longer count as rotated, and they count as
+ * leaked if the old version does. Their schedules pause, or they would be rotated again the next night. Safe to repeat.
+ */
+export function restorePatch(
+  metadata: SecretMetadata,
+  { version, restores, keys }: LastRestore & { readonly keys: readonly KeyName[] },
+): MetadataPatch {
+  const reverted = findRotatedAfter(metadata, restores, keys);
+  const at = createdTimeOf(metadata, restores) ?? metadata.versions[0]?.createdTime ?? metadata.updatedTime;
+  return {
+    [restoredKey]: `v${version}|v${restores}`,
+    ...lastRotationPatch(metadata, reverted, { version, actor: '?', at: `${at.slice(0, 19)}Z` }),
+    ...pausedSchedulePatch(metadata, reverted),
+    ...(mayHaveLeaked(metadata.custom, restores) && leakedVersionsPatch(version)),
+  };
+}
+
+/** Returns those of `keys`, or of the keys nested in them, that the bot has written since `version`. */
+export function findRotatedAfter(
+  { custom }: SecretMetadata,
+  version: number,
+  keys: readonly KeyName[],
+): readonly KeyName[] {
+  // The bot records a version and the keys that it changed with the same timestamp.
+  const times = readVersionRecords(custom).flatMap((each) =>
+    each.version > version ? Date.parse(each.at) : [],
+  );
+  const isAmongKeys = (name: string): name is KeyName =>
+    keys.some((key) => name === key || name.startsWith(`${key}.`));
+  return [...readRotationTimes(custom)].flatMap(([name, at]) =>
+    times.includes(at) && isAmongKeys(name) ? name : [],
+  );
+}
+
+/** Whether `findRotatedAfter` lists every change since `version`. It misses rollbacks, and writes by anyone else. */
+export function areChangesOnRecord({ custom, currentVersion }: SecretMetadata, version: number): boolean {
+  const own = readVersionRecords(custom).filter((each) => each.version > version && each.actor !== '?');
+  return own.length === currentVersion - version && (readLastRestore(custom)?.version ?? 0) <= version;
+}
+
+function createdTimeOf({ versions }: SecretMetadata, version: number): string | undefined {
+  return versions.find((each) => each.version === version)?.createdTime;
+}

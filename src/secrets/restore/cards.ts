@@ -1,0 +1,130 @@
+/** The cards of an operation that restores an earlier KV version. */
+
+import type { Card, Step, Text } from '../../core/cards/card.ts';
+import { withoutCluster } from '../../core/names/cluster-prefix.ts';
+import { nameOrCount, plural } from '../../core/text.ts';
+import { isFailingConsumer } from '../../delivery/cards/failures.ts';
+import { isUnready } from '../../delivery/inventory.ts';
+import { formatWorkload } from '../../delivery/state.ts';
+import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
+import type { OperationStatus } from '../../engine/operation.ts';
+import { versionCard } from '../write/cards.ts';
+import { restoreCommand } from '../write/command-by-hand.ts';
+import { isOtherVersion } from '../write/compare-restored.ts';
+import type { VersionState } from '../write/state.ts';
+import { effectLines } from './effects.ts';
+import type { RestoreState } from './state.ts';
+
+/** `command` confirms exactly this rollback. */
+export function restorePreviewCard(
+  state: RestoreState,
+  command: string,
+  status: Pick<OperationStatus, 'maySee'>,
+): Card {
+  const { target, mount, path, before, restores, warnings } = state;
+  const { consumers } = visibleState(state, visibilityFor(state, status));
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatWorkload);
+  const restart = restarted.length === 0 ? '' : `, and restart ${nameOrCount(restarted, 'workload')}`;
+  return {
+    state: 'info',
+    title: `Roll back ${target} to v${restores}?`,
+    lines: [
+      `Nothing has changed yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
+      ...effectLines(state, { phase: 'working' }),
+      ...warnings,
+    ],
+    actions: [{ label: `Roll back to v${restores}`, command, style: 'danger' }],
+  };
+}
+
+export function restoreCard(state: RestoreState, status: OperationStatus): Card {
+  const { target, restores, write } = state;
+  const card = restoreDeliveryCard(state, status, [...effectLines(state, status), ...state.warnings]);
+  if (card.state === 'working') return { ...card, title: `Rolling back ${target} to v${restores}` };
+  if (card.state === 'success') return { ...card, title: `Rolled back ${target} to v${restores}` };
+  if (write.version !== undefined) return { ...card, title: incompleteTitle(state, status) };
+  return {
+    ...card,
+    title: `${target} ${write.state === 'waiting' ? 'was not' : 'may have been'} rolled back`,
+    lines: [...(card.lines ?? []), ...manualRestoreLines(state, status.fault?.code)],
+  };
+}
+
+/** The card of the delivery. Its titles call the value new, so callers replace them. */
+export function restoreDeliveryCard(
+  state: RestoreState,
+  status: OperationStatus,
+  lines: readonly Text[],
+): Card {
+  const { restores, writer } = state;
+  return versionCard(state, status, {
+    gerund: 'Rolling back',
+    done: 'rolled back',
+    retryVerb: 'roll back',
+    value: `copied from v${restores} ${writer === 'worker' ? 'by the worker' : 'with the requester’s Vault login'}`,
+    write: restoreStep(state),
+    lines: [...(status.phase === 'ended' ? stuckLines(state, status) : []), ...lines],
+  });
+}
+
+function restoreStep({ write, restores, before, mount, path }: RestoreState): Step {
+  const took = write.tookMs === undefined ? {} : { tookMs: write.tookMs };
+  const what = `v${restores} of ${mount}/${path}`;
+  switch (write.state) {
+    case 'waiting':
+      return { state: 'waiting', text: `restore ${what}` };
+    case 'intended':
+      return { state: 'working', text: `restoring ${what}` };
+    case 'written':
+      return { state: 'done', text: `restored ${what} as v${write.version}, replacing v${before}`, ...took };
+    case 'unknown':
+      return {
+        state: 'unverifiable',
+        text: `Vault has v${write.version}, but it may not be a copy of v${restores}`,
+        ...took,
+      };
+  }
+}
+
+/** The title if Vault has a new version, but the rollback wasn't verified. */
+export function incompleteTitle(state: RestoreState, status: OperationStatus): string {
+  const { target, restores, write } = state;
+  if (isOtherVersion(state)) return `v${write.version} of ${target} is not a rollback to v${restores}`;
+  if (write.state === 'unknown')
+    return `Couldn’t confirm that v${write.version} of ${target} is a rollback to v${restores}`;
+  const { consumers } = visibleState(state, visibilityFor(state, status));
+  const failing = consumers.filter((each) => isFailingConsumer(each) || isUnready(each)).map(formatWorkload);
+  const rest =
+    failing.length === 0
+      ? 'couldn’t verify the result'
+      : `${nameOrCount(failing, 'workload')} ${plural(failing.length, 'doesn’t', 'don’t')} work`;
+  return `Rolled back ${target} to v${restores}, but ${rest}`;
+}
+
+function stuckLines(state: RestoreState, status: OperationStatus): readonly Text[] {
+  const { consumers } = visibleState(state, visibilityFor(state, status));
+  return consumers
+    .filter((each) => each.kind === 'StatefulSet' && isUnready(each))
+    .slice(0, 2)
+    .map(
+      (each) =>
+        `${formatWorkload(each)} won’t replace a pod that isn’t ready. If its pod from before the rollback is still there, delete that pod.`,
+    );
+}
+
+/** Says how to roll back without the worker. `code` is the error that kept the bot from doing so. */
+export function manualRestoreLines(
+  state: Pick<VersionState, 'target' | 'mount' | 'path'> & { readonly restores: number },
+  code: string | undefined,
+): readonly Text[] {
+  const warning = code === 'vault-conflict' ? ' This also reverts the newer version.' : '';
+  return [
+    [
+      'To roll back by hand, run ',
+      restoreCommand(state, state.restores),
+      ' with your own Vault login, and then ',
+      { command: `/secret sync ${withoutCluster(state.target)} --restart` },
+      `.${warning}`,
+    ],
+  ];
+}

@@ -1,0 +1,102 @@
+/** Chooses the version that `/secret undo` restores. */
+
+import { commandExample, say, storedCommand, suggest, type Wording } from '../../core/cards/message.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { Context } from '../../engine/operation.ts';
+import { type SecretMetadata, undeleteCommand } from '../../ports/vault.ts';
+import { existingKeyNames } from '../keys/existing.ts';
+import { mayHaveLeaked } from '../metadata/leaked-versions.ts';
+import { findLastHealthyVersion, readLastRestore } from '../metadata/restores.ts';
+import { findEffects, type RestoreEffects } from './effects.ts';
+
+interface VersionChoice {
+  readonly target: string;
+  readonly path: VaultPath;
+  /** By default, the version on which the workloads were last healthy. */
+  readonly version: number | undefined;
+}
+
+interface ChosenRestore {
+  readonly restores: number;
+  /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
+  readonly keys: readonly KeyName[];
+  readonly effects: RestoreEffects;
+  /** The newest version, from which the rest was worked out. */
+  readonly current: number;
+}
+
+/** Throws bad-argument, with advice, if there is no version that Vault can restore. Changes nothing. */
+export async function findRestore(
+  { vault, call }: Pick<Context, 'vault' | 'call'>,
+  { target, path, version }: VersionChoice,
+): Promise<ChosenRestore> {
+  const [metadata, current] = await Promise.all([
+    vault.metadata(path, call),
+    existingKeyNames(vault, path, call),
+  ]);
+  const where = `${vault.mount}/${path}`;
+  const restores = version ?? findDefaultVersion(target, metadata);
+  assertRestorable(target, where, metadata, restores);
+  const restored = (await vault.versionKeys(path, restores, call)).flatMap(
+    ([name]) => KeyName.safeParse(name).data ?? [],
+  );
+  const keys = [...new Set([...current, ...restored])].toSorted();
+  const removed = current.filter((name) => !restored.includes(name));
+  const effects = findEffects(metadata, restores, { keys, removed });
+  return { restores, keys, effects, current: metadata.currentVersion };
+}
+
+function findDefaultVersion(target: string, metadata: SecretMetadata): number {
+  const { custom, currentVersion, versions } = metadata;
+  const version = findLastHealthyVersion(metadata);
+  const last = readLastRestore(custom);
+  const isRestored =
+    last?.version === currentVersion && last.restores === version && versions.at(-1)?.state === 'live';
+  if (version !== undefined && !isRestored) return version;
+  throw undoError(
+    target,
+    isRestored
+      ? `v${currentVersion} is already a rollback to v${version}`
+      : 'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
+    say`Specify the version to restore with ${commandExample(`/secret undo ${target} --version N`)}. ${historyAdvice(target)}`,
+  );
+}
+
+function assertRestorable(
+  target: string,
+  where: string,
+  { versions, currentVersion, custom }: SecretMetadata,
+  version: number,
+): void {
+  const found = versions.find((each) => each.version === version && version < currentVersion);
+  if (found === undefined)
+    throw undoError(target, `${where} has no earlier version numbered ${version}`, historyAdvice(target));
+  if (found.state === 'live') return;
+  // Warn even if the version isn't recorded as leaked, because earlier releases deleted leaked versions without
+  // recording that.
+  const warning = mayHaveLeaked(custom, version)
+    ? `Warning: v${version} was reported as leaked. Restoring it would put the leaked values back into use.`
+    : 'Don’t restore it if it was deleted because of a leak.';
+  const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: ${storedCommand(undeleteCommand(where, version))}.`;
+  throw undoError(
+    target,
+    `version ${version} of ${where} can’t be restored, because it has been ${found.state}`,
+    found.state === 'deleted' ? undelete : historyAdvice(target),
+  );
+}
+
+function historyAdvice(target: string): Wording {
+  return say`To list the versions, run ${suggest(`/secret history ${target}`)}.`;
+}
+
+export function undoError(target: string, problem: string, next: Wording): ChatelaineError {
+  const activity = `rolling back ${target}`;
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity,
+    problem,
+    state: 'Nothing was changed.',
+    next,
+  });
+}

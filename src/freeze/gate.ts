@@ -80,6 +80,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'accessEnd',
     'replicas',
     'raft',
+    'writeCount',
     'session',
   ],
   // `policyStatus` sends only a dry-run request, so it changes nothing.

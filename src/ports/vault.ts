@@ -91,6 +91,12 @@ export interface Vault {
   /** The Raft peers as the active node sees them, or why they are unknown. Throws only the call's abort reason. */
   raft(call: Call): Promise<RaftStatus>;
 
+  /**
+   * Counts this process's attempts to change a KV path, or the password at a `credentialsPath`. A cache compares it to
+   * notice the bot's own writes. Makes no request.
+   */
+  writeCount(path: string): number;
+
   /** The bot's own login. Makes no request. */
   session(): VaultSession;
 }

@@ -56,6 +56,7 @@ export class FakeVault implements Vault {
   readonly writes: string[] = [];
   readonly #now: () => number;
   readonly #who: string;
+  readonly #rotatedRoles: string[] = [];
   seen: Replica[] = [
     { name: 'vault-0', address: 'http://vault-0:8200', state: 'active', version: '2.3.1' },
     { name: 'vault-1', address: 'http://vault-1:8200', state: 'standby', version: '2.3.1' },
@@ -141,7 +142,8 @@ export class FakeVault implements Vault {
     return { longestMs: 3_600_000 };
   }
 
-  async rotateRole({ name }: StaticRole) {
+  async rotateRole({ mount, name }: StaticRole) {
+    this.#rotatedRoles.push(`${mount}/static-creds/${name}`);
     this.rotations.set(name, new Date(this.#now()).toISOString());
   }
 
@@ -223,6 +225,11 @@ export class FakeVault implements Vault {
     this.#at('deleteVersions', path);
     this.writes.push(`delete ${path} ${versions.join(',')}`);
     this.store.mark(path, versions, 'deleted', this.#who);
+  }
+
+  writeCount(path: string): number {
+    const written = [...this.writes.map((each) => each.split(' ')[1]), ...this.#rotatedRoles];
+    return written.filter((each) => each === path).length;
   }
 
   async replicas() {

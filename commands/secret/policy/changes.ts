@@ -133,18 +133,7 @@ export async function saveRolePolicy(
 }
 
 export async function saveInterval(
-  {
-    vault,
-    secretSync,
-    deployer,
-    workloads,
-    databases,
-    call,
-    rotations,
-    permissions,
-    actor,
-    view,
-  }: CommandContext,
+  { vault, secretSync, deployer, workloads, databases, call, permissions, actor, view }: CommandContext,
   { name, target }: Secret,
   path: VaultPath,
   { properties, every, auto = false }: IntervalChange,
@@ -152,7 +141,7 @@ export async function saveInterval(
   const metadata = await vault.metadata(path, call);
   if (!auto) {
     await vault.annotate(path, rotationPolicyPatch(metadata, properties, parseDays(every)), call);
-    return rotations.forget(path);
+    return;
   }
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
   // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
@@ -171,7 +160,6 @@ export async function saveInterval(
     assertNoRefusal(protections.values(), `scheduling the rotation of ${name}`);
   if (names.length === 0) throw notAutomaticError(name, candidates, lockedOut);
   await vault.annotate(path, rotationPolicyPatch(metadata, names, parseDays(every), actor.id), call);
-  rotations.forget(path);
 }
 
 interface IntervalChange {

@@ -14,7 +14,7 @@ import type { RecordStore } from '../../engine/records/records.ts';
 import { operationsInView } from '../../engine/views.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { type FleetMount, otherVaultName, ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
+import { type FleetMount, ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
 import type { GitHost } from '../../ports/git-host.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../../ports/surface.ts';
@@ -23,7 +23,7 @@ import { type ProposalServices, servicesInView } from '../../proposals/services.
 import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord } from '../../proposals/views.ts';
 import type { ViewOptions } from '../../proposals/watch/options.ts';
-import { MetadataCache, type OverdueRotation } from '../../rotation/schedule/metadata-cache.ts';
+import { metadataCacheOf, type OverdueRotation } from '../../rotation/schedule/metadata-cache.ts';
 import { type ScheduledOutcome, startDueRotations } from '../../rotation/schedule/schedule.ts';
 import { findMissingKeys } from '../../secrets/keys/select.ts';
 import type { StartOptions } from '../connect/adapters.ts';
@@ -97,12 +97,7 @@ function alertOptions(
     vault,
     cluster,
     secretSync,
-    metadataCache: new MetadataCache({
-      vault,
-      clock,
-      records: parts.records,
-      vaultName: otherVaultName(fleet, view),
-    }),
+    metadataCache: metadataCacheOf({ vault, clock, records: parts.records, fleet, view }),
     missingKeys: async (name, call) => {
       const secret = secretSync.externalSecret(name);
       return secret === undefined ? [] : findMissingKeys(secret, vault, call);

@@ -9,7 +9,7 @@ import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
-import type { Replication, Vault } from '../../ports/vault.ts';
+import { credentialsPath, type Replication, type Vault } from '../../ports/vault.ts';
 import { Transport, withTimeout } from '../http.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import { fetchAppliedIndex } from './applied-index.ts';
@@ -112,6 +112,10 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
   const server = `${name === undefined ? '' : `${name}:`}${trimSlashes(options.namespace ?? '')}`;
+  const writeCounts = new Map<string, number>();
+  // A failed write counts too, because it may have happened.
+  const counted = <T>(path: string, write: Promise<T>): Promise<T> =>
+    write.finally(() => writeCounts.set(path, (writeCounts.get(path) ?? 0) + 1));
   const vault: Vault = {
     mount,
     identity: `${server}|${mount}`,
@@ -120,13 +124,14 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
     keys: (path, call) => getKeyNames(kv, path, call),
     versionKeys: (path, version, call) => getVersionKeys(kv, path, version, call),
     list: (prefix, call) => listNames(kv, prefix, call),
-    create: (path, values, call) => createSecret(kv, path, values, call),
-    patch: (path, values, cas, call) => patchSecret(kv, path, { values, cas }, call),
-    annotate: (path, entries, call) => annotate(kv, path, entries, call),
-    deleteVersions: (path, versions, call) => deleteVersions(kv, path, versions, call),
+    create: (path, values, call) => counted(path, createSecret(kv, path, values, call)),
+    patch: (path, values, cas, call) => counted(path, patchSecret(kv, path, { values, cas }, call)),
+    annotate: (path, entries, call) => counted(path, annotate(kv, path, entries, call)),
+    deleteVersions: (path, versions, call) => counted(path, deleteVersions(kv, path, versions, call)),
     staticRole: (role, call) => readStaticRole(kv.send, role, call),
     dynamicRole: (role, call) => readDynamicRole(kv.send, role, call),
-    rotateRole: (role, call) => rotateStaticRole(kv.send, role, call),
+    rotateRole: (role, call) => counted(credentialsPath(role), rotateStaticRole(kv.send, role, call)),
+    writeCount: (path) => writeCounts.get(path) ?? 0,
     accessTerms: (role, person, call) => getAccessTerms(kv.send, { ...role, person }, call),
     accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
     accessLogins: (role, call) => listAccessLogins(kv.send, role, call),

@@ -9,14 +9,13 @@ import { secretsIn } from '../../permissions/visible-secrets.ts';
 import {
   defaultView,
   isFleetOfOne,
-  otherVaultName,
   type Stage,
   shownVaultName,
   type ViewName,
   viewField,
 } from '../../ports/fleet.ts';
 import { servicesInView } from '../../proposals/services.ts';
-import { MetadataCache } from '../../rotation/schedule/metadata-cache.ts';
+import { type MetadataCache, metadataCacheOf } from '../../rotation/schedule/metadata-cache.ts';
 import { fieldsOf } from '../arguments/fields.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { routeCertificate } from './certificates.ts';
@@ -26,20 +25,8 @@ import { assertOneStage, type Route, routeTarget } from './route.ts';
 type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
 
 export class RequestViews {
-  /**
-   * One metadata cache per Vault mount. Mounts can't share a cache, because it is keyed by path and they may have the
-   * same paths.
-   */
-  readonly #metadataCaches = new Map<string, MetadataCache>();
-
-  metadataCacheOf(
-    options: Pick<CommandContext, 'vault' | 'clock' | 'records' | 'fleet' | 'view'>,
-  ): MetadataCache {
-    const vaultName = otherVaultName(options.fleet, options.view);
-    const metadataCache =
-      this.#metadataCaches.get(options.vault.identity) ?? new MetadataCache({ ...options, vaultName });
-    this.#metadataCaches.set(options.vault.identity, metadataCache);
-    return metadataCache;
+  metadataCacheOf(options: Parameters<typeof metadataCacheOf>[0]): MetadataCache {
+    return metadataCacheOf(options);
   }
 
   /**

@@ -1,17 +1,15 @@
-/** Caches the Vault metadata of every path, to find rotations that are due. */
+/** Caches the Vault metadata of every path and static role, for lists, reminders and scheduled rotations. */
 
-import { LRUCache } from 'lru-cache';
-import pLimit from 'p-limit';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError, isTransient } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { isNameOf } from '../../core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
+import { otherVaultName, type Viewpoint } from '../../ports/fleet.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import {
   credentialsPath,
@@ -20,17 +18,14 @@ import {
   type StaticRoleStatus,
   type Vault,
 } from '../../ports/vault.ts';
-import { type RotationPolicy, readRotationPolicies } from '../../secrets/metadata/rotation-policy.ts';
+import type { RotationPolicy } from '../../secrets/metadata/rotation-policy.ts';
 import { readVersionRecords } from '../../secrets/metadata/versions.ts';
+import type { Catalog, CatalogRole } from '../catalog/catalog.ts';
+import { type PathFacts, readPathFacts } from '../catalog/path-facts.ts';
+import { type Coverage, type Freshness, joinCoverage, ReadCache } from '../catalog/read-cache.ts';
 import { RolePolicies, RolePolicy, roleRotationPolicy } from './role-policies.ts';
 
-interface ReadSummary {
-  /** How many paths were read, and how many could not be. */
-  readonly checked: number;
-  readonly unreadable: number;
-  /** The reason for the first failed read. */
-  readonly why?: string | undefined;
-}
+type ReadSummary = Pick<Coverage, 'checked' | 'unreadable' | 'why'>;
 
 export interface RotationReport extends ReadSummary {
   /** Sorted with the longest overdue first. */
@@ -77,104 +72,118 @@ export function overdueName(rotation: PathReaders): string {
   return others < 1 ? preferredReader(rotation) : `${preferredReader(rotation)} (+${others})`;
 }
 
-const maxConcurrentReads = 8;
-
-const maxCachedPaths = 20_000;
-
-const cacheMs = 60_000;
-
-/** After this many outage or login errors from Vault without a single success, the remaining paths are skipped. */
-const maxOutageErrors = 16;
-
-/** The cached part of a path's metadata. */
-interface CachedPath {
-  readonly policies: readonly RotationPolicy[];
-  /** The most recent versions, newest first. */
-  readonly written: readonly Omit<DatedVersion, keyof PathReaders>[];
-  /**
-   * The syncs of the path's ExternalSecrets that were known when the entry was cached. A sync that isn't in this list
-   * probably means that there is a new version.
-   */
-  readonly syncs: readonly string[];
-}
-
 /** How many changes `latest` returns. */
 const maxLatest = 10;
 
-/** Reads the metadata of many paths, a few at a time. Frequently requested data is cached for a minute. */
+interface CacheOptions {
+  readonly vault: Pick<Vault, 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'>;
+  readonly clock: Clock;
+  readonly records: RecordStore;
+  /** Undefined for the main Vault. */
+  readonly vaultName?: string | undefined;
+}
+
+/** The caches of each running bot, which has one record store, by mount. Mounts may have the same paths. */
+const caches = new WeakMap<RecordStore, Map<string, MetadataCache>>();
+
+/** Returns the mount's cache, which commands and background tasks share. */
+export function metadataCacheOf(
+  options: Viewpoint & Pick<CacheOptions, 'clock' | 'records'> & { readonly vault: Vault },
+): MetadataCache {
+  const { vault, clock, records, fleet, view } = options;
+  const byMount = caches.get(records) ?? new Map<string, MetadataCache>();
+  const cache =
+    byMount.get(vault.identity) ??
+    new MetadataCache({ vault, clock, records, vaultName: otherVaultName(fleet, view) });
+  caches.set(records, byMount.set(vault.identity, cache));
+  return cache;
+}
+
+/** Read errors are counted in the result of each method. An aborted call throws. */
 export class MetadataCache {
-  readonly #vault: Pick<Vault, 'metadata' | 'staticRole'>;
   readonly #rolePolicies: RolePolicies;
   readonly #clock: Clock;
-  readonly #limit = pLimit(maxConcurrentReads);
-  /** Created on first use, because it allocates memory for all entries and most processes never need it. */
-  #cache: LRUCache<VaultPath, CachedPath> | undefined;
+  readonly #paths: ReadCache<VaultPath, PathFacts>;
+  readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
 
-  constructor({
-    vault,
-    clock,
-    records,
-    vaultName,
-  }: {
-    readonly vault: Pick<Vault, 'metadata' | 'staticRole'>;
-    readonly clock: Clock;
-    readonly records: RecordStore;
-    /** Undefined for the main Vault. */
-    readonly vaultName?: string | undefined;
-  }) {
-    this.#vault = vault;
+  constructor({ vault, clock, records, vaultName }: CacheOptions) {
     this.#clock = clock;
     this.#rolePolicies = new RolePolicies(records, vaultName);
+    const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
+    this.#paths = new ReadCache<VaultPath, PathFacts>({
+      ...source,
+      read: ([path], previous, call) => readPathFacts(vault, path, previous, call),
+    });
+    this.#roles = new ReadCache({
+      ...source,
+      async read([path, [reader]], _previous, call) {
+        const role = reader?.staticRoles?.find((each) => credentialsPath(each) === path);
+        if (role === undefined) throw new Error('a role was requested for a secret that doesn’t read it');
+        return { role, status: await vault.staticRole(role, call) };
+      },
+    });
   }
 
-  /** Lists the overdue rotations. Read errors are counted in the report. An aborted call throws. */
-  async overdue(secrets: readonly SyncedSecret[], call: Call): Promise<RotationReport> {
-    const now = this.#clock.now();
-    const [pathResults, roleResults] = await Promise.all([
-      this.#readEach(readersByPath(secrets), call, async (path, readers) => {
-        const { policies } = await this.#load(path, readers, call);
-        return policies.map((each) => ({ ...each, path, names: readers.map(formatObjectName) }));
-      }),
-      this.#rolesWithPolicy(secrets, call),
+  /** Returns what Vault says about every path and static role that these secrets read. */
+  async catalog(secrets: readonly SyncedSecret[], call: Call, freshness?: Freshness): Promise<Catalog> {
+    const [paths, roles] = await Promise.all([
+      this.#paths.readAll(readersByPath(secrets), call, freshness),
+      this.#readRoles(secrets, call, freshness),
     ]);
-    const overdue = [...pathResults.found, ...roleResults.found].filter(({ due }) => Date.parse(due) <= now);
     return {
-      checked: pathResults.checked + roleResults.checked,
-      unreadable: pathResults.unreadable + roleResults.unreadable,
-      why: pathResults.why ?? roleResults.why,
-      overdue: overdue.toSorted((a, b) => a.due.localeCompare(b.due)),
+      ...joinCoverage([paths, roles]),
+      paths: paths.found.map(({ path, readers, value: facts }) => ({ path, readers, facts })),
+      roles: roles.found,
     };
   }
 
-  /**
-   * Finds the next rotation of each static role that has a policy. Read errors are counted in the result. An aborted
-   * call throws.
-   */
-  async #rolesWithPolicy(
+  async overdue(
     secrets: readonly SyncedSecret[],
     call: Call,
-  ): Promise<ReadSummary & { readonly found: readonly OverdueRotation[] }> {
+    freshness?: Freshness,
+  ): Promise<RotationReport> {
+    const catalog = await this.catalog(secrets, call, freshness);
+    const { checked, unreadable, why } = catalog;
+    return { checked, unreadable, why, overdue: findOverdue(catalog, this.#clock.now()) };
+  }
+
+  /** A role whose policy can't be read counts as unreadable. */
+  async #readRoles(
+    secrets: readonly SyncedSecret[],
+    call: Call,
+    freshness: Freshness | undefined,
+  ): Promise<Coverage & { readonly found: readonly CatalogRole[] }> {
     const readers = readersByRole(secrets);
-    if (readers.size === 0) return { found: [], checked: 0, unreadable: 0 };
+    if (readers.size === 0) return { ...joinCoverage([]), found: [] };
     const policies = await this.#rolePolicies.list(call).catch((error: unknown) => {
       if (!isRecoverable(error, call)) throw error;
       return error;
     });
     if (isKnownError(policies))
-      return { found: [], checked: 0, unreadable: readers.size, why: policies.problem };
-    const wanted = new Map([...readers].filter(([path]) => policies(path) !== undefined));
-    return this.#readEach(wanted, call, async (path, all) => {
+      return { ...unreadablePaths([...readers.keys()], policies.problem), found: [] };
+    const rejected = [...readers.keys()].flatMap((path) => {
       const policy = policies(path);
-      if (policy === undefined) return [];
-      if ('problem' in policy) throw rejectedError(policy);
-      const { role } = policy;
-      const due = roleRotationPolicy(policy, await this.#vault.staticRole(role, call));
-      const names = all.map(formatObjectName);
-      // Put the secret that the policy names first. Names are also compared without their cluster, because a policy
-      // has none if it was saved before a second cluster was configured.
-      const named = names.filter((name) => isNameOf(policy.target, name));
-      return due === undefined ? [] : [{ ...due, path, role, names: [...new Set([...named, ...names])] }];
+      return policy !== undefined && 'problem' in policy
+        ? unreadablePaths([path], rejectedError(policy).problem)
+        : [];
     });
+    const { unread } = joinCoverage(rejected);
+    const read = await this.#roles.readAll(
+      new Map([...readers].filter(([path]) => !unread.has(path))),
+      call,
+      freshness,
+    );
+    const found = read.found.map(({ path, readers: all, value }): CatalogRole => {
+      const policy = policies(path);
+      if (policy === undefined || 'problem' in policy)
+        return { path, readers: all, ...value, policy: undefined };
+      // Names are also compared without their cluster, because a policy has none if it was saved before a second
+      // cluster was configured.
+      const named = all.filter((each) => isNameOf(policy.target, formatObjectName(each)));
+      const ordered = [...new Set([...named, ...all])];
+      return { path, readers: ordered, ...value, policy: roleRotationPolicy(policy, value.status) };
+    });
+    return { ...joinCoverage([read, ...rejected]), found };
   }
 
   /**
@@ -200,122 +209,89 @@ export class MetadataCache {
     else await this.#rolePolicies.set({ ...policy, days }, call);
   }
 
-  /**
-   * Lists the versions written at or after `since`, newest first. Read errors are counted in the result. An aborted
-   * call throws.
-   */
+  /** Lists the versions written at or after `since`, newest first. */
   async written(
     secrets: readonly SyncedSecret[],
     since: number,
     call: Call,
   ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
-    const { found, ...summary } = await this.#readEach(
-      readersByPath(secrets),
-      call,
-      async (path, readers) => {
-        const names = readers.map(formatObjectName);
-        return writtenVersions(await this.#vault.metadata(path, call))
-          .filter(({ at }) => Date.parse(at) >= since)
-          .map((each) => ({ ...each, path, names }));
-      },
-    );
-    return { ...summary, versions: newestFirst(found) };
+    const { versions, ...summary } = await this.#versions(secrets, call, { maxAgeMs: 0 });
+    return { ...summary, versions: newestFirst(versions.filter(({ at }) => Date.parse(at) >= since)) };
   }
 
   /**
-   * Lists the most recent versions, newest first. A version that no ExternalSecret has synced yet can be missing for
-   * up to a minute.
+   * Lists the most recent versions, newest first. A version from another process that no ExternalSecret has synced yet
+   * can be missing until its path is read again.
    */
   async latest(
     secrets: readonly SyncedSecret[],
     call: Call,
   ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
-    const { found, ...summary } = await this.#readEach(
-      readersByPath(secrets),
-      call,
-      async (path, readers) => {
-        const { written } = await this.#load(path, readers, call);
-        const names = readers.map(formatObjectName);
-        return written.map((each) => ({ ...each, path, names }));
-      },
-    );
-    return { ...summary, versions: newestFirst(found).slice(0, maxLatest) };
+    const { versions, ...summary } = await this.#versions(secrets, call);
+    return { ...summary, versions: newestFirst(versions).slice(0, maxLatest) };
   }
 
-  /** Lists when Vault last set each static role's password. Read errors are counted in the result. */
-  lastRoleRotations(
+  async #versions(
+    secrets: readonly SyncedSecret[],
+    call: Call,
+    freshness?: Freshness,
+  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+    const { found, checked, unreadable, why } = await this.#paths.readAll(
+      readersByPath(secrets),
+      call,
+      freshness,
+    );
+    const versions = found.flatMap(({ path, readers, value }) => {
+      const names = readers.map(formatObjectName);
+      return writtenVersions(value.metadata).map((each) => ({ ...each, path, names }));
+    });
+    return { checked, unreadable, why, versions };
+  }
+
+  /** Lists when Vault last set each static role's password. */
+  async lastRoleRotations(
     secrets: readonly SyncedSecret[],
     call: Call,
   ): Promise<ReadSummary & { readonly found: readonly DatedRoleRotation[] }> {
-    return this.#readEach(readersByRole(secrets), call, async (path, readers) => {
-      const role = readers[0]?.staticRoles?.find((each) => credentialsPath(each) === path);
-      if (role === undefined) return [];
-      const { user, lastRotation: at } = await this.#vault.staticRole(role, call);
-      return [{ path, names: readers.map(formatObjectName), user, at }];
+    const { found, checked, unreadable, why } = await this.#roles.readAll(readersByRole(secrets), call, {
+      maxAgeMs: 0,
     });
-  }
-
-  async #readEach<T, Path extends string>(
-    readers: ReadonlyMap<Path, readonly SyncedSecret[]>,
-    call: Call,
-    read: (path: Path, readers: readonly SyncedSecret[]) => Promise<readonly T[]>,
-  ): Promise<ReadSummary & { readonly found: readonly T[] }> {
-    const failed: string[] = [];
-    let [readable, outageErrors] = [0, 0];
-    const found = await mapConcurrently(readers, maxConcurrentReads, ([path, all]) =>
-      this.#limit(async (): Promise<readonly T[]> => {
-        // Stop sending requests if Vault has answered none and seems to be down. Threat: sending ten thousand
-        // requests a minute to a Vault that is being unsealed.
-        if (readable === 0 && outageErrors >= maxOutageErrors) {
-          failed.push(failed[0] ?? '');
-          return [];
-        }
-        try {
-          const answer = await read(path, all);
-          readable += 1;
-          return answer;
-        } catch (error) {
-          if (call.signal.aborted) throw call.signal.reason as Error;
-          // The path has not been written yet.
-          if (isKnownError(error, 'vault-missing')) return [];
-          if (!isKnownError(error)) throw error;
-          if (isTransient(error) || isKnownError(error, 'vault-login')) outageErrors += 1;
-          failed.push(error.problem);
-          return [];
-        }
-      }),
-    );
-    const [why] = failed;
-    return { found: found.flat(), checked: readers.size - failed.length, unreadable: failed.length, why };
-  }
-
-  /** Removes a path from the cache. Call this when the path's policy has changed. */
-  forget(path: VaultPath): void {
-    this.#cache?.delete(path);
-  }
-
-  async #load(path: VaultPath, readers: readonly SyncedSecret[], call: Call): Promise<CachedPath> {
-    const syncs = readers.map(({ uid, syncedResourceVersion }) => `${uid} ${syncedResourceVersion}`);
-    const cached = this.#cache?.get(path);
-    if (cached !== undefined && syncs.every((sync) => cached.syncs.includes(sync))) return cached;
-    call.signal.throwIfAborted();
-    const metadata = await this.#vault.metadata(path, call);
-    const policies = readRotationPolicies(metadata);
-    const written = newestFirst(writtenVersions(metadata)).slice(0, maxLatest);
-    // Keep the syncs that were already recorded. Each user sees a different subset of a path's ExternalSecrets, so
-    // replacing the list would make another user's syncs look new.
-    const entry = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
-    this.#cache ??= new LRUCache({
-      max: maxCachedPaths,
-      ttl: cacheMs,
-      perf: { now: () => this.#clock.monotonic() },
-    });
-    this.#cache.set(path, entry);
-    return entry;
+    const rotations = found.map(({ path, readers, value: { status } }) => ({
+      path,
+      names: readers.map(formatObjectName),
+      user: status.user,
+      at: status.lastRotation,
+    }));
+    return { checked, unreadable, why, found: rotations };
   }
 }
 
-function writtenVersions({ versions, custom }: SecretMetadata): CachedPath['written'] {
+/** Lists the overdue rotations, the longest overdue first. */
+export function findOverdue(
+  { paths, roles }: Pick<Catalog, 'paths' | 'roles'>,
+  now: number,
+): readonly OverdueRotation[] {
+  const isDue = ({ due }: RotationPolicy): boolean => Date.parse(due) <= now;
+  return [
+    ...paths.flatMap(({ path, readers, facts }) =>
+      facts.policies.filter(isDue).map((each) => ({ ...each, path, names: readers.map(formatObjectName) })),
+    ),
+    ...roles.flatMap(({ path, role, readers, policy }) =>
+      policy !== undefined && isDue(policy)
+        ? { ...policy, path, role, names: readers.map(formatObjectName) }
+        : [],
+    ),
+  ].toSorted((a, b) => a.due.localeCompare(b.due));
+}
+
+function unreadablePaths(paths: readonly string[], why: string): Coverage {
+  return { checked: 0, unreadable: paths.length, why, pending: 0, unread: new Set(paths), ageMs: 0 };
+}
+
+function writtenVersions({
+  versions,
+  custom,
+}: SecretMetadata): readonly Omit<DatedVersion, keyof PathReaders>[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   return versions.map(({ version, createdTime: at }) => ({ version, at, by: records.get(version)?.actor }));
 }

@@ -80,7 +80,9 @@ async function postWeeklyList(
   slot: string,
   call: Call,
 ): Promise<void> {
-  const report = await options.metadataCache.overdue(options.secretSync.externalSecrets(), call);
+  const report = await options.metadataCache.overdue(options.secretSync.externalSecrets(), call, {
+    maxAgeMs: 0,
+  });
   // Vault is sealed or unreachable: try again later.
   if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
   const reminders = options.records.of({ ...lastReminder, instance: options.instance });

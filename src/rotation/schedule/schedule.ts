@@ -111,7 +111,10 @@ async function claimDueRotations(
   const last = await nights.get(call);
   // An unreadable record may be another release's claim on this night.
   if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
-  const { overdue, checked, unreadable } = await metadataCache.overdue(secretSync.externalSecrets(), call);
+  // Another bot pod may have changed a policy since it was cached.
+  const { overdue, checked, unreadable } = await metadataCache.overdue(secretSync.externalSecrets(), call, {
+    maxAgeMs: 0,
+  });
   // Vault is sealed or unreachable: try again later.
   if (checked === 0 && unreadable > 0) return [];
   const claimed = await nights.save(last, night, call);

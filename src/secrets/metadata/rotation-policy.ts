@@ -172,6 +172,17 @@ function lastRotationOf({ versions, custom }: SecretMetadata, key: string): Last
   return { last: others !== undefined && Date.parse(others) > Date.parse(start) ? others : start };
 }
 
+/** When a key's value last changed, and whether that date is an estimate (see `lastRotationOf`). */
+export function lastChangeOf(
+  metadata: SecretMetadata,
+  key: string,
+): { readonly changedAt: string | undefined; readonly isEstimate: boolean } {
+  const { last, by } = lastRotationOf(metadata, key) ?? {};
+  const at = Date.parse(last ?? '');
+  const changedAt = Number.isNaN(at) ? undefined : new Date(at).toISOString();
+  return { changedAt, isEstimate: by === undefined && metadata.currentVersion > 1 };
+}
+
 /** Whether a rotation of the key is on record at or after `since`. An estimated date doesn't count. */
 export function isRotatedSince(custom: CustomMetadata, key: string, since: string): boolean {
   const recorded = recordedRotation(custom, key);

@@ -14,7 +14,7 @@ const yearAgo = (): number => Date.now() - 365 * 24 * 3_600_000;
 const records = recordsIn(new FakeLeases());
 
 describe('the metadata cache', () => {
-  test('of a thousand paths reads a few in parallel, and each once a minute', async () => {
+  test('of a thousand paths reads a few in parallel, and reads one again after the bot has written to it', async () => {
     const vault = new FakeVault(yearAgo);
     const secrets = Array.from({ length: 1_200 }, (_, index) => {
       vault.put(`apps/a${index}`, { key: 'x' }, index % 100 === 0 ? { 'chatelaine-every': '*=90d' } : {}, 1);
@@ -23,6 +23,8 @@ describe('the metadata cache', () => {
     let [running, most, asked] = [0, 0, 0];
     const slow = {
       staticRole: vault.staticRole.bind(vault),
+      versionKeys: vault.versionKeys.bind(vault),
+      writeCount: vault.writeCount.bind(vault),
       metadata: async (...given: Parameters<FakeVault['metadata']>) => {
         running += 1;
         asked += 1;
@@ -39,8 +41,8 @@ describe('the metadata cache', () => {
     expect(most).toBeLessThanOrEqual(8);
     await metadataCache.overdue(secrets, call);
     expect(asked).toBe(1_200);
-    metadataCache.forget(VaultPath.parse(found.overdue[0]!.path));
-    await metadataCache.overdue(secrets, call);
+    await vault.annotate(VaultPath.parse(found.overdue[0]!.path), { 'chatelaine-every': null });
+    expect((await metadataCache.overdue(secrets, call)).overdue).toHaveLength(11);
     expect(asked).toBe(1_201);
   });
 
@@ -91,6 +93,8 @@ describe('the metadata cache', () => {
   test('stops after a few requests if Vault is sealed', async () => {
     let asked = 0;
     const sealed = {
+      writeCount: () => 0,
+      versionKeys: async () => [],
       staticRole: async () => {
         throw fault('vault-sealed', 'Vault is sealed');
       },

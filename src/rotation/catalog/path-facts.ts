@@ -1,0 +1,79 @@
+/** Reads what Vault tells the bot about a KV path and each of its keys. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SecretMetadata, Vault } from '../../ports/vault.ts';
+import { existingKeys } from '../../secrets/keys/existing.ts';
+import { findLeaves } from '../../secrets/keys/nested.ts';
+import { readLocations, type StoredLocation } from '../../secrets/metadata/locations.ts';
+import {
+  lastChangeOf,
+  type RotationPolicy,
+  readRotationPolicies,
+} from '../../secrets/metadata/rotation-policy.ts';
+
+export interface PathFacts {
+  readonly metadata: SecretMetadata;
+  readonly policies: readonly RotationPolicy[];
+  /** The keys of the current version. Empty if that version was deleted, or if there is a `keysProblem`. */
+  readonly keys: readonly KeyFacts[];
+  /** Why the names of the keys couldn't be read. */
+  readonly keysProblem?: string;
+}
+
+export interface KeyFacts {
+  readonly key: KeyName;
+  /** When the value last changed (ISO 8601). */
+  readonly changedAt: string | undefined;
+  /** Vault dates versions, not keys. A date is exact only if the bot wrote the key, or the path has one version. */
+  readonly isEstimate: boolean;
+  /** The policy that is due first: the key's own, or that of the whole secret. */
+  readonly policy: RotationPolicy | undefined;
+  readonly location: StoredLocation | undefined;
+}
+
+/** Makes one request, and a second for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
+export async function readPathFacts(
+  vault: Pick<Vault, 'metadata' | 'versionKeys'>,
+  path: VaultPath,
+  previous: PathFacts | undefined,
+  call: Call,
+): Promise<PathFacts> {
+  const metadata = await vault.metadata(path, call);
+  if (
+    previous !== undefined &&
+    previous.keysProblem === undefined &&
+    isSameVersion(previous.metadata, metadata)
+  )
+    return describePath(
+      metadata,
+      previous.keys.map(({ key }) => key),
+    );
+  try {
+    return describePath(metadata, findLeaves(await existingKeys(vault, path, call)).names);
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return { ...describePath(metadata, []), keysProblem: error.problem };
+  }
+}
+
+function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {
+  const [a, b] = [one.versions.at(-1), other.versions.at(-1)];
+  return a?.version === b?.version && a?.createdTime === b?.createdTime && a?.state === b?.state;
+}
+
+function describePath(metadata: SecretMetadata, names: readonly KeyName[]): PathFacts {
+  const policies = readRotationPolicies(metadata);
+  const byDue = policies.toSorted((a, b) => a.due.localeCompare(b.due));
+  const locations = readLocations(metadata.custom, names);
+  const keys = names.map(
+    (key): KeyFacts => ({
+      key,
+      ...lastChangeOf(metadata, key),
+      policy: byDue.find(({ property = key }) => property === key),
+      location: locations.get(key),
+    }),
+  );
+  return { metadata, policies, keys };
+}

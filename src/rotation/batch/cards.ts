@@ -239,13 +239,8 @@ const stepStates: Record<ItemRotation['state'], StepState> = {
   failed: 'failed',
 };
 
-export function batchCard(fullState: BatchState, status: OperationStatus): Card {
-  const { phase, fault } = status;
-  const state = visibleBatch(fullState, status);
-  const { scope, isLeak } = state;
-  const rotations = phase === 'working' ? state.rotations : finalItems(state);
-  const running = phase === 'working' ? runningRotations(state) : [];
-  const steps = rotations.map((each, index): Step => {
+function itemSteps(rotations: readonly ItemRotation[], running: ReturnType<typeof runningRotations>): Step[] {
+  return rotations.map((each, index): Step => {
     const rotation = running.find((other) => other.index === index);
     const why = each.why ?? (rotation && describeAwaitedPods(rotation));
     const text =
@@ -257,10 +252,22 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
       state: rotation ? 'working' : stepStates[each.state],
     };
   });
+}
+
+function workingTitle(state: BatchState, done: number): string {
+  const which = isScheduled(state) ? 'that are due' : `in ${describeScope(state.scope)}`;
+  return `Rotating secrets ${which} (${done} of ${state.rotations.length} done)`;
+}
+
+export function batchCard(fullState: BatchState, status: OperationStatus): Card {
+  const { phase, fault } = status;
+  const state = visibleBatch(fullState, status);
+  const { scope, isLeak } = state;
+  const rotations = phase === 'working' ? state.rotations : finalItems(state);
+  const steps = itemSteps(rotations, phase === 'working' ? runningRotations(state) : []);
   const done = rotations.filter((each) => each.state === 'rotated');
   if (phase === 'working') {
-    const title = `Rotating secrets ${isScheduled(state) ? 'that are due' : `in ${describeScope(scope)}`} (${done.length} of ${rotations.length} done)`;
-    return { state: 'working', title, steps };
+    return { state: 'working', title: workingTitle(state, done.length), steps };
   }
   const verdict = verdictOf(batchInventory(fullState));
   const notes = done.flatMap((each) => (each.why === undefined ? [] : { what: each.target, next: each.why }));

@@ -7,6 +7,8 @@ import type { ResultEntry } from '../../src/core/result.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
+import { describeAction, describeOutcome } from '../../src/secrets/change-cards.ts';
+import { type Change, isHistoryFull, readChanges } from '../../src/secrets/metadata/changes.ts';
 import {
   readVerifiedVersion,
   readVersionRecords,
@@ -16,7 +18,7 @@ import {
 export const history = defineCommand({
   name: 'secret history',
   notDone: (target) => `Couldn’t show the history of ${target}`,
-  summary: 'Show who changed a secret, and when',
+  summary: 'Show who changed a secret, when and why',
   details: [
     'For changes that were made directly in Vault, the author is only available with HashiCorp Vault 2.0 or later. Earlier versions and OpenBao don’t record the author.',
   ],
@@ -42,7 +44,8 @@ export const history = defineCommand({
             : `${secret.name} reads from ${all.length} Vault paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
-          ...versionLines(metadata),
+          ...timeline(metadata),
+          ...limitLines(metadata),
         ]),
         actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
       },
@@ -56,13 +59,16 @@ export const history = defineCommand({
 
 function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Partial<ResultEntry<'paths'>> {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
+  const changes = readChanges(custom);
   return {
     version: currentVersion,
+    historyFull: isHistoryFull({ custom, versions }),
     verifiedVersion: readVerifiedVersion(custom),
     versions: versions
       .toSorted((a, b) => b.version - a.version)
       .map(({ version, createdTime, createdBy, state }) => {
         const { actor, operation } = records.get(version) ?? {};
+        const { action, keys, keyCount, restores, requestedBy, reason, outcome } = changes.get(version) ?? {};
         return {
           version,
           createdAt: createdTime,
@@ -70,6 +76,13 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
           actor: actor === '?' ? undefined : actor,
           vaultUser: createdBy,
           requestId: operation,
+          action,
+          keys,
+          requestedBy,
+          keyCount,
+          restoredVersion: restores,
+          reason,
+          outcome,
         };
       }),
   };
@@ -79,26 +92,46 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
  * Lists the versions, newest first. It returns lines instead of a table, because table cells can't contain mentions
  * or local times.
  */
-function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
+function timeline({ versions, custom }: SecretMetadata): readonly Text[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
-  const proven = readVerifiedVersion(custom);
+  const changes = readChanges(custom);
+  const verified = readVerifiedVersion(custom);
   return versions
     .toSorted((a, b) => b.version - a.version)
-    .map(({ version, createdTime, createdBy, state }) => [
-      `v${version}: written `,
-      { time: createdTime },
-      ...authorParts(records.get(version), createdBy),
-      ...(state === 'live' ? [] : [`. This version was ${state}.`]),
-      ...(version === proven && state === 'live'
-        ? ['. This is the last version that was verified in the cluster.']
-        : []),
-    ]);
+    .flatMap(({ version, createdTime, createdBy, state }, index): readonly Text[] => {
+      const [record, change] = [records.get(version), changes.get(version)];
+      const entry = [
+        `${index === 0 ? '●' : '○'} v${version}: `,
+        { time: createdTime },
+        ', ',
+        ...authorParts(record, createdBy),
+        ` ${change === undefined ? 'wrote it' : describeAction(change)}`,
+        record === undefined ? '.' : ` (request ID ${record.operation}).`,
+        ...(state === 'live' ? [] : [` This version was ${state}.`]),
+        ...(version === verified && state === 'live' ? [' This is the last verified version.'] : []),
+      ];
+      return change === undefined ? [entry] : [entry, outcomeLine(change)];
+    });
+}
+
+function outcomeLine(change: Change): Text {
+  const requester =
+    change.requestedBy === undefined ? [] : [' Requested by ', ...mentionActor(change.requestedBy), '.'];
+  return [`│ ${describeOutcome(change)}`, ...requester];
 }
 
 function authorParts(record: VersionRecord | undefined, createdBy: string | undefined): readonly Inline[] {
-  const vaultUser = createdBy && ` by the Vault user ${quoted(createdBy)}`;
-  if (record === undefined) return [vaultUser ?? ' by an unknown author'];
-  const { actor, operation } = record;
-  const who = actor === '?' ? [vaultUser ?? ' by an unconfirmed author'] : [' by ', ...mentionActor(actor)];
-  return [...who, ` (request ID ${operation})`];
+  const vaultUser = createdBy && `the Vault user ${quoted(createdBy)}`;
+  if (record === undefined) return [vaultUser ?? 'an unknown author'];
+  return record.actor === '?' ? [vaultUser ?? 'an unconfirmed author'] : mentionActor(record.actor);
+}
+
+function limitLines(metadata: SecretMetadata): readonly string[] {
+  const oldest = Math.min(metadata.currentVersion, ...metadata.versions.map(({ version }) => version));
+  return [
+    ...(oldest > 1 ? [`The history goes back to v${oldest}, the oldest version that Vault keeps.`] : []),
+    ...(isHistoryFull(metadata)
+      ? ['The room for history in Vault’s metadata is full, so the oldest actions and reasons are dropped.']
+      : []),
+  ];
 }

@@ -86,7 +86,17 @@ const paths = listOf('Paths in the Vault KV secrets engine', {
       'Display name of the Vault token that wrote the version. Only available with version 2 of the HashiCorp Vault server',
     ).optional(),
     requestId: text('ID of the Chatelaine request that wrote the version').optional(),
+    action: text(
+      '`create`, `rotate`, `set`, `undo` or `rollback` (automatic). Absent if not recorded',
+    ).optional(),
+    keys: texts('Keys that the request changed. A long list is cut off').optional(),
+    keyCount: integer('Number of keys that the request changed').optional(),
+    restoredVersion: integer('Version of which this one is a copy').optional(),
+    requestedBy: text('Who asked for the change, if `actor` is absent').optional(),
+    reason: text('The reason that the requester gave').optional(),
+    outcome: text('`verified`, `unverified`, or `failing` if a workload failed with the version').optional(),
   }).optional(),
+  historyFull: flag('Whether details of changes were dropped, because the metadata has no room').optional(),
 });
 
 const roles = listOf('Roles in the Vault database secrets engine', {

@@ -3,6 +3,7 @@
 import { settleAll } from '../core/async/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { VaultWrite } from '../ports/secret-sync.ts';
+import { isFailingConsumer } from './cards/failures.ts';
 import { isVerifiedEverywhere } from './inventory.ts';
 import { waitForPlannedClusters } from './plan/loading-clusters.ts';
 import { recheckDelivery } from './recheck-delivery.ts';
@@ -28,6 +29,8 @@ export interface DeliveryHooks<State> {
   readonly beforeRestart?: Work<State>;
   /** Runs at the end, and only if the new value was verified everywhere. */
   readonly onVerified?: Work<State>;
+  /** Runs instead of `onVerified` if a workload doesn't work. */
+  readonly onFailing?: Work<State>;
 }
 
 /**
@@ -37,7 +40,7 @@ export interface DeliveryHooks<State> {
 export function deliverySteps<State extends DeliveryState>(
   hooks: DeliveryHooks<State> = {},
 ): readonly OperationStep<State>[] {
-  const { write = [], isPending, written, duringSync, beforeRestart, onVerified } = hooks;
+  const { write = [], isPending, written, duringSync, beforeRestart, onVerified, onFailing } = hooks;
   const syncCluster: Work<State> = (delivery) => syncReaders(delivery, written?.(delivery.state));
 
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
@@ -70,6 +73,7 @@ export function deliverySteps<State extends DeliveryState>(
 
   const verify: Work<State> = async (context) => {
     if (isVerifiedEverywhere(context.state)) await onVerified?.(context);
+    else if (context.state.consumers.some(isFailingConsumer)) await onFailing?.(context);
   };
 
   return [

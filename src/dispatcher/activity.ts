@@ -12,6 +12,8 @@ import {
   type DatedVersion,
   preferredReader,
 } from '../rotation/schedule/metadata-cache.ts';
+import { describeAction, describeOutcome } from '../secrets/change-cards.ts';
+import { readChanges } from '../secrets/metadata/changes.ts';
 import { changeWords } from './home/tasks.ts';
 
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
@@ -60,7 +62,7 @@ export function listActivity(
     ...versions.map((each) => ({
       at: each.at,
       by: each.by === '?' ? undefined : each.by,
-      what: `wrote v${each.version} of ${nameOf(each)}`,
+      what: describeVersion(each),
     })),
     ...roles
       .filter(({ at }) => !Number.isNaN(Date.parse(at)))
@@ -90,6 +92,13 @@ export function listActivity(
       })),
   ];
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+function describeVersion(written: DatedVersion): string {
+  const { version, custom } = written;
+  const change = readChanges(custom).get(version);
+  if (change === undefined) return `wrote v${version} of ${nameOf(written)}`;
+  return `${describeAction(change, nameOf(written))} (v${version}). ${describeOutcome(change)}`;
 }
 
 /**

@@ -17,8 +17,8 @@ test('activity lists the changes in every Vault', async () => {
   const world = await start();
   await ask(world, '/secret rotate media/jellyfin api-key');
   const { text } = await ask(world, '/secret activity');
-  expect(text).toContain('wrote v4 of staging:media/jellyfin');
-  expect(text).toContain('wrote v8 of production:media/jellyfin');
+  expect(text).toContain('in staging:media/jellyfin (v4)');
+  expect(text).toContain('in production:media/jellyfin (v8)');
   expect(text.match(/issued the certificate production:network/g)).toHaveLength(1);
 });
 

@@ -24,7 +24,7 @@ import {
 } from './sources.ts';
 
 const notListed =
-  'Not shown: syncs, restarts, temporary credentials, switches between database users, and closed or merged pull requests. Removed secrets are listed for a limited time (30 days by default).';
+  'Not shown: syncs, restarts, temporary credentials, switches between database users, and closed or merged pull requests. Each secret goes back as far as Vault keeps its versions (10 by default). Removed secrets are listed for a limited time (30 days by default).';
 
 const coverageNote = `${notListed} For database passwords and certificates, only the latest rotation is shown.`;
 

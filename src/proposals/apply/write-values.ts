@@ -191,6 +191,8 @@ export async function recordApproved(context: StepContext<ApplyState>): Promise<
   // Only record generated values. The author of an entered value was already recorded when they entered it.
   if (path === undefined || write === undefined || generated.length === 0) return;
   const reason = await recordAuthor(context, {
+    action: 'create',
+    reason: progress.reason,
     path,
     write,
     properties: keyNamesOf(generated),

@@ -65,7 +65,7 @@ export const kvRotation = defineRotation({
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
     ...afterVersion,
-    steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
+    steps: versionSteps({ name: 'write', action: 'rotate', run: write }, metadataOfRotation),
   },
 });
 

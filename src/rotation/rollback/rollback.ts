@@ -153,7 +153,7 @@ async function plan(context: StepContext<RollbackItem>, settings: Settings): Pro
 
 function stepsFor(item: RollbackItem): readonly OperationStep<RestoreState>[] {
   return versionSteps<RestoreState>(
-    { name: 'restore', run: (context) => writeRestored(context) },
+    { name: 'restore', action: 'rollback', run: (context) => writeRestored(context) },
     undefined,
     {
       beforeRestart: (context) => keepUntouchedPods(context, item),

@@ -48,6 +48,8 @@ export interface DatedVersion {
   readonly at: string;
   /** The ID of the actor who wrote the version through the bot, or `?`. Undefined if it was written outside the bot. */
   readonly by?: string | undefined;
+  /** The path's metadata, which says what the change was. */
+  readonly custom: SecretMetadata['custom'];
 }
 
 /** `names` lists the ExternalSecrets that read the path or the role's password. */
@@ -293,7 +295,12 @@ function writtenVersions({
   custom,
 }: SecretMetadata): readonly Omit<DatedVersion, keyof PathReaders>[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
-  return versions.map(({ version, createdTime: at }) => ({ version, at, by: records.get(version)?.actor }));
+  return versions.map(({ version, createdTime: at }) => ({
+    version,
+    at,
+    by: records.get(version)?.actor,
+    custom,
+  }));
 }
 
 function newestFirst<T extends Pick<DatedVersion, 'at' | 'version'>>(versions: readonly T[]): readonly T[] {

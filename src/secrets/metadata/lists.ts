@@ -9,7 +9,14 @@ export type MetadataPatch = Record<string, string | null>;
  * Lists are stored in a secret's custom_metadata as `name=text,name=text`. KV v2 allows 64 keys of 512 bytes
  * each, so a longer list continues in `<key>-2`, `<key>-3` …
  */
-const maxBytes = 512;
+export const maxValueBytes = 512;
+
+const maxKeys = 64;
+
+/** How many metadata keys a list could use, including those that it has. */
+export function roomForList(custom: CustomMetadata, key: string): number {
+  return maxKeys - Object.keys(custom).length + partsOf(custom, key).length;
+}
 
 /**
  * Returns every item of a list. Malformed items are included, which can exist because people edit custom_metadata
@@ -68,7 +75,7 @@ export function listPatch(custom: CustomMetadata, key: string, items: readonly s
   const parts: string[] = [];
   for (const item of items) {
     const last = parts.at(-1);
-    if (last !== undefined && Buffer.byteLength(`${last},${item}`) <= maxBytes)
+    if (last !== undefined && Buffer.byteLength(`${last},${item}`) <= maxValueBytes)
       parts[parts.length - 1] = `${last},${item}`;
     else parts.push(item);
   }

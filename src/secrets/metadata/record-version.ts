@@ -6,6 +6,8 @@ import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { WriteProgress } from '../write/write-step.ts';
+import { type Change, changePatch, failedChangePatch } from './changes.ts';
+import { mayHaveLeaked } from './leaked-versions.ts';
 import type { MetadataPatch } from './lists.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from './restores.ts';
 import { lastRotationPatch } from './rotation-policy.ts';
@@ -14,7 +16,7 @@ import { retractedVersionPatch, verifiedVersionPatch, versionRecordPatch } from 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;
 
-export interface AuthorRequest {
+export interface AuthorRequest extends Pick<Change, 'action' | 'reason'> {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly properties: readonly KeyName[];
@@ -32,7 +34,7 @@ export interface AuthorRequest {
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, properties, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
+  { path, write, properties, action, reason, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
   const record = {
@@ -41,13 +43,23 @@ export async function recordAuthor(
     operation: context.id,
     at: `${new Date(context.clock.now()).toISOString().slice(0, 19)}Z`,
   };
+  const requestedBy = write.state === 'written' ? undefined : context.actor.id;
   const call = context.within(recordTimeoutMs);
   const withRetry = <T>(work: () => Promise<T>): Promise<T> =>
     retryWhileUnavailable(context.clock, call, work);
   try {
     const metadata = await withRetry(() => context.vault.metadata(path, call));
+    const isAfterLeak = mayHaveLeaked(metadata.custom, record.version - 1);
     const change = {
       ...versionRecordPatch(metadata.custom, record),
+      ...changePatch(metadata, record.version, {
+        action,
+        keys: properties,
+        restores,
+        isAfterLeak,
+        requestedBy,
+        reason,
+      }),
       ...(restores === undefined
         ? lastRotationPatch(metadata, properties, record)
         : restorePatch(metadata, { version: record.version, restores, keys: properties })),
@@ -87,7 +99,7 @@ export async function recordVerifiedVersion(
 }
 
 /**
- * Records that a version isn't verified after all, because its app failed while it was being watched. A failure is only
+ * Records that an app failed with a version, which therefore doesn't count as verified. An error is only
  * logged, so that it doesn't keep the requester from being told about the app.
  */
 export async function retractVerifiedVersion(
@@ -97,7 +109,8 @@ export async function retractVerifiedVersion(
   if (version === undefined) return;
   const call = context.within(retractTimeoutMs);
   try {
-    const patch = retractedVersionPatch((await context.vault.metadata(path, call)).custom, version);
+    const { custom } = await context.vault.metadata(path, call);
+    const patch = { ...retractedVersionPatch(custom, version), ...failedChangePatch(custom, version) };
     if (Object.keys(patch).length > 0) await context.vault.annotate(path, patch, call);
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;

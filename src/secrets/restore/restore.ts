@@ -20,6 +20,7 @@ export function restoreOperation(ownLogin?: OwnLoginRestore): Operation<typeof R
     ...afterVersion,
     steps: versionSteps<RestoreState>({
       name: 'restore',
+      action: 'undo',
       run: (context) => writeRestored(context, ownLogin),
     }),
   });

@@ -43,7 +43,7 @@ export const setByHand = defineOperation({
   touches: touchedByVersion,
   timeToVerifyMs,
   ...afterVersion,
-  steps: versionSteps({ name: 'wait', run: wait }),
+  steps: versionSteps({ name: 'wait', action: 'set', run: wait }),
 });
 
 /**

@@ -32,7 +32,11 @@ export function setOperation(pendingValues: PendingValues): Operation {
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
     ...afterVersion,
-    steps: versionSteps<SetState>({ name: 'write', run: (context) => write(context, pendingValues) }),
+    steps: versionSteps<SetState>({
+      name: 'write',
+      action: 'set',
+      run: (context) => write(context, pendingValues),
+    }),
   });
 }
 

@@ -6,6 +6,7 @@ import { type DeliveryHooks, deliverySteps } from '../../delivery/pipeline.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import type { OperationStep, StepContext, WatchContext } from '../../engine/operation.ts';
 import type { SecretValues } from '../../ports/vault.ts';
+import type { Change } from '../metadata/changes.ts';
 import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
 import {
   describeRecordError,
@@ -20,7 +21,7 @@ import { writeValues } from './write-step.ts';
 
 /** `write` produces the version. `moreMetadata` is stored together with the version's author. */
 export function versionSteps<State extends VersionState>(
-  write: OperationStep<State>,
+  { action, ...write }: OperationStep<State> & Pick<Change, 'action'>,
   moreMetadata?: (state: Readonly<State>, custom: CustomMetadata) => MetadataPatch,
   hooks: Pick<DeliveryHooks<State>, 'beforeRestart' | 'onVerified'> = {},
 ): readonly OperationStep<State>[] {
@@ -28,8 +29,11 @@ export function versionSteps<State extends VersionState>(
     write: [write],
     isPending: (state) => state.write.state === 'waiting',
     written: ({ path, properties }) => ({ path, keys: properties.map(({ name }) => name) }),
-    duringSync: (context) => recordVersion(context, (custom) => moreMetadata?.(context.state, custom) ?? {}),
+    duringSync: (context) =>
+      recordVersion(context, action, (custom) => moreMetadata?.(context.state, custom) ?? {}),
     onVerified: recordVerified,
+    onFailing: (context) =>
+      retractVerifiedVersion(context, { path: context.state.path, version: context.state.write.version }),
     ...hooks,
   });
 }
@@ -61,14 +65,18 @@ export function writeVersion(
 
 async function recordVersion(
   context: StepContext<VersionState>,
+  action: Change['action'],
   moreMetadata: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
-  const { path, write, properties, databaseUsers, restores, before, consumers } = context.state;
+  const { path, write, properties, databaseUsers, restores, before, consumers, reason } = context.state;
   const names = properties.map(({ name }) => name);
   const unrecorded = await recordAuthor(context, {
     path,
     write,
     properties: names,
+    // An undo by hand runs as a `set`.
+    action: action === 'set' && restores !== undefined ? 'undo' : action,
+    reason,
     restores,
     replaces: { version: before, consumers },
     moreMetadata: (custom) => ({

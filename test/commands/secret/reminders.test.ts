@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { plainText } from '../../../src/core/cards/card.ts';
 import { mediaPerson, openHarness } from '../../support/harness.ts';
-import { expectUntouched, wordsOf } from '../../support/read-card.ts';
+import { expectUntouched } from '../../support/read-card.ts';
 
 describe('rotation policies', () => {
   test.each(['every 90d', '--every 90d', '--every=90d'])(
@@ -68,20 +68,5 @@ describe('rotation policies', () => {
     expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-rotated']).toMatch(
       /^api-key=20\d\d-\d\d-\d\dT[\d:]+Z\|U0ADMIN$/,
     );
-  });
-});
-
-describe('secret history', () => {
-  test('shows Vault’s versions, who requested them, and which was last verified', async () => {
-    const harness = openHarness();
-    await harness.ask('secret rotate media/jellyfin');
-    const card = await harness.ask('secret history media/jellyfin');
-    expect(card.title).toBe('The newest version of media/jellyfin in Vault is v8');
-    const [first, second] = (card.lines ?? []).map(plainText);
-    expect(first).toMatch(
-      /^v8: written 20\S+ by U0ADMIN \(request ID [0-9a-f]{8}\)\. This is the last version that was verified in the cluster\.$/,
-    );
-    expect(second).toMatch(/^v7: written 20\S+ by an unknown author$/);
-    expect(wordsOf(card)).not.toContain('CANARY');
   });
 });

@@ -154,6 +154,9 @@ describe('secret set without a page', () => {
     expect(card.state).toBe('success');
     const { custom } = await harness.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/^v8=\?\|/);
+    expect(shownText(await harness.ask('secret history media/jellyfin'))).toMatch(
+      /an unconfirmed author apparently set .*\n.*Requested by U0ADMIN/,
+    );
   }, 20_000);
 
   test('writes several keys with one command, and continues with the resulting version', async () => {

@@ -95,7 +95,9 @@ describe('a user’s home page', () => {
     await vi.waitUntil(() => Date.now() > rotated, { interval: 1 });
     harness.vault.overwrite('home/sonarr', { token: 'by hand' });
     expect((await latestOf(admin))[0]).toMatch(/ someone wrote v8 of home\/sonarr$/);
-    expect((await latestOf(mediaPerson))[0]).toContain(`${mediaPerson.id} wrote v8 of media/jellyfin`);
+    expect((await latestOf(mediaPerson))[0]).toContain(
+      `${mediaPerson.id} rotated api-key in media/jellyfin (v8)`,
+    );
     expect((await latestOf(mediaPerson)).join('\n')).not.toContain('home/sonarr');
     await harness.ask('secret freeze media --reason audit');
     expect((await latestOf(mediaPerson))[0]).toMatch(

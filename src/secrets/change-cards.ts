@@ -1,0 +1,43 @@
+/** Describes a recorded change, for `history`, `activity` and the home page. */
+
+import { quoted } from '../core/cards/message.ts';
+import { count, listKeys } from '../core/text.ts';
+import type { Change } from './metadata/changes.ts';
+
+const actions: Record<Change['action'], (keys: string, restored: string) => string> = {
+  create: (keys) => `created ${keys}`,
+  rotate: (keys) => `rotated ${keys}`,
+  set: (keys) => `set ${keys}`,
+  undo: (_keys, restored) => `restored ${restored}`,
+  rollback: (_keys, restored) => `had a rotation rolled back automatically to ${restored}`,
+};
+
+const outcomes: Record<Change['outcome'], string> = {
+  verified: 'Verified.',
+  unverified: 'Not verified.',
+  failing: 'A workload was failing with it.',
+};
+
+/** `rotated api-key in media/jellyfin after a leak`. Its subject is the requester. */
+export function describeAction(
+  { action, keys, keyCount, restores, isAfterLeak, requestedBy }: Change,
+  secret?: string,
+): string {
+  const more = keyCount - keys.length;
+  const names = [
+    ...(keys.length === 0 ? [] : [listKeys(keys)]),
+    ...(more > 0 ? [count(more, keys.length === 0 ? 'key' : 'more key')] : []),
+  ];
+  return [
+    ...(requestedBy === undefined ? [] : ['apparently']),
+    actions[action](names.join(', '), restores === undefined ? 'an earlier version' : `v${restores}`),
+    ...(secret === undefined ? [] : [`in ${secret}`]),
+    ...(isAfterLeak === true ? ['after a leak'] : []),
+  ].join(' ');
+}
+
+/** Threat: anyone who can write metadata can edit the reason, so it is a quotation on one line. */
+export function describeOutcome({ outcome, reason }: Change): string {
+  if (reason === undefined) return outcomes[outcome];
+  return `${outcomes[outcome]} Reason: ${quoted(reason.replace(/[\p{C}\s]+/gu, ' '))}.`;
+}

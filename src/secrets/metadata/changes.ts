@@ -1,0 +1,155 @@
+/** Stores in custom_metadata why the bot wrote each version, and how that ended. */
+
+import { z } from 'zod';
+import { KeyName } from '../../core/names/names.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
+import {
+  type CustomMetadata,
+  entriesPatch,
+  type MetadataPatch,
+  maxValueBytes,
+  readEntries,
+  roomForList,
+} from './lists.ts';
+import { readPreviousVerifiedVersion, readVerifiedVersion } from './versions.ts';
+
+const Change = z.object({
+  /** A person asks for an `undo`. The bot starts a `rollback` by itself. */
+  action: z.enum(['create', 'rotate', 'set', 'undo', 'rollback']),
+  outcome: z.enum(['verified', 'unverified', 'failing']).catch('unverified'),
+  /** Leaves out the names that didn't fit. */
+  keys: z.array(KeyName).readonly(),
+  keyCount: z.coerce.number().int().nonnegative(),
+  /** The version of which this one is a copy. */
+  restores: z.coerce.number().int().positive().optional(),
+  isAfterLeak: z.stringbool().optional(),
+  /** Who asked for the change, if the bot can't confirm who wrote the version. */
+  requestedBy: z
+    .string()
+    .regex(/^[\w-]{1,40}$/)
+    .optional()
+    .catch(undefined),
+  reason: z.string().optional(),
+});
+
+export type Change = z.infer<typeof Change>;
+
+/** Each entry is a version and a query string: `v8=action=rotate&keys=api-key&keyCount=1&reason=laptop+lost`. */
+const changesKey = 'chatelaine-changes';
+
+/** The entry that names the newest version whose change was dropped for lack of room. */
+const droppedName = 'dropped';
+
+const maxMetadataKeys = 6;
+
+/** History must not take the room that policies and locations need. */
+const reservedMetadataKeys = 12;
+
+/** Leaves room for the version and the outcome. */
+const maxEntryLength = maxValueBytes - 32;
+
+const maxKeysLength = 140;
+
+/** The changes by version. An entry that can't be parsed is left out, so its version has no known action. */
+export function readChanges(custom: CustomMetadata): ReadonlyMap<number, Change> {
+  const changes = new Map<number, Change>();
+  for (const [name, text] of entriesWithVerified(custom)) {
+    const fields = new URLSearchParams(text);
+    const change = Change.safeParse({ ...Object.fromEntries(fields), keys: fields.getAll('keys') }).data;
+    if (change !== undefined) changes.set(versionOf(name), change);
+  }
+  return changes;
+}
+
+/** Whether a version that Vault still lists has lost its change for lack of room, or the next one will. */
+export function isHistoryFull({ custom, versions }: Pick<SecretMetadata, 'custom' | 'versions'>): boolean {
+  const dropped = versionOf(readEntries(custom, changesKey).get(droppedName) ?? '');
+  return room(custom) <= 0 || versions.some(({ version }) => version <= dropped);
+}
+
+/** Adds a version's change, unless it has one. The oldest changes make room for it. */
+export function changePatch(
+  { custom, versions }: Pick<SecretMetadata, 'custom' | 'versions'>,
+  version: number,
+  change: Omit<Change, 'outcome' | 'keyCount'>,
+): MetadataPatch {
+  const entries = entriesWithVerified(custom);
+  if (entries.has(`v${version}`)) return {};
+  const oldest = Math.min(...versions.map((each) => each.version));
+  for (const name of entries.keys()) if (versionOf(name) < oldest) entries.delete(name);
+  return fittingPatch(custom, entries.set(`v${version}`, formatChange(change)));
+}
+
+/** Records that a workload failed with this version. Safe to repeat. */
+export function failedChangePatch(custom: CustomMetadata, version: number): MetadataPatch {
+  const entries = readEntries(custom, changesKey);
+  return setOutcome(entries, version, 'failing') ? fittingPatch(custom, entries) : {};
+}
+
+/** Verifying a version only moves the path's mark, which needs no read. The next write copies the mark into this list. */
+function entriesWithVerified(custom: CustomMetadata): Map<string, string> {
+  const entries = readEntries(custom, changesKey);
+  for (const version of [readVerifiedVersion(custom), readPreviousVerifiedVersion(custom)])
+    if (version !== undefined) setOutcome(entries, version, 'verified');
+  return entries;
+}
+
+/** Returns whether the version has an entry. Fields that this release doesn't know are kept. */
+function setOutcome(entries: Map<string, string>, version: number, outcome: Change['outcome']): boolean {
+  const text = entries.get(`v${version}`);
+  if (text === undefined) return false;
+  const fields = new URLSearchParams(text);
+  fields.set('outcome', outcome);
+  entries.set(`v${version}`, fields.toString());
+  return true;
+}
+
+function fittingPatch(custom: CustomMetadata, entries: Map<string, string>): MetadataPatch {
+  const oldestFirst = [...entries.keys()]
+    .filter((name) => versionOf(name) > 0)
+    .toSorted((a, b) => versionOf(a) - versionOf(b));
+  for (const name of oldestFirst) {
+    const patch = entriesPatch(custom, changesKey, entries);
+    const values = Object.values(patch).filter((value) => value !== null);
+    if (values.length <= room(custom) && values.every((value) => Buffer.byteLength(value) <= maxValueBytes))
+      return patch;
+    entries.delete(name);
+    entries.set(droppedName, name);
+  }
+  return entriesPatch(custom, changesKey, room(custom) > 0 ? entries : new Map());
+}
+
+function room(custom: CustomMetadata): number {
+  return Math.min(maxMetadataKeys, roomForList(custom, changesKey) - reservedMetadataKeys);
+}
+
+function formatChange({
+  action,
+  keys,
+  restores,
+  isAfterLeak,
+  requestedBy,
+  reason,
+}: Omit<Change, 'outcome' | 'keyCount'>): string {
+  const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
+  if (restores !== undefined) fields.set('restores', String(restores));
+  if (isAfterLeak === true) fields.set('isAfterLeak', '1');
+  if (requestedBy !== undefined) fields.set('requestedBy', requestedBy.slice(0, 40));
+  for (const key of keys) {
+    fields.append('keys', key);
+    if (fields.toString().length > maxKeysLength) fields.delete('keys', key);
+  }
+  if (reason === undefined) return fields.toString();
+  fields.set('reason', reason);
+  const characters = Array.from(reason);
+  while (fields.toString().length > maxEntryLength) {
+    characters.pop();
+    fields.set('reason', `${characters.join('')}…`);
+  }
+  return fields.toString();
+}
+
+/** NaN for any other name. */
+function versionOf(name: string): number {
+  return Number(/^v(\d{1,9})$/.exec(name)?.[1]);
+}

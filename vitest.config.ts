@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './test/support/longest-first.ts';
 
-// Each worker loads the same 25 MB of libraries and sources, and from the second run on finds them compiled.
+// Every worker loads the same libraries and sources, so cache their compiled code between runs.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules', '.cache', 'node');
 
 export default defineConfig({
@@ -10,7 +10,7 @@ export default defineConfig({
     reporters: ['default', './test/support/servers-reporter.ts', './test/support/plain-reporter.ts'],
     setupFiles: ['./test/support/well-formed-payloads.ts', './test/support/seed-properties.ts'],
     maxWorkers: 5,
-    // Stand-ins and bots make much that is short-lived: with little room a tenth of the time went into collecting it.
+    // Mocks and bots allocate many short-lived objects, so a larger young generation saves garbage collections.
     // Optimising the WebAssembly that strips types and parses HTTP takes longer than it saves.
     execArgv: ['--max-semi-space-size=64', '--no-wasm-dynamic-tiering', '--no-wasm-tier-up'],
     sequence: { sequencer: LongestFirst },
@@ -18,8 +18,7 @@ export default defineConfig({
     testTimeout: 180_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 40_000 } },
-    // Node runs the sources as they are, here as in production: rewriting the modules, and calling through them, costs
-    // more than many of the tests. `vi.mock` would need both.
+    // Node runs the sources directly, because Vitest's module runner is slow. As a result, `vi.mock` isn't available.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     projects: [
       {
@@ -38,9 +37,9 @@ export default defineConfig({
           include: ['test/**/*.test.ts'],
           exclude: ['test/real/**', 'test/pods/**', 'test/bench/**', 'test/package/**'],
           globalSetup: ['test/support/bundle.ts', 'test/e2e/browser-for-all.ts'],
-          // Half of the time went into loading the same libraries for each file.
+          // Load the libraries once per worker, instead of once per file.
           isolate: false,
-          // Of the tests in one file that may run at once, because they wait.
+          // Concurrent tests mostly wait, so many can run at once.
           maxConcurrency: 16,
         },
       },
@@ -50,11 +49,11 @@ export default defineConfig({
           name: 'real',
           include: ['test/real/**/*.test.ts'],
           globalSetup: ['test/support/bundle.ts'],
-          // What waits has deadlines of its own, which say what it waited for.
+          // Each wait has its own, shorter deadline, whose error names the condition.
           testTimeout: 900_000,
           hookTimeout: 900_000,
           expect: { poll: { timeout: 80_000 } },
-          // Each file has servers of its own. What costs the same for all of them is done once a worker.
+          // Each file starts its own servers, so files can share the modules that a worker has loaded.
           isolate: false,
           maxWorkers: 3,
         },

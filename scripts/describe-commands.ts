@@ -16,7 +16,7 @@ export function commandsPage(): string {
   );
   return `# Commands
 
-In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](cli.md), the same command is
+In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](interfaces.md#the-cli), the same command is
 \`chatelaine secret list\`. Add \`--output json\` for machine-readable output.
 
 If an argument is missing or ambiguous, Chatelaine opens a form in Slack. In a terminal, it tells you which argument to add.
@@ -63,7 +63,8 @@ function section(command: Command): string {
 }
 
 /** Returns the heading of a page under docs/. Throws if the page doesn't exist. */
-function titleOf(page: string): string {
+function titleOf(guide: string): string {
+  const [page = ''] = guide.split('#');
   const [heading = ''] = readFileSync(join(import.meta.dirname, '../docs', page), 'utf8').split('\n');
   return heading.replace(/^# /, '');
 }

@@ -89,7 +89,7 @@ export function resultPage(): string {
 If you run a Chatelaine CLI command with \`--output json\`, it prints one JSON document. Scripts should read the document's \`result\` object, which contains
 structured data and does not depend on the wording of messages. The output never contains a secret value.
 
-Coding agents that call Chatelaine's [Model Context Protocol (MCP) tools](agents.md) receive the same object in \`structuredContent.result\`.
+Coding agents that call Chatelaine's [Model Context Protocol (MCP) tools](interfaces.md#coding-agents) receive the same object in \`structuredContent.result\`.
 On this page, "the bot" means Chatelaine, whether you use it from Slack, the CLI or an agent.
 
 \`\`\`
@@ -179,7 +179,7 @@ If a command can't read or verify some of the data that it needs, the \`unchecke
 ## Without a signing key
 
 The bot signs the state that it stores in the cluster, so that the state can't be forged. To sign or verify this state, the CLI needs a
-[signing key](signing-keys.md), which you configure in \`signing.terminalKeys\`. If no key is configured:
+[signing key](upgrading.md#signing-keys), which you configure in \`signing.terminalKeys\`. If no key is configured:
 
 - Read-only commands still work, but can't verify the data for \`freezes\`, \`proposals\`, \`role-policies\` or \`confirmations\`. Both the human-readable message and
   the \`unchecked\` field tell you which data wasn't checked.

@@ -27,7 +27,7 @@ const maxNamedApprovers = 3;
 /**
  * Requests temporary access to a credential. A teammate approves the request in Vault, and Vault revokes the
  * credential when it expires. The bot has no permission to do either. See
- * docs/decisions/0014-access-in-two-halves.md.
+ * docs/design.md#temporary-access.
  */
 export const lease = defineCommand({
   name: 'secret lease',

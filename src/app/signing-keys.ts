@@ -33,7 +33,7 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
           ? `signing.${name} is not configured`
           : `signing.${name} has no keys, or one of its keys is too short`,
       state: 'Chatelaine did not start.',
-      next: 'Generate a key with `openssl rand -hex 32`. If you have several keys, put each on its own line. See docs/signing-keys.md.',
+      next: 'Generate a key with `openssl rand -hex 32`. If you have several keys, put each on its own line. See docs/upgrading.md#signing-keys.',
     });
   };
   const keys = { bot: read('bot'), terminal: read('terminal'), agent: read('agent') };

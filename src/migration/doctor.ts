@@ -48,7 +48,7 @@ function report(all: readonly OldLease[], maySee: (record: OldContent) => boolea
       [
         'Run ',
         { code: 'chatelaine migrate' },
-        ' in a bot pod to sign or delete each record. See docs/migrating-records.md.',
+        ' in a bot pod to sign or delete each record. See docs/upgrading.md#migrating-old-records.',
       ],
     ),
     ...shown.map(

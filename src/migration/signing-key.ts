@@ -10,7 +10,7 @@ import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
 
 export const runInBotPod =
-  'Run this command in a bot pod, where the key is mounted. See docs/migrating-records.md for instructions.';
+  'Run this command in a bot pod, where the key is mounted. See docs/upgrading.md#migrating-old-records for instructions.';
 
 /**
  * Throws config-invalid unless the configured key is the bot's own. The bot signs each record with its own key first,

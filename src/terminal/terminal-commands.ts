@@ -165,7 +165,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     summary: 'Migrate data stored by an older release',
     details: [
       'Chatelaine stores its state, such as active freezes, as signed records in the cluster. Older releases didn’t sign their records. This command shows each unsigned record and asks whether to sign or delete it. No changes are made until you confirm at the end.',
-      'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/migrating-records.md.',
+      'Run this command in one of the bot’s pods, because it needs the bot’s signing key. For more information, see docs/upgrading.md#migrating-old-records.',
     ],
     flags: [
       { name: 'dry-run', description: 'Show the records without changing anything' },
@@ -178,7 +178,7 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'mcp',
     summary: 'Run an MCP server for coding agents',
     details: [
-      'Makes Chatelaine’s commands available to coding agents as Model Context Protocol (MCP) tools. The server communicates over standard input and output. For more information, see docs/agents.md.',
+      'Makes Chatelaine’s commands available to coding agents as Model Context Protocol (MCP) tools. The server communicates over standard input and output. For more information, see docs/interfaces.md#coding-agents.',
     ],
     flags: [configFlag, helpFlag],
   },

@@ -9,12 +9,12 @@ import { parseWords } from '../../src/dispatcher/arguments/parse-words.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-// The command reference shows usage patterns, and the decision records show source code.
+// The command reference shows usage patterns, and the design page shows source code.
 const pages = [
   'README.md',
   'SECURITY.md',
   ...readdirSync(join(root, 'docs'))
-    .filter((name) => name.endsWith('.md') && name !== 'commands.md')
+    .filter((name) => name.endsWith('.md') && !['commands.md', 'design.md'].includes(name))
     .map((name) => `docs/${name}`),
 ];
 

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
@@ -72,7 +72,66 @@ function anchorsOf(text: string): readonly string[] {
 test('the README links to every page of the manual', () => {
   const readme = fileText('README.md');
   const names = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
-  expect(names.filter((name) => !readme.includes(`(docs/${name})`))).toEqual([]);
+  const current = names.filter((name) => movedTo(name) === undefined);
+  expect(current.filter((name) => !readme.includes(`(docs/${name})`))).toEqual([]);
+});
+
+/** Returns the link of a page that only points to another one. */
+function movedTo(page: string): string | undefined {
+  return /^Moved to \[.+\]\((.+)\)/.exec(fileText(`docs/${page}`))?.[1];
+}
+
+/** Returns the page or top-level section that a link leads to, or an empty string if there is none. */
+function textAt(link: string): string {
+  const [page = '', anchor] = link.split('#');
+  if (!existsSync(join(root, 'docs', page))) return '';
+  const text = fileText(`docs/${page}`);
+  if (anchor === undefined) return text;
+  return text.split(/^(?=## )/m).find((section) => anchorsOf(section).includes(anchor)) ?? '';
+}
+
+test('messages, help and comments refer to current pages and headings', () => {
+  const sources = globSync(['{src,commands}/**/*.ts', 'manifests/**/*.yaml'], { cwd: root });
+  const links = sources.flatMap(
+    (path) => fileText(path).match(/(?<=\bdocs\/|guide: ')[\w/-]+\.md(?:#[\w-]+)?/g) ?? [],
+  );
+  expect(links.length).toBeGreaterThan(40);
+  expect(links.filter((link) => !textAt(link).startsWith('#'))).toEqual([]);
+});
+
+// Installed bots and alerting rules keep referring to these paths, so never remove a row.
+test.each([
+  ['access.md', 'lease.sh'],
+  ['agents.md', 'mcpServers'],
+  ['clusters.md', '## Troubleshooting'],
+  ['configuration.md', 'grants'],
+  ['creating-secrets.md', '/secret new'],
+  ['databases.md', '## Rotation without downtime'],
+  ['doctor.md', '/vault doctor'],
+  ['entering-values.md', '/secret set'],
+  ['freezes.md', '/secret thaw'],
+  ['git-host.md', '## Token permissions'],
+  ['history.md', '/secret undo'],
+  ['init.md', '`botToken`'],
+  ['leaks.md', '/secret leaked'],
+  ['migrating-records.md', 'chatelaine.js migrate'],
+  ['removing-secrets.md', '/secret remove'],
+  ['repository-layout.md', 'gitops.paths'],
+  ['rotation.md', '/secret rotate'],
+  ['scheduled-rotation.md', '--every'],
+  ['signing-keys.md', 'openssl rand'],
+  ['snapshots.md', '/vault confirm'],
+  ['upgrading.md', 'Upgrading a chart from Git'],
+  ['vaults-and-mounts.md', 'vaults:'],
+  ['verification.md', '/secret status'],
+  ['runbooks/failing-secrets.md', 'ChatelaineExternalSecretsFailing'],
+  ['runbooks/missing-snapshots.md', 'ChatelaineSnapshotsMissing'],
+  ['runbooks/restore.md', 'snapshot restore'],
+  ['runbooks/sealed-vault.md', 'operator unseal'],
+  ['runbooks/silent-bot.md', 'ChatelaineSilent'],
+  ['runbooks/unavailable-cluster.md', 'ChatelaineClusterUnavailable'],
+])('the released link to %s leads to "%s"', (page, expected) => {
+  expect(textAt(movedTo(page) ?? page)).toContain(expected);
 });
 
 function pagesBelow(path: string): readonly string[] {

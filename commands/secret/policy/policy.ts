@@ -96,7 +96,7 @@ export const policy = defineCommand({
     `Use --every to set how often the secret should be rotated, and add --auto to rotate it automatically. To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts that list in the alerts channel once a week.`,
     'Use --location to record whether a value is also stored outside Vault, for example in a database. Chatelaine uses this setting to decide whether the value is safe to rotate.',
   ],
-  guide: 'scheduled-rotation.md',
+  guide: 'rotation.md#scheduled-rotation',
   examples: [
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin --every 90d --auto',

@@ -18,7 +18,7 @@ export const doctor = defineCommand({
     'Checks the configuration, and the bot’s access to Slack, Vault, Kubernetes and the Git host. It also checks the External Secrets Operator, database credentials, your GitOps controller and cert-manager. The report shows any missing or unnecessary permissions, and lists the checks that you need to run manually.',
     'This command requires a valid configuration. To diagnose a bot that doesn’t start, use “chatelaine doctor” instead.',
   ],
-  guide: 'doctor.md',
+  guide: 'troubleshooting.md#checking-the-installation',
   examples: ['vault doctor', 'vault doctor --all'],
   permission: 'inspect',
   writes: false,

@@ -111,7 +111,7 @@ export const Configuration = z.strictObject({
   }),
   worker: WorkerSection.optional().meta({
     description:
-      'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/worker.md.',
+      'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/history.md#the-worker.',
   }),
   docsUrl: url.optional().meta({
     description:

@@ -118,5 +118,6 @@ export const VaultsSection = z
   .max(100)
   .default([])
   .meta({
-    description: 'Additional Vaults, each with the same keys as `vault`. See docs/vaults-and-mounts.md.',
+    description:
+      'Additional Vaults, each with the same keys as `vault`. See docs/clusters.md#several-vaults-and-mounts.',
   });

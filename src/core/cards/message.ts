@@ -1,6 +1,6 @@
 /**
  * Builds the sentences of errors from parts, so that nobody has to search them for commands or people later.
- * The text format is described in docs/decisions/0016-structured-messages.md.
+ * The text format is described in docs/design.md#messages.
  */
 
 import { renderShellCommand, type ShellCommand } from './shell-command.ts';

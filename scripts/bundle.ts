@@ -65,6 +65,19 @@ const dropKubernetesModels: Plugin = {
   },
 };
 
+/** Loads the SOCKS libraries only if a kubeconfig names such a proxy. */
+const deferSocks: Plugin = {
+  name: 'defer SOCKS',
+  setup(bundler) {
+    bundler.onLoad({ filter: /client-node[\\/]dist[\\/]config\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf8'))
+        .replace(/^import \{ Socks(?:Client|ProxyAgent) \} from .*$/gm, '')
+        .replace(/\bSocksClient\b/g, "require('socks').$&")
+        .replace(/\bSocksProxyAgent\b/g, "(require('socks-proxy-agent').$&)"),
+    }));
+  },
+};
+
 /**
  * Makes the bundle load these built-in modules with `require` instead of `import`. An `import` evaluates all of a
  * module's lazy exports, and for `node:http` that needlessly loads Node's own copy of undici.
@@ -72,6 +85,8 @@ const dropKubernetesModels: Plugin = {
 const requireBuiltins: Plugin = {
   name: 'require built-in modules',
   setup(bundler) {
+    // A script does that anyway, and without copying the exports for each importer.
+    if (bundler.initialOptions.format === 'cjs') return;
     bundler.onResolve({ filter: /^(?:node:)?(?:https?|crypto|fs|tls|net|util)$/ }, ({ path, kind }) =>
       kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
     );
@@ -147,6 +162,7 @@ const defaults = {
     stubUnusedModules,
     stubUnusedParts,
     dropKubernetesModels,
+    deferSocks,
     requireBuiltins,
     separateMcp,
     separateWorker,

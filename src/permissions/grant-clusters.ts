@@ -2,10 +2,12 @@
 
 import { locate } from '../core/names/locate.ts';
 import {
+  clustersOfMount,
   clustersOfVault,
   type FleetLayout,
   type FleetMount,
   mountOf,
+  unnamedCluster,
   type ViewName,
 } from '../ports/fleet.ts';
 import { coversPattern } from './patterns.ts';
@@ -33,12 +35,6 @@ export interface ClusterCoverage {
   missingFor(objects: readonly { readonly namespace: string }[]): readonly string[];
 }
 
-/**
- * The placeholder for the cluster's name if the configuration lists no clusters for a mount. Only the pattern `*`
- * matches it.
- */
-const unnamed = '';
-
 const completeCoverage: ClusterCoverage = { isComplete: true, includes: () => true, missingFor: () => [] };
 
 export function clusterCoverage(grant: Grant, place: GrantPlace | undefined): ClusterCoverage {
@@ -46,7 +42,7 @@ export function clusterCoverage(grant: Grant, place: GrantPlace | undefined): Cl
   const { layout, view } = place;
   const all = clustersUsing(mountOf(layout, view));
   const covered = new Set(
-    [...layout.clusters, unnamed].filter((cluster) => coversCluster(grant, layout, view, cluster)),
+    [...layout.clusters, unnamedCluster].filter((cluster) => coversCluster(grant, layout, view, cluster)),
   );
   const coversAny = all.some((cluster) => covered.has(cluster));
   return {
@@ -68,7 +64,7 @@ export function coversClusters(grant: Grant, layout: FleetLayout | undefined, pa
   // A pattern with a wildcard also matches clusters that are added later, but only today's clusters are checked.
   // Otherwise, a grant that lists every cluster couldn't freeze everything.
   const used = layout.mounts.flatMap((mount) =>
-    (layout.clusters.length === 0 ? [unnamed] : mount.clusters)
+    clustersOfMount(layout, mount)
       .filter((cluster) => coversPattern(pattern, cluster))
       .map((cluster) => ({ mount, cluster })),
   );
@@ -94,11 +90,11 @@ function coversCluster(
   cluster: string,
 ): boolean {
   if (clusters !== undefined) return clusters.some((pattern) => coversPattern(pattern, cluster));
-  return cluster === (home ?? unnamed) && vault === main.vault && mount === main.mount;
+  return cluster === (home ?? unnamedCluster) && vault === main.vault && mount === main.mount;
 }
 
 function clustersUsing(mount: FleetMount | undefined): readonly string[] {
-  return mount === undefined || mount.clusters.length === 0 ? [unnamed] : mount.clusters;
+  return mount === undefined || mount.clusters.length === 0 ? [unnamedCluster] : mount.clusters;
 }
 
 /**

@@ -82,6 +82,14 @@ export function defaultView({ main, home }: FleetLayout): ViewName {
   return { ...viewOfMount(main), ...(home !== undefined && { focus: home }) };
 }
 
+/** Stands for the cluster's name if the configuration lists no clusters. Only the pattern `*` matches it. */
+export const unnamedCluster = '';
+
+/** Returns the names of the clusters that read a mount, to match against patterns. */
+export function clustersOfMount(fleet: FleetLayout, mount: FleetMount): readonly string[] {
+  return fleet.clusters.length === 0 ? [unnamedCluster] : mount.clusters;
+}
+
 /** Returns, for each cluster in rollout order, a view that focuses on it. A cluster that has no name gets one too. */
 export function clusterViews(fleet: FleetLayout): readonly ViewName[] {
   if (fleet.clusters.length === 0) return [defaultView(fleet)];

@@ -27,11 +27,11 @@ export type ReasonIn<Table extends Rows> = {
 /** The schema is built when it first parses a reason, because hundreds of options would slow down every start. */
 export function schemaOfReasons<Table extends Rows>(table: Table): z.ZodType<ReasonIn<Table>> {
   return z.lazy(() => {
-  const options = Object.entries(table).map(([code, row]) =>
-    z.strictObject({ code: z.literal(code), ...(hasParameters(row) && row.parameters) }),
-  );
-  return z.discriminatedUnion('code', options as never);
-});
+    const options = Object.entries(table).map(([code, row]) =>
+      z.strictObject({ code: z.literal(code), ...(hasParameters(row) && row.parameters) }),
+    );
+    return z.discriminatedUnion('code', options as never);
+  });
 }
 
 export function phraseIn<Table extends Rows>(table: Table, reason: ReasonIn<Table>): Phrase {

@@ -4,7 +4,6 @@ import type { Answer, Card, CardState, Text } from '../../core/cards/card.ts';
 import { targetCommandsInCard } from '../../core/cards/commands.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
-import { locateName, noFocus } from '../../core/names/locate.ts';
 import { factsInVault, joinFacts, type ResultFacts } from '../../core/result.ts';
 import type { Stage } from '../../ports/fleet.ts';
 
@@ -52,24 +51,20 @@ function markCommands({ view }: Stage, card: Card): Card {
 /** Joins the clusters' cards into one. It gets the worst of their states, so it is green only if all of them are. */
 function joinCards(name: string, answers: readonly StageAnswer[]): Card {
   const states = answers.map(({ card }) => card.state);
-  const labelled = ({ cluster }: Stage, text: Text): Text => {
-    const [first] = [text].flat();
-    const isLabelled = typeof first === 'string' && locateName(noFocus, first).cluster === cluster;
-    return isLabelled ? text : [`${cluster}: `, ...[text].flat()];
-  };
   return {
     state: statesByConcern.find((state) => states.includes(state)) ?? states[0] ?? 'info',
     title: `${name} exists in ${answers.length} clusters, each with its own value`,
     lines: answers.flatMap(({ card: { title, lines = [] } }) => [title, ...lines]),
-    details: answers.flatMap(({ stage, card: { fields = [], details = [] } }) =>
-      [...fields.map(({ label, value }): Text => [`${label}: `, ...[value].flat()]), ...details].map((each) =>
-        labelled(stage, each),
-      ),
-    ),
+    details: answers.flatMap(detailsOfStage),
     actions: answers.flatMap(({ stage, card: { actions = [] } }) =>
       actions.slice(0, 1).map((action) => ({ ...action, label: `${action.label} (${stage.cluster})` })),
     ),
   };
+}
+
+function detailsOfStage({ stage, card: { fields = [], details = [] } }: StageAnswer): readonly Text[] {
+  const lines = [...fields.map(({ label, value }): Text => [`${label}: `, ...[value].flat()]), ...details];
+  return lines.length === 0 ? [] : [`In ${stage.cluster}:`, ...lines];
 }
 
 function joinStageFacts(secret: string, answers: readonly StageAnswer[]): ResultFacts {

@@ -10,7 +10,7 @@ import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { RequestContext, View } from '../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../permissions/freeze-scope.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
-import { mountOf, viewOfMount } from '../../ports/fleet.ts';
+import { clustersOfMount, mountOf, viewOfMount } from '../../ports/fleet.ts';
 import { unseenCluster } from '../../ports/other-holders.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 
@@ -26,7 +26,7 @@ export function mountsToSearch(
   for (const scope of scopes) assertKnownCluster(fleet.clusters, scope);
   const isInScope = (cluster: string): boolean => scopes.some((scope) => appliesInCluster(scope, cluster));
   const views = fleet.mounts
-    .filter(({ clusters }) => clusters.length === 0 || clusters.some(isInScope))
+    .filter((mount) => clustersOfMount(fleet, mount).some(isInScope))
     .map((mount) => fleet.viewOf(viewOfMount(mount)));
   const loaded = views.filter(({ cluster }) => cluster.health().ready);
   const unseen = views.flatMap(({ cluster }) => {

@@ -7,8 +7,8 @@ import type { ResultEntry } from '../../src/core/result.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
-import { describeAction, describeOutcome } from '../../src/secrets/change-cards.ts';
-import { type Change, isHistoryFull, readChanges } from '../../src/secrets/metadata/changes.ts';
+import { describeAction, describeChangeOutcome } from '../../src/secrets/change-cards.ts';
+import { isHistoryFull, readChanges, type VersionChange } from '../../src/secrets/metadata/changes.ts';
 import {
   readVerifiedVersion,
   readVersionRecords,
@@ -114,10 +114,10 @@ function timeline({ versions, custom }: SecretMetadata): readonly Text[] {
     });
 }
 
-function outcomeLine(change: Change): Text {
+function outcomeLine(change: VersionChange): Text {
   const requester =
     change.requestedBy === undefined ? [] : [' Requested by ', ...mentionActor(change.requestedBy), '.'];
-  return [`│ ${describeOutcome(change)}`, ...requester];
+  return [`│ ${describeChangeOutcome(change)}`, ...requester];
 }
 
 function authorParts(record: VersionRecord | undefined, createdBy: string | undefined): readonly Inline[] {

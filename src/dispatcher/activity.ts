@@ -12,7 +12,7 @@ import {
   type DatedVersion,
   preferredReader,
 } from '../rotation/schedule/metadata-cache.ts';
-import { describeAction, describeOutcome } from '../secrets/change-cards.ts';
+import { describeAction, describeChangeOutcome } from '../secrets/change-cards.ts';
 import { readChanges } from '../secrets/metadata/changes.ts';
 import { changeWords } from './home/tasks.ts';
 
@@ -98,7 +98,7 @@ function describeVersion(written: DatedVersion): string {
   const { version, custom } = written;
   const change = readChanges(custom).get(version);
   if (change === undefined) return `wrote v${version} of ${nameOf(written)}`;
-  return `${describeAction(change, nameOf(written))} (v${version}). ${describeOutcome(change)}`;
+  return `${describeAction(change, nameOf(written))} (v${version}). ${describeChangeOutcome(change)}`;
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { isKnownError } from '../core/errors.ts';
 import { firstApplier } from '../ports/deploy-matching.ts';
-import type { Coverage, Deployer, Deployments } from '../ports/deployer.ts';
+import type { DeployCoverage, Deployer, Deployments } from '../ports/deployer.ts';
 import { ArgoApplyWatch, type ArgoWatchOptions } from './argo-cd/apply-watch.ts';
 import { argoDeployments } from './argo-cd/deployments.ts';
 import { readArgoObjects } from './argo-cd/status.ts';
@@ -73,7 +73,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
  * Picks which deployer applies a path. If both Flux and Argo CD do, the one with the longer (more specific) directory
  * wins, because one often applies a parent directory of the other's.
  */
-function closestCoverage(coverages: readonly Coverage[]): Coverage {
+function closestCoverage(coverages: readonly DeployCoverage[]): DeployCoverage {
   const [closest] = coverages
     .filter((each) => each.state === 'covered')
     .toSorted((a, b) => b.unit.path.length - a.unit.path.length);

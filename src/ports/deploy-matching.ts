@@ -1,7 +1,7 @@
 /** Matches files and objects to Flux Kustomizations and Argo CD Applications, where both follow the same rules. */
 
 import { isInside } from '../core/directories.ts';
-import type { AppliedObject, Applier, Coverage, DeployUnit } from './deployer.ts';
+import type { AppliedObject, Applier, DeployCoverage, DeployUnit } from './deployer.ts';
 
 type BuiltPaths = Pick<DeployUnit, 'path' | 'components'>;
 
@@ -26,7 +26,7 @@ export function closestUnits<Unit extends BuiltPaths>(units: readonly Unit[], fi
 }
 
 /** The result for a directory that two units apply, so that the bot can't tell which one to follow. */
-export function appliedTwice(first: string, second: string, directory: string): Coverage {
+export function appliedTwice(first: string, second: string, directory: string): DeployCoverage {
   return { state: 'uncovered', why: `${first} and ${second} both apply ${directory || 'the root'}` };
 }
 

@@ -55,7 +55,7 @@ export interface Deployments {
    * Finds the unit (Kustomization or Application source) whose directory contains a file or directory. It doesn't
    * check whether a kustomization file lists that file; the caller has to.
    */
-  coverageOf(location: GitLocation): Coverage;
+  coverageOf(location: GitLocation): DeployCoverage;
   /**
    * Lists the Kustomizations and Application sources that build exactly this directory, either as their path or as a
    * Kustomize component.
@@ -185,7 +185,7 @@ export interface DeployUnit {
   readonly decrypts?: boolean;
 }
 
-export type Coverage =
+export type DeployCoverage =
   | { readonly state: 'covered'; readonly unit: DeployUnit }
   /** `why` is a sentence without its full stop. */
   | { readonly state: 'uncovered'; readonly why: string };

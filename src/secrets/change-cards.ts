@@ -2,9 +2,9 @@
 
 import { quoted } from '../core/cards/message.ts';
 import { count, listKeys } from '../core/text.ts';
-import type { Change } from './metadata/changes.ts';
+import type { VersionChange } from './metadata/changes.ts';
 
-const actions: Record<Change['action'], (keys: string, restored: string) => string> = {
+const actions: Record<VersionChange['action'], (keys: string, restored: string) => string> = {
   create: (keys) => `created ${keys}`,
   rotate: (keys) => `rotated ${keys}`,
   set: (keys) => `set ${keys}`,
@@ -12,7 +12,7 @@ const actions: Record<Change['action'], (keys: string, restored: string) => stri
   rollback: (_keys, restored) => `had a rotation rolled back automatically to ${restored}`,
 };
 
-const outcomes: Record<Change['outcome'], string> = {
+const outcomes: Record<VersionChange['outcome'], string> = {
   verified: 'Verified.',
   unverified: 'Not verified.',
   failing: 'A workload was failing with it.',
@@ -20,7 +20,7 @@ const outcomes: Record<Change['outcome'], string> = {
 
 /** `rotated api-key in media/jellyfin after a leak`. Its subject is the requester. */
 export function describeAction(
-  { action, keys, keyCount, restores, isAfterLeak, requestedBy }: Change,
+  { action, keys, keyCount, restores, isAfterLeak, requestedBy }: VersionChange,
   secret?: string,
 ): string {
   const more = keyCount - keys.length;
@@ -37,7 +37,7 @@ export function describeAction(
 }
 
 /** Threat: anyone who can write metadata can edit the reason, so it is a quotation on one line. */
-export function describeOutcome({ outcome, reason }: Change): string {
+export function describeChangeOutcome({ outcome, reason }: VersionChange): string {
   if (reason === undefined) return outcomes[outcome];
   return `${outcomes[outcome]} Reason: ${quoted(reason.replace(/[\p{C}\s]+/gu, ' '))}.`;
 }

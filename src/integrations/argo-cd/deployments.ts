@@ -14,7 +14,7 @@ import {
 import type {
   AppliedObject,
   Applier,
-  Coverage,
+  DeployCoverage,
   Deployments,
   DeployUnit,
   GitBranch,
@@ -132,7 +132,7 @@ function toApplier(found: Application, branch: GitBranch | undefined): Applier {
  * Picks the Application source with the longest path that contains the file. On a tie, an existing Application wins
  * over one that an ApplicationSet is predicted to generate.
  */
-function findCoverage(units: readonly DeployUnit[], { path }: GitLocation): Coverage | undefined {
+function findCoverage(units: readonly DeployUnit[], { path }: GitLocation): DeployCoverage | undefined {
   const closest = closestUnits(units, path);
   const [unit] = closest;
   if (unit === undefined) return undefined;

@@ -14,7 +14,7 @@ import {
 import type {
   AppliedObject,
   Applier,
-  Coverage,
+  DeployCoverage,
   Deployments,
   DeployUnit,
   GitBranch,
@@ -97,7 +97,7 @@ function toApplier(flux: FluxObjects, found: Kustomization, branch: GitBranch | 
 }
 
 /** Among the Kustomizations that follow the branch, picks the one with the longest path that contains the file. */
-function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
+function findCoverage(flux: FluxObjects, location: GitLocation): DeployCoverage {
   const sources = flux.sources.filter(({ url }) => isSameRepository(url, location.url));
   const following = sources.filter(({ branch }) => branch === location.branch);
   if (following.length === 0) return uncovered(explainMissingSource(flux, sources, location));
@@ -173,6 +173,6 @@ function isFetched({ folders }: GitSource, path: string): boolean {
   return folders.length === 0 || folders.some((folder) => isInside(folder, path));
 }
 
-function uncovered(why: string): Coverage {
+function uncovered(why: string): DeployCoverage {
   return { state: 'uncovered', why };
 }

@@ -5,7 +5,13 @@ import type { Call } from '../../core/async/call.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { Namespace, ResourceName } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import type { AppliedObject, Coverage, Deployments, ObjectChange, UnitName } from '../../ports/deployer.ts';
+import type {
+  AppliedObject,
+  DeployCoverage,
+  Deployments,
+  ObjectChange,
+  UnitName,
+} from '../../ports/deployer.ts';
 import { appliedObject } from '../manifests/manifests.ts';
 import { baseBranch } from '../plan/repository.ts';
 import type { ApplyState } from '../proposal.ts';
@@ -69,7 +75,10 @@ function chooseUnit(deployments: Deployments, { object }: MergedChange, change: 
  * Application, only that one is returned. Matching by path (`coverage`) is less reliable, because an Application may
  * not build everything under its path.
  */
-function candidates(coverage: Coverage, planned: UnitName | undefined): readonly (UnitName | undefined)[] {
+function candidates(
+  coverage: DeployCoverage,
+  planned: UnitName | undefined,
+): readonly (UnitName | undefined)[] {
   return coverage.state === 'covered' && !isArgo(planned) ? [coverage.unit.id, planned] : [planned];
 }
 

@@ -13,7 +13,7 @@ import {
 } from './lists.ts';
 import { readPreviousVerifiedVersion, readVerifiedVersion } from './versions.ts';
 
-const Change = z.object({
+const VersionChange = z.object({
   /** A person asks for an `undo`. The bot starts a `rollback` by itself. */
   action: z.enum(['create', 'rotate', 'set', 'undo', 'rollback']),
   outcome: z.enum(['verified', 'unverified', 'failing']).catch('unverified'),
@@ -32,7 +32,7 @@ const Change = z.object({
   reason: z.string().optional(),
 });
 
-export type Change = z.infer<typeof Change>;
+export type VersionChange = z.infer<typeof VersionChange>;
 
 /** Each entry is a version and a query string: `v8=action=rotate&keys=api-key&keyCount=1&reason=laptop+lost`. */
 const changesKey = 'chatelaine-changes';
@@ -51,11 +51,14 @@ const maxEntryLength = maxValueBytes - 32;
 const maxKeysLength = 140;
 
 /** The changes by version. An entry that can't be parsed is left out, so its version has no known action. */
-export function readChanges(custom: CustomMetadata): ReadonlyMap<number, Change> {
-  const changes = new Map<number, Change>();
+export function readChanges(custom: CustomMetadata): ReadonlyMap<number, VersionChange> {
+  const changes = new Map<number, VersionChange>();
   for (const [name, text] of entriesWithVerified(custom)) {
     const fields = new URLSearchParams(text);
-    const change = Change.safeParse({ ...Object.fromEntries(fields), keys: fields.getAll('keys') }).data;
+    const change = VersionChange.safeParse({
+      ...Object.fromEntries(fields),
+      keys: fields.getAll('keys'),
+    }).data;
     if (change !== undefined) changes.set(versionOf(name), change);
   }
   return changes;
@@ -71,7 +74,7 @@ export function isHistoryFull({ custom, versions }: Pick<SecretMetadata, 'custom
 export function changePatch(
   { custom, versions }: Pick<SecretMetadata, 'custom' | 'versions'>,
   version: number,
-  change: Omit<Change, 'outcome' | 'keyCount'>,
+  change: Omit<VersionChange, 'outcome' | 'keyCount'>,
 ): MetadataPatch {
   const entries = entriesWithVerified(custom);
   if (entries.has(`v${version}`)) return {};
@@ -95,7 +98,11 @@ function entriesWithVerified(custom: CustomMetadata): Map<string, string> {
 }
 
 /** Returns whether the version has an entry. Fields that this release doesn't know are kept. */
-function setOutcome(entries: Map<string, string>, version: number, outcome: Change['outcome']): boolean {
+function setOutcome(
+  entries: Map<string, string>,
+  version: number,
+  outcome: VersionChange['outcome'],
+): boolean {
   const text = entries.get(`v${version}`);
   if (text === undefined) return false;
   const fields = new URLSearchParams(text);
@@ -130,7 +137,7 @@ function formatChange({
   isAfterLeak,
   requestedBy,
   reason,
-}: Omit<Change, 'outcome' | 'keyCount'>): string {
+}: Omit<VersionChange, 'outcome' | 'keyCount'>): string {
   const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
   if (restores !== undefined) fields.set('restores', String(restores));
   if (isAfterLeak === true) fields.set('isAfterLeak', '1');

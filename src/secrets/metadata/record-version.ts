@@ -6,7 +6,7 @@ import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { WriteProgress } from '../write/write-step.ts';
-import { type Change, changePatch, failedChangePatch } from './changes.ts';
+import { changePatch, failedChangePatch, type VersionChange } from './changes.ts';
 import { mayHaveLeaked } from './leaked-versions.ts';
 import type { MetadataPatch } from './lists.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from './restores.ts';
@@ -16,7 +16,7 @@ import { retractedVersionPatch, verifiedVersionPatch, versionRecordPatch } from 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;
 
-export interface AuthorRequest extends Pick<Change, 'action' | 'reason'> {
+export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason'> {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly properties: readonly KeyName[];

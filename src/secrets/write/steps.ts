@@ -6,7 +6,7 @@ import { type DeliveryHooks, deliverySteps } from '../../delivery/pipeline.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import type { OperationStep, StepContext, WatchContext } from '../../engine/operation.ts';
 import type { SecretValues } from '../../ports/vault.ts';
-import type { Change } from '../metadata/changes.ts';
+import type { VersionChange } from '../metadata/changes.ts';
 import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
 import {
   describeRecordError,
@@ -21,7 +21,7 @@ import { writeValues } from './write-step.ts';
 
 /** `write` produces the version. `moreMetadata` is stored together with the version's author. */
 export function versionSteps<State extends VersionState>(
-  { action, ...write }: OperationStep<State> & Pick<Change, 'action'>,
+  { action, ...write }: OperationStep<State> & Pick<VersionChange, 'action'>,
   moreMetadata?: (state: Readonly<State>, custom: CustomMetadata) => MetadataPatch,
   hooks: Pick<DeliveryHooks<State>, 'beforeRestart' | 'onVerified'> = {},
 ): readonly OperationStep<State>[] {
@@ -65,7 +65,7 @@ export function writeVersion(
 
 async function recordVersion(
   context: StepContext<VersionState>,
-  action: Change['action'],
+  action: VersionChange['action'],
   moreMetadata: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
   const { path, write, properties, databaseUsers, restores, before, consumers, reason } = context.state;

@@ -196,6 +196,34 @@ const rollbacks = listOf(
   },
 );
 
+const todo = listOf('Items of the to-do list that you have permission to view, most urgent first', {
+  kind: text(
+    'Kind of item, such as `leaked`, `expiring` or `revocation`. `secret todo --help` lists them all',
+  ),
+  secret: text('`namespace/name` of an ExternalSecret that the item concerns'),
+  path: text('Vault path, or the path of a database role’s credentials').optional(),
+  key: text('Name of the key. Absent if the item concerns the whole path').optional(),
+  version: integer('Version that contains the value that the item is about').optional(),
+  date: text(
+    'When the value expires, was due, or was reported as leaked or revoked, or when the sync began to fail',
+  ).optional(),
+  next: z.enum(['revoke', 'set', 'rotate', 'sync', 'resume', 'inspect']).describe('What to do next'),
+  uncertain: flag(
+    'Whether the secret was changed outside Chatelaine, so that the item may no longer apply',
+  ).optional(),
+  renewUrl: text(
+    'Page where the value is renewed. Anyone who can write the secret’s metadata can change it',
+  ).optional(),
+  dismissal: z
+    .strictObject({
+      on: text('Date of the dismissal'),
+      by: text('A Slack user ID, or `terminal` (the CLI)'),
+      reason: text('Reason that they gave'),
+    })
+    .optional()
+    .describe('Present if someone dismissed the item'),
+});
+
 const certificate = z
   .strictObject({
     name: text('`namespace/name`'),
@@ -298,6 +326,7 @@ export const CommandResult = z.strictObject({
     ),
   batch: batch.optional(),
   rollbacks: rollbacks.optional(),
+  todo: todo.optional(),
   certificate: certificate.optional(),
   pullRequest: z
     .strictObject({ number: integer('Number of the pull request'), url: text('URL of the pull request') })

@@ -31,6 +31,6 @@ export function timeArgument() {
   return validatedString((typed) => problemOf(parseTypedTime(typed))).meta({ isTime: true });
 }
 
-function problemOf<Value extends object>(result: Parsed<Value>): string | undefined {
+export function problemOf<Value extends object>(result: Parsed<Value>): string | undefined {
   return 'problem' in result ? result.problem : undefined;
 }

@@ -85,7 +85,10 @@ export function findRotatedAfter(
 }
 
 /** Whether `findRotatedAfter` lists every change since `version`. It misses rollbacks, and writes by anyone else. */
-export function areChangesOnRecord({ custom, currentVersion }: SecretMetadata, version: number): boolean {
+export function areChangesOnRecord(
+  { custom, currentVersion }: Pick<SecretMetadata, 'custom' | 'currentVersion'>,
+  version: number,
+): boolean {
   const own = readVersionRecords(custom).filter((each) => each.version > version && each.actor !== '?');
   return own.length === currentVersion - version && (readLastRestore(custom)?.version ?? 0) <= version;
 }

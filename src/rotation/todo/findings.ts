@@ -1,0 +1,112 @@
+/** Finds the open work that Vault's metadata shows for one path. */
+
+import { daysUntil } from '../../core/expiry-date.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
+import { readLocations } from '../../secrets/metadata/locations.ts';
+import {
+  hasOutsideWrites,
+  stateOfValue,
+  unreadableValueRecords,
+  type ValueRecord,
+} from '../../secrets/metadata/values/records.ts';
+import { awaitsRevocation, isOutOfUse } from '../../secrets/metadata/values/revocation.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../secrets/metadata/versions.ts';
+import type { KindOfWork, Subject, WorkFinding } from './item.ts';
+
+/** The bot warns this many days before a value expires. */
+export const warningDays = [30, 7, 1, 0] as const;
+
+type ValueFinding = Omit<WorkFinding, 'key' | 'occurrence' | 'version' | 'isReplaced'>;
+
+function eachValue(
+  find: (value: ValueRecord, metadata: SecretMetadata, now: number) => ValueFinding | undefined,
+): KindOfWork['find'] {
+  return ({ facts, values }, now) =>
+    values.flatMap((value): readonly WorkFinding[] => {
+      const found = facts && find(value, facts.metadata, now);
+      if (!facts || !found) return [];
+      const { key, first, last, replacedIn } = value;
+      const isUncertain =
+        replacedIn === undefined
+          ? stateOfValue(facts.metadata, value) === 'uncertain'
+          : hasOutsideWrites(facts.metadata.custom, replacedIn, facts.metadata.currentVersion);
+      const occurrence = `${first} ${found.date}`;
+      return [
+        { key, version: last, occurrence, isUncertain, isReplaced: replacedIn !== undefined, ...found },
+      ];
+    });
+}
+
+function replacementOf({ key }: ValueRecord, { custom }: SecretMetadata): WorkFinding['next'] {
+  return readLocations(custom, [key]).get(key) === 'vault-only' ? 'rotate' : 'set';
+}
+
+export const findLeaked = eachValue((value, metadata) => {
+  const { leaked: date, replacedIn } = value;
+  if (date === undefined) return undefined;
+  if (awaitsRevocation(metadata.custom, value)) return { date, next: 'revoke' };
+  if (replacedIn === undefined) return { date, next: replacementOf(value, metadata) };
+  return isOutOfUse(metadata.custom, value) ? undefined : { date, next: 'sync' };
+});
+
+export const findRevokedInUse = eachValue((value, metadata) => {
+  const { revoked: date, leaked, replacedIn } = value;
+  if (date === undefined || leaked !== undefined || isOutOfUse(metadata.custom, value)) return undefined;
+  return { date, next: replacedIn === undefined ? 'set' : 'sync' };
+});
+
+export const findPendingRevocations = eachValue((value, { custom }) => {
+  if (value.leaked !== undefined || !awaitsRevocation(custom, value)) return undefined;
+  return { next: isOutOfUse(custom, value) ? 'revoke' : 'sync' };
+});
+
+/** A replaced value still counts until its replacement is verified, because a workload may still use it. */
+function findExpiries(isWanted: (days: number) => boolean): KindOfWork['find'] {
+  return eachValue((value, metadata, now) => {
+    const { expires: date, replacedIn, revoke, revoked } = value;
+    if (date === undefined || revoked !== undefined || !isWanted(daysUntil(date, now))) return undefined;
+    if (replacedIn === undefined) return { date, next: replacementOf(value, metadata) };
+    return revoke === 'no' || isOutOfUse(metadata.custom, value) ? undefined : { date, next: 'sync' };
+  });
+}
+
+export const findExpired = findExpiries((days) => days <= 0);
+
+export const findExpiring = findExpiries((days) => days > 0 && days <= warningDays[0]);
+
+/** Finds the bot's last write, unless that version or a later one was verified. */
+export function findUndelivered({ facts }: Subject): readonly WorkFinding[] {
+  if (facts === undefined) return [];
+  const { custom, partlyVerified } = facts.metadata;
+  const [last] = readVersionRecords(custom);
+  const verified = readVerifiedVersion(custom) ?? partlyVerified?.version ?? 0;
+  if (last === undefined || verified >= last.version) return [];
+  return [{ occurrence: String(last.version), version: last.version, next: 'sync' }];
+}
+
+export function findOverdueKeys({ policies, facts }: Subject, now: number): readonly WorkFinding[] {
+  return policies
+    .filter(({ due }) => Date.parse(due) <= now)
+    .map((policy) => {
+      const location = facts?.keys.find(({ key }) => key === policy.property)?.location;
+      const next = location === 'external' ? 'set' : 'rotate';
+      return { key: policy.property, occurrence: policy.due, date: policy.due, policy, next };
+    });
+}
+
+export function findPaused({ policies }: Subject): readonly WorkFinding[] {
+  return policies
+    .filter(({ isPaused }) => isPaused)
+    .map((policy) => ({ key: policy.property, occurrence: policy.last, policy, next: 'resume' }));
+}
+
+export function findFailingSync({ failure }: Subject): readonly WorkFinding[] {
+  if (failure === undefined) return [];
+  const { namespace, name, since } = failure;
+  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect' }];
+}
+
+export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {
+  const items = unreadableValueRecords(facts?.metadata.custom ?? {});
+  return items.length === 0 ? [] : [{ occurrence: items.join(), next: 'inspect' }];
+}

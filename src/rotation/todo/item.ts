@@ -1,0 +1,60 @@
+/** Defines an item of the to-do list, and what a kind of item has to provide. */
+
+import type { Action, Text } from '../../core/cards/card.ts';
+import type { Permission } from '../../permissions/permissions.ts';
+import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
+import type { StaticRole } from '../../ports/vault.ts';
+import type { RotationPolicy } from '../../secrets/metadata/rotation-policy.ts';
+import type { ValueRecord } from '../../secrets/metadata/values/records.ts';
+import type { RenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
+import type { PathFacts } from '../catalog/path-facts.ts';
+
+/** Something that can need work: a KV path, a static role, or a failing ExternalSecret. */
+export interface Subject {
+  /** A KV path, or a role's credentials path. A failing ExternalSecret has its first path that exists, if any. */
+  readonly path: string | undefined;
+  readonly role?: StaticRole;
+  readonly readers: readonly SyncedSecret[];
+  readonly policies: readonly RotationPolicy[];
+  readonly facts?: PathFacts;
+  readonly values: readonly ValueRecord[];
+  readonly failure?: SyncFailure;
+}
+
+/** What a kind of item has found. */
+export interface WorkFinding {
+  readonly key?: string | undefined;
+  /** Identifies this occurrence, so that dismissing it doesn't also dismiss the next one. */
+  readonly occurrence: string;
+  /** When the value expires, was due or was reported as leaked, or when the problem began (ISO 8601). */
+  readonly date?: string | undefined;
+  /** The KV version with the value that the item is about. */
+  readonly version?: number;
+  /** Set if the secret was changed outside the bot, so the item may no longer apply. */
+  readonly isUncertain?: boolean;
+  readonly next: 'revoke' | 'set' | 'rotate' | 'sync' | 'resume' | 'inspect';
+  readonly policy?: RotationPolicy;
+  /** Set if the key already has another value in Vault. */
+  readonly isReplaced?: boolean;
+}
+
+export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'role' | 'readers' | 'failure'> {
+  /** The ExternalSecret to name in messages and commands. */
+  readonly target: string;
+  readonly link?: RenewalLink | undefined;
+}
+
+export interface KindOfWork {
+  /** For a table cell. */
+  readonly label: string;
+  /** Set if a secret with such an item must not be shown as green, even if every workload has its newest value. */
+  readonly isWarning?: true;
+  find(subject: Subject, now: number): readonly WorkFinding[];
+  /** Says what is wrong and what to do. `what` names the key and its secret. */
+  describe(what: string, item: LocatedFinding, now: number): Text;
+}
+
+export interface NextStep {
+  readonly permission: Permission;
+  action(item: LocatedFinding): Action;
+}

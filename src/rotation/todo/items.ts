@@ -1,0 +1,105 @@
+/** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
+
+import { createHash } from 'node:crypto';
+import { formatObjectName } from '../../core/names/names.ts';
+import { maySupply, pathsOf } from '../../permissions/visible-secrets.ts';
+import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
+import { type Dismissal, readDismissals } from '../../secrets/metadata/dismissals.ts';
+import type { CustomMetadata } from '../../secrets/metadata/lists.ts';
+import { readValueRecords } from '../../secrets/metadata/values/records.ts';
+import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
+import type { Catalog, CatalogPath } from '../catalog/catalog.ts';
+import { preferredReader } from '../schedule/metadata-cache.ts';
+import type { LocatedFinding, Subject } from './item.ts';
+import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
+
+export interface WorkItem extends LocatedFinding {
+  readonly kind: WorkKind;
+  readonly dismissal?: Dismissal | undefined;
+}
+
+export interface FailingSecret {
+  readonly secret: SyncedSecret;
+  readonly failure: SyncFailure;
+}
+
+type Entries = Pick<Catalog, 'paths' | 'roles'>;
+
+/** Lists the items that nobody has dismissed, most urgent first. */
+export function findOpenWork(
+  catalog: Entries,
+  now: number,
+  failing: readonly FailingSecret[] = [],
+): readonly WorkItem[] {
+  return findWork(catalog, now, failing).filter(({ dismissal }) => dismissal === undefined);
+}
+
+/** Like `findOpenWork`, but includes the dismissed items. */
+export function findWork(
+  { paths, roles }: Entries,
+  now: number,
+  failing: readonly FailingSecret[],
+): readonly WorkItem[] {
+  const customByPath = new Map(paths.map(({ path, facts }) => [path, facts.metadata.custom]));
+  return [
+    ...paths.flatMap((each) => itemsOf(pathSubject(each), now, each.facts.metadata.custom)),
+    ...roles.flatMap(({ path, role, readers, policy }) =>
+      itemsOf({ path, role, readers, policies: policy ? [policy] : [], values: [] }, now),
+    ),
+    ...failing.flatMap(({ secret, failure }) => {
+      const path = pathsOf(secret).find((each) => customByPath.has(each));
+      const subject = { path, readers: [secret], policies: [], values: [], failure };
+      return itemsOf(subject, now, path === undefined ? {} : customByPath.get(path));
+    }),
+  ].toSorted(byUrgency);
+}
+
+export function byUrgency(a: WorkItem, b: WorkItem): number {
+  const [first = '', second = ''] = [a.date, b.date];
+  return (
+    workKinds.indexOf(a.kind) - workKinds.indexOf(b.kind) || Number(first > second) - Number(first < second)
+  );
+}
+
+/** Identifies an item among those of its path. It is short, because custom_metadata has little room. */
+export function workId({ kind, key, occurrence }: Pick<WorkItem, 'kind' | 'key' | 'occurrence'>): string {
+  return createHash('sha256').update(`${kind} ${key} ${occurrence}`).digest('hex').slice(0, 8);
+}
+
+function pathSubject({ path, readers, facts }: CatalogPath): Subject {
+  const values = readValueRecords(facts.metadata).filter(({ key, leaked, replacedIn }) => {
+    const found = facts.keys.find((each) => each.key === key);
+    // Removing a key ends its expiry, but doesn't revoke its value.
+    if (found === undefined) return (facts.keysProblem ?? leaked ?? replacedIn) !== undefined;
+    return String(found.location) !== 'not-secret';
+  });
+  return { path, readers, facts, policies: facts.policies, values };
+}
+
+function itemsOf(subject: Subject, now: number, custom: CustomMetadata = {}): readonly WorkItem[] {
+  const found = workKinds.flatMap((kind) =>
+    kindsOfWork[kind].find(subject, now).map((each) => ({ ...each, kind })),
+  );
+  if (found.length === 0) return [];
+  const { path, role, readers, failure } = subject;
+  const dismissals = readDismissals(custom);
+  return found.map((each) => ({
+    ...each,
+    path,
+    role,
+    readers,
+    failure,
+    target: targetOf(subject, each.key),
+    link: each.key === undefined ? undefined : readRenewalLink(custom, each.key),
+    dismissal: dismissals.size === 0 ? undefined : dismissals.get(workId(each)),
+  }));
+}
+
+/** Prefers an ExternalSecret that fetches the key. */
+function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
+  const key = facts?.keys.find((each) => each.key === name)?.key;
+  const fetching = readers.filter(
+    ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
+  );
+  return preferredReader({ path, names: (fetching.length > 0 ? fetching : readers).map(formatObjectName) });
+}

@@ -1,0 +1,97 @@
+/** The kinds of item on the to-do list, most urgent first. A new kind is one row here. */
+
+import { sentence } from '../../core/cards/card.ts';
+import { describeExpiryDate } from '../../core/expiry-date.ts';
+import {
+  findExpired,
+  findExpiring,
+  findFailingSync,
+  findLeaked,
+  findOverdueKeys,
+  findPaused,
+  findPendingRevocations,
+  findRevokedInUse,
+  findUndelivered,
+  findUnreadableRecords,
+} from './findings.ts';
+import type { KindOfWork, LocatedFinding } from './item.ts';
+
+const rows = {
+  leaked: { label: 'leaked', isWarning: true, find: findLeaked, describe: describeLeak },
+  revoked: {
+    label: 'revoked',
+    isWarning: true,
+    find: findRevokedInUse,
+    describe: (what, { date, isReplaced }) =>
+      isReplaced
+        ? `The old value of ${what} was reported as revoked on ${date}. ${notVerified}`
+        : `Replace ${what}: its value was reported as revoked on ${date}.`,
+  },
+  expired: { label: 'expired', isWarning: true, find: findExpired, describe: describeExpiry },
+  'sync-failing': {
+    label: 'can’t sync',
+    isWarning: true,
+    find: findFailingSync,
+    describe: (what, { failure }) => `${what} can’t be synced. ${sentence(failure?.description ?? '')}`,
+  },
+  unreadable: {
+    label: 'unreadable metadata',
+    isWarning: true,
+    find: findUnreadableRecords,
+    describe: (what, { path }) =>
+      `Can’t tell whether ${what} has leaked or expired. Repair or remove chatelaine-values in the custom metadata of ${path}.`,
+  },
+  expiring: { label: 'expires soon', isWarning: true, find: findExpiring, describe: describeExpiry },
+  revocation: {
+    label: 'old value not revoked',
+    find: findPendingRevocations,
+    describe: (what, { next, version }) =>
+      next === 'revoke'
+        ? `Revoke the old value of ${what} (v${version}) at its issuer. Its replacement is verified.`
+        : `Don’t revoke the old value of ${what} (v${version}) yet. ${notVerified}`,
+  },
+  undelivered: {
+    label: 'not verified',
+    find: findUndelivered,
+    describe: (what, { version }) => `Sync ${what}: the delivery of v${version} hasn’t been verified.`,
+  },
+  overdue: {
+    label: 'overdue',
+    find: findOverdueKeys,
+    describe: (what, { date = '' }) => [`Rotate ${what}: overdue since `, { time: date }, '.'],
+  },
+  paused: {
+    label: 'schedule paused',
+    find: findPaused,
+    describe: (what) =>
+      `Automatic rotation of ${what} is paused after a rollback. Resume it once the app accepts a new value.`,
+  },
+} as const satisfies Record<string, KindOfWork>;
+
+export type WorkKind = keyof typeof rows;
+
+export const kindsOfWork: Readonly<Record<WorkKind, KindOfWork>> = rows;
+
+export const workKinds = Object.keys(rows) as readonly WorkKind[];
+
+const notVerified = 'Its replacement isn’t verified, so a workload may still use it.';
+
+function describeLeak(what: string, { next, isReplaced, version }: LocatedFinding): string {
+  if (next === 'sync') return `The old value of ${what} has leaked. ${notVerified}`;
+  if (next !== 'revoke') return `Replace ${what}: its value has leaked.`;
+  return isReplaced
+    ? `Revoke the leaked value of ${what} (v${version}) where it was issued. Replacing it didn’t invalidate it.`
+    : `${what} has leaked. First revoke it where it was issued, then enter a new value.`;
+}
+
+function describeExpiry(
+  what: string,
+  { date = '', isReplaced, isUncertain, version }: LocatedFinding,
+  now: number,
+): string {
+  const when = describeExpiryDate(date, now);
+  if (isReplaced) return `The old value of ${what} ${when}. ${notVerified}`;
+  return isUncertain
+    ? `The expiry date of ${what} is unknown. Its value in v${version} ${when}.`
+    : `Replace ${what}: it ${when}.`;
+}

@@ -1,0 +1,56 @@
+/** Presents an item of the to-do list as text or as data. */
+
+import { type Link, mentionActor, type Text } from '../../core/cards/card.ts';
+import { quoted } from '../../core/cards/message.ts';
+import type { ResultEntry } from '../../core/result.ts';
+import type { RenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
+import type { WorkItem } from './items.ts';
+import { kindsOfWork } from './kinds.ts';
+
+export function workLabel({ kind }: WorkItem): string {
+  return kindsOfWork[kind].label;
+}
+
+/** `api-key in media/sonarr`. */
+export function workSubject({ key, target }: WorkItem): string {
+  return key === undefined ? target : `${key} in ${target}`;
+}
+
+export function describeWork(item: WorkItem, now: number): Text {
+  const { kind, dismissal, isUncertain } = item;
+  if (dismissal !== undefined) {
+    const { by, on, reason } = dismissal;
+    return [
+      `${workSubject(item)} (${workLabel(item)}) was dismissed by `,
+      ...mentionActor(by),
+      ` on ${on}: ${quoted(reason)}.`,
+    ];
+  }
+  const doubt = ' The secret has since been changed outside Chatelaine, so check which value is in use.';
+  return [kindsOfWork[kind].describe(workSubject(item), item, now), isUncertain ? doubt : []].flat();
+}
+
+const maxLinks = 3;
+
+export function renewalLinks(all: readonly { readonly link?: RenewalLink | undefined }[]): readonly Link[] {
+  const hosts = new Map(
+    all.flatMap(({ link }) => (link === undefined ? [] : [[link.url, link.host] as const])),
+  );
+  return [...hosts].slice(0, maxLinks).map(([url, host]) => ({ label: `Open ${host}`, url }));
+}
+
+export function workFacts(item: WorkItem): ResultEntry<'todo'> {
+  const { kind, target, path, key, version, date, next, isUncertain, link, dismissal } = item;
+  return {
+    kind,
+    secret: target,
+    path,
+    key,
+    version,
+    date,
+    next,
+    uncertain: isUncertain || undefined,
+    renewUrl: link?.url,
+    dismissal,
+  };
+}

@@ -1,0 +1,158 @@
+/**
+ * Stores facts that belong to one value of a key, such as its expiry date. The bot can't read values, so it identifies
+ * a value by the versions that are known to contain it.
+ */
+
+import { z } from 'zod';
+import { KeyName } from '../../../core/names/names.ts';
+import type { SecretMetadata } from '../../../ports/vault.ts';
+import { boundedListPatch } from '../bounded-lists.ts';
+import { type CustomMetadata, type MetadataPatch, readList, splitEntry } from '../lists.ts';
+import { areChangesOnRecord } from '../restores.ts';
+import { readRotationTimes } from '../rotation-policy.ts';
+import { readVersionRecords } from '../versions.ts';
+
+/** Each entry has the form `token=3-5+8-8|expires:2027-03-01|replacedIn:9`. */
+const list = { key: 'chatelaine-values', maxParts: 12 };
+
+export type Versioned = Pick<SecretMetadata, 'custom' | 'currentVersion'>;
+
+const ValueFacts = z.object({
+  expires: z.iso.date().optional(),
+  /** When the value was reported as leaked. */
+  leaked: z.iso.datetime().optional(),
+  /** The version in which the key got another value. */
+  replacedIn: z.coerce.number().int().positive().optional(),
+  /** Set if nobody is asked to revoke this replaced value, for example because it was rolled back. */
+  revoke: z.literal('no').optional(),
+  /** When someone (`by`) said that they had revoked the value. The bot can't verify that. */
+  revoked: z.iso.date().optional(),
+  by: z
+    .string()
+    .regex(/^[\w-]{1,40}$/)
+    .optional(),
+});
+
+export type ValueFacts = z.infer<typeof ValueFacts>;
+
+interface Span {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** `first` and `last` are the most recent versions that contain the value. */
+export interface ValueRecord extends Span, Readonly<ValueFacts> {
+  readonly key: KeyName;
+  /** The versions that contained the value before it was replaced and then restored. */
+  readonly earlier: readonly Span[];
+  /** The fields of a later release, which are kept as they are. */
+  readonly unknownFields?: readonly string[];
+}
+
+/** Returns the records, brought up to date with any versions that an earlier release has written since. */
+export function readValueRecords(metadata: Versioned): readonly ValueRecord[] {
+  return readList(metadata.custom, list.key)
+    .flatMap((item) => parseRecord(item) ?? [])
+    .map((record) => catchUp(metadata, record));
+}
+
+export function unreadableValueRecords(custom: CustomMetadata): readonly string[] {
+  return readList(custom, list.key).filter((item) => parseRecord(item) === undefined);
+}
+
+/** Replaces all records. Those that can't be parsed are kept. Throws limit-reached. */
+export function valueRecordsPatch(custom: CustomMetadata, records: readonly ValueRecord[]): MetadataPatch {
+  const items = records.filter((each) => factsOf(each).length > 0).map(formatRecord);
+  return boundedListPatch(custom, list, [...items, ...unreadableValueRecords(custom)]);
+}
+
+/** A value is `uncertain` once someone else has written a version, because Vault doesn't say which keys changed. */
+export function stateOfValue(
+  { currentVersion }: Versioned,
+  { last, replacedIn }: ValueRecord,
+): 'current' | 'replaced' | 'uncertain' {
+  if (replacedIn !== undefined) return 'replaced';
+  return last === currentVersion ? 'current' : 'uncertain';
+}
+
+export function isInVersion(record: ValueRecord, version: number): boolean {
+  return [record, ...record.earlier].some(({ first, last }) => first <= version && version <= last);
+}
+
+/** Returns all records, with these facts added to the current value of each key. */
+export function withCurrentFacts(
+  metadata: Versioned,
+  keys: readonly KeyName[],
+  facts: ValueFacts,
+): readonly ValueRecord[] {
+  const records = readValueRecords(metadata);
+  const last = metadata.currentVersion;
+  const added = [...new Set(keys)].flatMap((key): readonly ValueRecord[] => {
+    const own = records.filter((each) => each.key === key);
+    if (own.some((each) => stateOfValue(metadata, each) === 'current')) return [];
+    const since = Math.max(versionsThatWrote(metadata, key).at(-1) ?? 1, ...own.map((each) => each.last + 1));
+    return [{ key, first: Math.min(since, last), last, earlier: [] }];
+  });
+  return [...records, ...added].map((record): ValueRecord => {
+    const state = stateOfValue(metadata, record);
+    if (state === 'replaced' || !keys.includes(record.key)) return record;
+    if (state === 'current') return { ...record, ...facts };
+    // The current record takes over from an uncertain one, but must not hide its leak.
+    const hasOwnLeak = record.leaked !== undefined && facts.leaked === undefined;
+    return hasOwnLeak ? record : { ...record, leaked: undefined, replacedIn: last, revoke: 'no' };
+  });
+}
+
+/** Whether someone has written a version in this range without the bot. `after` itself doesn't count. */
+export function hasOutsideWrites(custom: CustomMetadata, after: number, last: number): boolean {
+  const own = readVersionRecords(custom).filter(({ version }) => version > after && version <= last);
+  return own.length < last - after;
+}
+
+function catchUp(metadata: Versioned, record: ValueRecord): ValueRecord {
+  if (stateOfValue(metadata, record) !== 'uncertain') return record;
+  const versions = versionsThatWrote(metadata, record.key);
+  const later = versions.filter((version) => version > record.last);
+  if (later.length > 0)
+    return later.length === versions.length ? { ...record, replacedIn: later[0] } : record;
+  return areChangesOnRecord(metadata, record.last) ? { ...record, last: metadata.currentVersion } : record;
+}
+
+/** The version in which the bot last wrote the key. There are several, newest first, if they share a second. */
+function versionsThatWrote({ custom }: Versioned, key: KeyName): readonly number[] {
+  const rotatedAt = readRotationTimes(custom).get(key);
+  return readVersionRecords(custom)
+    .filter(({ at, actor }) => actor !== '?' && Date.parse(at) === rotatedAt)
+    .map(({ version }) => version);
+}
+
+const factNames = ValueFacts.keyof().options;
+
+function parseRecord(item: string): ValueRecord | undefined {
+  const [name, text = ''] = splitEntry(item);
+  const [versions = '', ...fields] = text.split('|');
+  const key = KeyName.safeParse(name).data;
+  const facts = ValueFacts.safeParse(Object.fromEntries(fields.map((field) => field.split(/:(.*)/, 2)))).data;
+  const spans = versions.split('+').map((span) => {
+    const [, first, last] = /^(\d{1,9})-(\d{1,9})$/.exec(span) ?? [];
+    return { first: Number(first), last: Number(last) };
+  });
+  const latest = spans.at(-1);
+  if (!key || !facts || !latest || !spans.every(({ first, last }) => first <= last)) return undefined;
+  const unknownFields = fields.filter((field) => !factNames.some((each) => field.startsWith(`${each}:`)));
+  return { ...facts, key, ...latest, earlier: spans.slice(0, -1), unknownFields };
+}
+
+function factsOf(record: ValueRecord): readonly string[] {
+  const known = factNames.flatMap((name) => (record[name] === undefined ? [] : `${name}:${record[name]}`));
+  return [...known, ...(record.unknownFields ?? [])];
+}
+
+const maxEarlierSpans = 5;
+
+function formatRecord(record: ValueRecord): string {
+  const spans = [...record.earlier.slice(-maxEarlierSpans), record].map(
+    ({ first, last }) => `${first}-${last}`,
+  );
+  return `${record.key}=${[spans.join('+'), ...factsOf(record)].join('|')}`;
+}

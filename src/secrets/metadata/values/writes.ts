@@ -1,0 +1,92 @@
+/** Updates the value records when the bot writes or restores a version. */
+
+import type { KeyName } from '../../../core/names/names.ts';
+import type { CustomMetadata, MetadataPatch } from '../lists.ts';
+import { readVersionRecords } from '../versions.ts';
+import {
+  hasOutsideWrites,
+  isInVersion,
+  readValueRecords,
+  stateOfValue,
+  type ValueRecord,
+  type Versioned,
+  valueRecordsPatch,
+  withCurrentFacts,
+} from './records.ts';
+import { awaitsRevocation, isOutOfUse } from './revocation.ts';
+
+export interface ValueWrite {
+  readonly version: number;
+  readonly keys: readonly KeyName[];
+  /** The version of which this one is a copy. */
+  readonly restores?: number | undefined;
+  /** The keys whose old values have to be revoked. */
+  readonly issued?: readonly KeyName[] | undefined;
+  readonly expiries?: readonly { readonly key: KeyName; readonly date: string }[] | undefined;
+}
+
+/** A record that needs no action is kept for this many versions, so that `undo` can warn about its value. */
+const keptForVersions = 20;
+
+/** Must be stored together with the version's author, which makes it safe to repeat. Throws limit-reached. */
+export function writtenValuesPatch(custom: CustomMetadata, write: ValueWrite): MetadataPatch {
+  const { version, restores } = write;
+  if (readVersionRecords(custom).some((each) => each.version === version)) return {};
+  const before = { custom, currentVersion: version - 1 };
+  const records = restores === undefined ? afterWrite(before, write) : afterRestore(before, restores);
+  const isNeeded = (each: ValueRecord): boolean =>
+    each.last >= version - keptForVersions || !isOutOfUse(custom, each) || awaitsRevocation(custom, each);
+  return valueRecordsPatch(custom, records.filter(isNeeded));
+}
+
+function afterWrite(
+  before: Versioned,
+  { version, keys, issued = [], expiries = [] }: ValueWrite,
+): readonly ValueRecord[] {
+  const known = readValueRecords(before).filter(({ replacedIn }) => replacedIn === undefined);
+  const unrecorded = issued.filter(
+    (key) => !known.some((each) => each.key === key && each.revoked === undefined),
+  );
+  const old = withCurrentFacts(before, unrecorded, {}).map((record) => {
+    const state = stateOfValue(before, record);
+    if (state === 'replaced' || record.first >= version) return record;
+    if (keys.includes(record.key)) return { ...record, replacedIn: version };
+    return state === 'current' ? { ...record, last: version } : record;
+  });
+  return [
+    ...old,
+    ...expiries.map(({ key, date }) => ({ key, first: version, last: version, earlier: [], expires: date })),
+  ];
+}
+
+function afterRestore(before: Versioned, restores: number): readonly ValueRecord[] {
+  const version = before.currentVersion + 1;
+  const records = readValueRecords(before);
+  // Older values leaked too, because whoever could read a version could read the earlier ones.
+  const olderLeaks = [...Map.groupBy(records, ({ key }) => key)].flatMap(
+    ([key, own]): readonly ValueRecord[] => {
+      const leaked = own.findLast((each) => each.leaked !== undefined)?.leaked;
+      const isOlder = own.every((each) => !isInVersion(each, restores) && each.first > restores);
+      return leaked !== undefined && isOlder
+        ? [{ key, first: version, last: version, earlier: [], leaked }]
+        : [];
+    },
+  );
+  return [...records.map((record) => restoreRecord(before, record, restores)), ...olderLeaks];
+}
+
+function restoreRecord(before: Versioned, record: ValueRecord, restores: number): ValueRecord {
+  const version = before.currentVersion + 1;
+  const { first, last, earlier, replacedIn } = record;
+  const back = { ...record, replacedIn: undefined, revoke: undefined };
+  if (isInVersion(record, restores)) {
+    const expires = hasOutsideWrites(before.custom, restores, last) ? undefined : record.expires;
+    return stateOfValue(before, record) === 'current'
+      ? { ...record, expires, last: version }
+      : { ...back, expires, first: version, last: version, earlier: [...earlier, { first, last }] };
+  }
+  // The restored version may contain this value, which is therefore uncertain again.
+  if (last < restores && restores < (replacedIn ?? version)) return back;
+  // Asking to revoke "the old value" after a rollback would make people revoke the one that is back in use.
+  return first > restores ? { ...record, replacedIn: replacedIn ?? version, revoke: 'no' } : record;
+}

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
-import type { Coverage } from '../../../src/ports/deployer.ts';
+import type { DeployCoverage } from '../../../src/ports/deployer.ts';
 import { objectName } from '../../support/fake-cluster.ts';
 import { gitSource, kustomization, sightOf } from '../../support/flux-objects.ts';
 
@@ -15,7 +15,7 @@ const sight = sightOf(
   [source],
 );
 
-function told(coverage: Coverage): string {
+function told(coverage: DeployCoverage): string {
   const { state } = coverage;
   return state === 'covered' ? `${coverage.unit.id.namespace}/${coverage.unit.id.name}` : coverage.why;
 }

@@ -101,8 +101,10 @@ test('a typed value goes to the Vault of its cluster, and other commands name th
   expect(await shown(/Enter the value for “token” in staging:media\/ombi/)).toContain(
     'secret set staging:media/ombi token',
   );
-  expect((await world.say('/secret status staging:media/ombi')).text).toMatch(/waiting for/i);
-  expect((await world.say('/secret activity')).text).toContain(
+  // The pull request's own messages can arrive between a command and its answer.
+  await world.say('/secret status staging:media/ombi');
+  await shown(/staging:media\/ombi is waiting for its first value/);
+  expect((await ask(world, '/secret activity', { about: 'in the last 24h' })).text).toContain(
     'opened a pull request to create “token” in staging:media/ombi',
   );
   world.staging.vault.write('media/ombi', { token: 'entered' }, 'robin');

@@ -40,7 +40,9 @@ import { serveHealth } from './web/monitoring.ts';
 const readyTimeoutMs = 15_000;
 
 const formatCommand = createShellFormatter(commands);
-const terminal = openProcessOutput(process.env, formatCommand);
+// This file is one level below the package's root, in the source and in the bundle.
+const ownFolder = join(import.meta.dirname, '..');
+const terminal = openProcessOutput(process.env, formatCommand, ownFolder);
 const { write } = terminal;
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
@@ -139,8 +141,6 @@ function install({ words }: CliOptions): Promise<number> {
     signal: abortOnStop(interrupted),
   };
   const script = process.argv[1] ?? '';
-  // This file is one level below the package's root, in the source and in the bundle.
-  const ownFolder = join(import.meta.dirname, '..');
   const slackApiUrl = env['SLACK_API_URL'];
   return runInit({ ...common, env, input, folder, script, ownFolder, slackApiUrl }, words);
 }
@@ -308,7 +308,7 @@ function printUsageError(text: string, command?: string): number {
 }
 
 function printError(text: string, code: number): number {
-  process.stderr.write(`chatelaine: ${text}\n`);
+  terminal.writeError(`chatelaine: ${text}\n`);
   return code;
 }
 

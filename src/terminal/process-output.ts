@@ -1,6 +1,7 @@
 /** Connects the CLI's output to the standard streams of this process. */
 
 import { stripVTControlCharacters } from 'node:util';
+import { trackPackagedFiles } from './packaged-files.ts';
 import type { TerminalStyle } from './render-card.ts';
 import type { ShellFormatter } from './shell-commands.ts';
 
@@ -13,6 +14,7 @@ export interface ProcessOutput {
 export function openProcessOutput(
   env: Readonly<Record<string, string | undefined>>,
   formatCommand: ShellFormatter,
+  packageRoot: string,
 ): ProcessOutput {
   const { stdout, stderr } = process;
   // Ignore EPIPE: a program such as `head` may close the pipe early, and the command still has to finish its work.
@@ -21,9 +23,16 @@ export function openProcessOutput(
   });
   // See https://no-color.org.
   const colours = stdout.isTTY && (env['NO_COLOR'] ?? '') === '';
+  const files = trackPackagedFiles(packageRoot);
+  // The footnote is for people, so scripts that capture standard error don't get it.
+  if (stderr.isTTY) process.once('exit', () => void stderr.write(files.footnote()));
+  const send = (stream: NodeJS.WriteStream, text: string): void => {
+    files.collect(text);
+    stream.write(text);
+  };
   return {
     style: { colours, width: stdout.columns || 120, formatCommand },
-    write: (text) => void stdout.write(text),
-    writeError: (text) => void stderr.write(stderr.isTTY ? text : stripVTControlCharacters(text)),
+    write: (text) => send(stdout, text),
+    writeError: (text) => send(stderr, stderr.isTTY ? text : stripVTControlCharacters(text)),
   };
 }

@@ -67,7 +67,17 @@ describe.concurrent.each([
 
   test('contains only built files, the manual and the manifests', async () => {
     const files = await readdir(join(folder, name, 'lib/node_modules/chatelaine'));
-    expect(files.toSorted()).toEqual(['CHANGELOG.md', 'LICENSE', 'README.md', 'SECURITY.md', 'dist', 'docs', 'manifests', 'node_modules', 'package.json']);
+    expect(files.toSorted()).toEqual([
+      'CHANGELOG.md',
+      'LICENSE',
+      'README.md',
+      'SECURITY.md',
+      'dist',
+      'docs',
+      'manifests',
+      'node_modules',
+      'package.json',
+    ]);
     expect((await chatelaine('--version')).stdout).toBe(`chatelaine ${version}\n`);
   });
 

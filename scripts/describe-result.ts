@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { errorCodes } from '../src/core/errors.ts';
+import { planActions } from '../src/core/plan.ts';
 import { CommandResult, resultVersion } from '../src/core/result.ts';
 
 interface Schema {
@@ -76,6 +77,8 @@ const outcomes: Readonly<Record<CommandResult['outcome'], string>> = {
     '0 | The command opened a pull request. See `pullRequest`. The change takes effect after someone merges it.',
   partial:
     '3 | The change was only partly completed, or the bot could not verify it. A new value may already have been written to Vault.',
+  planned:
+    '0 | Nothing was changed, because you specified `--dry-run`. `plan` lists what the command would do.',
   'not-started':
     '1 | Nothing was changed. Instead, the command asked a question, showed a preview, listed steps for you to do, or returned a link to a web form for entering the secret value.',
   'in-progress': '1 | The operation is still running in the background. Don’t run the command again.',
@@ -138,6 +141,16 @@ The \`state\` field of an ExternalSecret, workload or database user tells you wh
 | \`unaffected\` | The change doesn't affect the object. For example, an ExternalSecret might read the same key from two Vault paths, and use the value from the path that didn't change. |
 | \`no-restart-needed\` | The workload gets new values without a restart. For example, it mounts the Secret as a volume, or it is a CronJob that reads the Secret on each run. |
 | \`no-workload\` | A Secret in \`otherHolders\` that was synced, but that no workload uses. Something else may read it. This doesn't prevent success, except after a leak. |
+
+## Plan actions
+
+With \`--dry-run\`, every command that changes something returns \`plan\`. Each of its steps has one of these actions.
+
+| \`action\` | Meaning |
+|---|---|
+${Object.entries(planActions)
+  .map(([name, { meaning }]) => `| \`${name}\` | ${meaning}. |`)
+  .join('\n')}
 
 ## Fields by command
 

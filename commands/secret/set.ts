@@ -121,6 +121,7 @@ async function enterOnPage(
     path: state.path,
     ...(replaceEncryptionKey && { replaceEncryptionKey }),
   };
+  await context.reviewWork({ kind: setType.kind, state });
   const link = await requests.ask(
     { kind: 'set', subject, fields, actor, replyTo, requestId, state: again },
     call,

@@ -204,6 +204,8 @@ async function cancelUndo(
   // The rollback may know its secret with or without the cluster, for example if it started before a second cluster
   // was added. It only notices a cancellation under that name.
   const names = new Set([target, formatPlainName(reader), formatObjectName(reader)]);
+  if ((await context.operations.journalState(requestId, context.call)) === 'open')
+    context.reviewPlan([{ action: 'cancel', name: requestId }]);
   const areOpen = await Promise.all([...names].map((name) => requestCancellation(context, requestId, name)));
   if (!areOpen.includes(true))
     throw undoError(

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { planSettings } from '../../src/core/plan.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { aboutVault } from '../../src/incidents/named-vault.ts';
 import { shownVaultName } from '../../src/ports/fleet.ts';
@@ -61,6 +62,9 @@ export const confirm = defineCommand({
     const holders = recovery.shareHolders;
     if (item === 'shares' && holders.length > 0 && !holders.some(({ id }) => id === actor.id))
       throw notAShareHolder();
+    context.reviewPlan([
+      { action: 'save-record', name: item, vault: name, settings: planSettings({ note }) },
+    ]);
     const { at } = await recovery.confirmations.record(item, { by: actor, note, vault }, call);
     const { title, claim, validDays } = confirmationTexts[item];
     const until = new Date(Date.parse(at) + validDays * 86_400_000).toISOString();

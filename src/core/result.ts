@@ -4,6 +4,7 @@
 
 import { z } from 'zod';
 import type { ChatelaineError } from './errors.ts';
+import { PlanStep } from './plan.ts';
 
 /*
  * Scripts depend on the format. Add fields and enum values freely, but raise this version to remove or redefine any.
@@ -280,6 +281,7 @@ export const CommandResult = z.strictObject({
       'in-progress',
       'failed',
       'invalid',
+      'planned',
     ])
     .describe('See [Outcomes](#outcomes)'),
   error: z
@@ -324,6 +326,14 @@ export const CommandResult = z.strictObject({
     .describe(
       'Counts of the entries that you don’t have permission to view. These entries still affect `outcome` and `upToDate`',
     ),
+  plan: z
+    .strictObject({
+      id: text('Pass this ID to `--plan` to run the command only if its plan is unchanged'),
+      steps: z.array(PlanStep).readonly().describe('What the command would do, and what it would leave out'),
+      hiddenSteps: integer('Number of further steps that you don’t have permission to view'),
+    })
+    .optional()
+    .describe('The plan that a dry run or a preview shows'),
   batch: batch.optional(),
   rollbacks: rollbacks.optional(),
   todo: todo.optional(),

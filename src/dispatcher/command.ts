@@ -4,7 +4,8 @@ import { z } from 'zod';
 import type { Answer } from '../core/cards/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
 import type { Actor, RoleName } from '../core/names/names.ts';
-import type { Fleet, RequestContext } from '../engine/operation.ts';
+import type { PlanStep } from '../core/plan.ts';
+import type { Fleet, PlannedWork, RequestContext } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { Permission } from '../permissions/permissions.ts';
@@ -15,6 +16,7 @@ import type { Recovery } from '../recovery/readiness.ts';
 import type { MetadataCache } from '../rotation/schedule/metadata-cache.ts';
 import type { ValueRequests } from '../secrets/values/request.ts';
 import type { RawArguments } from './arguments/raw.ts';
+import { isDryRun, planFlags } from './plan/flags.ts';
 import { answerEachStage } from './routing/stage-answers.ts';
 
 export interface CommandContext extends RequestContext {
@@ -37,6 +39,13 @@ export interface CommandContext extends RequestContext {
   readonly targetVault?: string | undefined;
   /** Returns this request's context for another Vault mount and its clusters (a view). Throws config-invalid. */
   inView(view: ViewName): CommandContext;
+  /**
+   * Presents the command's plan. A handler that changes something without an operation calls this once, after its
+   * checks and before its first change. It ends the handler by throwing if the requester has to see the plan first.
+   */
+  reviewPlan(steps: readonly PlanStep[]): void;
+  /** Like `reviewPlan`, for an operation that starts later. Starting an operation does this automatically. */
+  reviewWork(work: PlannedWork): Promise<void>;
 }
 
 interface CommandDefinition<Args extends z.ZodObject>
@@ -119,18 +128,20 @@ export interface Command {
 export function defineCommand<Args extends z.ZodObject>(definition: CommandDefinition<Args>): Command {
   const { handler, ...rest } = definition;
   const run: Command['run'] = (context, args) => {
-    const values = args as z.infer<Args>;
+    const { dryRun: _dryRun, plan: _plan, ...own } = args as Readonly<Record<string, unknown>>;
+    const values = own as z.infer<Args>;
     const { stages } = context;
     if (stages === undefined || rest.repeatsPerStage !== true) return handler(context, values);
     return answerEachStage(stages, ({ view, target }) =>
       handler(context.inView(view), { ...values, target }),
     );
   };
-  return { ...rest, run };
+  const schema: z.ZodObject = rest.args;
+  return { ...rest, args: isReadOnly(rest) ? schema : schema.safeExtend(planFlags), run };
 }
 
 /** Whether the command is only a query. */
-export function isReadOnly({ permission }: Command): boolean {
+export function isReadOnly({ permission }: Pick<Command, 'permission'>): boolean {
   return permission === 'read' || permission === 'inspect';
 }
 
@@ -138,6 +149,12 @@ export function isReadOnly({ permission }: Command): boolean {
  * Whether a request for the command is journaled on receipt. From then on, no other bot pod runs a duplicate of the
  * request.
  */
-export function isJournaled({ writes, runsOnce }: Command): boolean {
-  return writes && runsOnce !== true;
+export function isJournaled({
+  command,
+  rawArgs,
+}: {
+  readonly command: Command;
+  readonly rawArgs: RawArguments;
+}): boolean {
+  return command.writes && command.runsOnce !== true && !isDryRun(rawArgs);
 }

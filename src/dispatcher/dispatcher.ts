@@ -28,6 +28,8 @@ import { findNamedSecret } from './find-named-secret.ts';
 import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home/home.ts';
+import { isDryRun, readCommandName, storedCommandName } from './plan/flags.ts';
+import { runReviewed, withDryRunButtons } from './plan/review.ts';
 import { requireSomewhere, secretsEverywhere } from './routing/fleet-secrets.ts';
 import { RequestViews } from './routing/request-views.ts';
 
@@ -35,7 +37,15 @@ import { RequestViews } from './routing/request-views.ts';
 export interface DispatchOptions
   extends Omit<
     CommandContext,
-    'actor' | 'requestId' | 'replyTo' | 'call' | 'secrets' | 'rotations' | 'inView'
+    | 'actor'
+    | 'requestId'
+    | 'replyTo'
+    | 'call'
+    | 'secrets'
+    | 'rotations'
+    | 'inView'
+    | 'reviewPlan'
+    | 'reviewWork'
   > {
   readonly commands: readonly Command[];
   /** The timeout for a command, in milliseconds. */
@@ -87,9 +97,9 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
         requestId: id,
         actor,
         replyTo,
-        asked: { command: command.name, given: rawArgs, deliveryId },
+        asked: { command: storedCommandName(command.name, rawArgs), given: rawArgs, deliveryId },
       };
-      if (!isJournaled(command))
+      if (!isJournaled({ command, rawArgs }))
         return {
           ...request,
           signal: new AbortController().signal,
@@ -113,7 +123,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       return options.operations.claim({ id, kind: 'refused', actor, requestId: id, replyTo });
     },
     async resume({ asked, actor, replyTo, fault }, signal) {
-      const { command: name, given: rawArgs, deliveryId } = StoredCommand.parse(asked);
+      const { command: stored, given: rawArgs, deliveryId } = StoredCommand.parse(asked);
+      const { name } = readCommandName(stored);
       const command = options.commands.find((each) => each.name === name);
       if (command === undefined)
         return { card: errorCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
@@ -125,7 +136,10 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       if (deliveries.has(request.deliveryId)) return {};
       deliveries.set(request.deliveryId, true);
       const isCheckStarted = startedChecks.delete(request.deliveryId);
-      return runCommand(options, views, { ...request, isCheckStarted });
+      const answer = await runCommand(options, views, { ...request, isCheckStarted });
+      const { card, outcome } = answer;
+      if (!isDryRun(request.rawArgs) || card === undefined || outcome === 'planned') return answer;
+      return { ...answer, card: withDryRunButtons(card, options.commands) };
     },
   };
 }
@@ -196,9 +210,8 @@ async function runCommand(
     );
     vault = context.targetVault;
     await assertNotFrozen({ ...context, isCheckStarted }, command, args);
-    const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
-    if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};
-    const answer = await command.run(context, args);
+    if (!(await claimIfNeeded(options, request))) return {};
+    const answer = await runReviewed(context, request, args);
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
     const completed = withFacts(
       answer,
@@ -224,6 +237,16 @@ async function runCommand(
   } finally {
     deadline.clear();
   }
+}
+
+/** Returns false if another bot pod already has the request. */
+async function claimIfNeeded(
+  { operations }: DispatchOptions,
+  { command, rawArgs, actor, replyTo, deliveryId }: DispatchRequest,
+): Promise<boolean> {
+  if (command.runsOnce !== true || isDryRun(rawArgs)) return true;
+  const id = requestIdOf(deliveryId);
+  return operations.claim({ id, kind: command.name, actor, requestId: id, replyTo });
 }
 
 /**
@@ -297,7 +320,8 @@ export function requestIdOf(deliveryId: string): string {
  * Threat: an agent confirms something on its user's behalf, and locks an app out of its database.
  */
 function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): void {
-  if (!isFromTerminal({ actor }, 'agent') || command.needsPerson?.(rawArgs) !== true) return;
+  if (isDryRun(rawArgs) || !isFromTerminal({ actor }, 'agent') || command.needsPerson?.(rawArgs) !== true)
+    return;
   throw new ChatelaineError({
     code: 'not-permitted',
     activity: `running /${command.name}`,

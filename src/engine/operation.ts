@@ -7,6 +7,7 @@ import type { Card, CardState } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names/names.ts';
+import type { PlannedOperation } from '../core/plan.ts';
 import type { ResultFacts } from '../core/result.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
@@ -213,6 +214,19 @@ export interface Lock {
   readonly what: string;
 }
 
+/** An operation that is about to start, with what its state doesn't say about its plan. Never stored. */
+export interface PlannedWork extends PlannedOperation {
+  readonly view?: ViewName | undefined;
+  /** The operations that it would run as children. Each is planned again when its turn comes. */
+  readonly parts?: readonly PlannedPart[] | undefined;
+  readonly warnings?: readonly string[] | undefined;
+}
+
+export interface PlannedPart extends PlannedOperation, Pick<PlannedWork, 'view'> {
+  /** The name of the secret. */
+  readonly target: string;
+}
+
 /**
  * The request to start an operation. Don't build it directly: use `start` in start.ts, which checks the state's type.
  */
@@ -234,6 +248,7 @@ export interface StartRequest {
   /** The cluster and Vault mount that the steps work on (default: the bot's own cluster and the main mount). */
   readonly view?: ViewName | undefined;
   readonly locks: readonly Lock[];
+  readonly outline?: Pick<PlannedWork, 'parts' | 'warnings'> | undefined;
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
 }

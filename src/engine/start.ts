@@ -3,9 +3,11 @@
 import type { z } from 'zod';
 import type { Card } from '../core/cards/card.ts';
 import type { MessageRef } from '../ports/surface.ts';
-import type { Lock, Operations, OperationType, RequestContext } from './operation.ts';
+import type { Lock, Operations, OperationType, RequestContext, StartRequest } from './operation.ts';
 
-export interface StartContext extends Pick<RequestContext, 'actor' | 'requestId' | 'replyTo'> {
+export interface StartContext
+  extends Pick<RequestContext, 'actor' | 'requestId' | 'replyTo'>,
+    Pick<StartRequest, 'outline'> {
   readonly operations: Pick<Operations, 'start'>;
   /** The operation ID (default: the request ID). A request that is delivered twice must produce the same ID. */
   readonly operationId?: string;
@@ -18,11 +20,21 @@ export interface StartContext extends Pick<RequestContext, 'actor' | 'requestId'
  * this request. Throws already-at-work if another operation holds one of the locks.
  */
 export function start<Schema extends z.ZodObject>(
-  { operations, actor, requestId, replyTo, operationId: id = requestId, replaces }: StartContext,
+  { operations, actor, requestId, replyTo, operationId: id = requestId, replaces, outline }: StartContext,
   { kind }: OperationType<Schema>,
   state: NoInfer<z.infer<Schema>>,
   locks: readonly Lock[] = [],
 ): Promise<Card | undefined> {
   const predecessor = replaces && { continues: replaces.id, messageRef: replaces.messageRef };
-  return operations.start({ id, kind, state, actor, requestId, replyTo, locks, ...predecessor });
+  return operations.start({
+    id,
+    kind,
+    state,
+    actor,
+    requestId,
+    replyTo,
+    locks,
+    ...(outline && { outline }),
+    ...predecessor,
+  });
 }

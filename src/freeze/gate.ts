@@ -3,6 +3,7 @@
 import type { Call } from '../core/async/call.ts';
 import { isRecoverable } from '../core/async/interruption.ts';
 import type { Clock } from '../core/clock.ts';
+import { refuseWriteInDryRun } from '../core/plan.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
@@ -58,15 +59,17 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
     return {
       pass,
       prefetch: (reuseMs) => freezes.prefetch(reuseMs),
-      guard: (ports) => guardPorts(ports, pass),
+      guard: (ports) => guardPorts(ports, allowedWhileFrozen, pass),
     };
   };
 }
 
 type Methods<Port> = readonly (keyof Port)[];
 
-/** The methods that may be called during a freeze. Every other method, including future ones, counts as a change. */
-const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> } = {
+type PortMethods = { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> };
+
+/** The methods that only read. Every other method, including future ones, counts as a change. */
+const reads: PortMethods = {
   vault: [
     'metadata',
     'keys',
@@ -98,8 +101,6 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'stores',
     'failures',
     'awaitSync',
-    // This only triggers validation of the store.
-    'revalidateStore',
   ],
   workloads: [
     'workloadsUsing',
@@ -110,8 +111,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'awaitRollout',
   ],
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
-  // Taking a snapshot changes no secret, so a freeze doesn't stop it.
-  snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
+  snapshots: ['status', 'policyStatus', 'awaitEnd'],
   worker: ['policyStatus', 'awaitRestore'],
   deployer: ['deployments', 'reviewedSources'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
@@ -126,12 +126,25 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'proposal',
     'reviews',
     'commentedApprovals',
-    // This reports who approved, and changes nothing in the pull request.
-    'setStatus',
   ],
 };
 
-function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
+const allowedWhileFrozen: PortMethods = {
+  ...reads,
+  // This only triggers validation of the store.
+  secretSync: [...reads.secretSync, 'revalidateStore'],
+  // Taking a snapshot changes no secret, so a freeze doesn't stop it.
+  snapshots: [...reads.snapshots, 'start'],
+  // This reports who approved, and changes nothing in the pull request.
+  gitHost: [...reads.gitHost, 'setStatus'],
+};
+
+/** Returns the ports for a dry run: behind a gate that never opens. */
+export function readOnlyPorts(ports: Ports): Ports {
+  return guardPorts(ports, reads, refuseWriteInDryRun);
+}
+
+function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Promise<void>): Ports {
   const guard = <Port extends object>(port: Port, methods: Methods<Port>): Port =>
     new Proxy(port, {
       get(target, name) {
@@ -148,15 +161,15 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
   const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
     ports;
   return {
-    vault: guard(vault, allowedWhileFrozen.vault),
-    cluster: guard(cluster, allowedWhileFrozen.cluster),
-    secretSync: guard(secretSync, allowedWhileFrozen.secretSync),
-    workloads: guard(workloads, allowedWhileFrozen.workloads),
-    databases: guard(databases, allowedWhileFrozen.databases),
-    snapshots: snapshots && guard(snapshots, allowedWhileFrozen.snapshots),
-    worker: ports.worker && guard(ports.worker, allowedWhileFrozen.worker),
-    deployer: guard(deployer, allowedWhileFrozen.deployer),
-    certificates: guard(certificates, allowedWhileFrozen.certificates),
-    gitHost: gitHost && guard(gitHost, allowedWhileFrozen.gitHost),
+    vault: guard(vault, allowed.vault),
+    cluster: guard(cluster, allowed.cluster),
+    secretSync: guard(secretSync, allowed.secretSync),
+    workloads: guard(workloads, allowed.workloads),
+    databases: guard(databases, allowed.databases),
+    snapshots: snapshots && guard(snapshots, allowed.snapshots),
+    worker: ports.worker && guard(ports.worker, allowed.worker),
+    deployer: guard(deployer, allowed.deployer),
+    certificates: guard(certificates, allowed.certificates),
+    gitHost: gitHost && guard(gitHost, allowed.gitHost),
   };
 }

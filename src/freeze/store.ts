@@ -27,6 +27,11 @@ const readTimeoutMs = 5_000;
 
 const maxTries = 5;
 
+interface FreezeCall extends Call {
+  /** Called once it is clear that the freezes would change. It prevents the change by throwing. */
+  readonly beforeSave?: () => void;
+}
+
 /**
  * Reads and changes the freezes. It depends only on Kubernetes. While the Lease can't be read, no secret may be
  * changed.
@@ -77,7 +82,7 @@ export class Freezes {
    * Adds a freeze. If this throws, the scope is not frozen, unless the write succeeded and only its response was
    * lost.
    */
-  freeze(freeze: Freeze, call: Call): Promise<FreezeResult> {
+  freeze(freeze: Freeze, call: FreezeCall): Promise<FreezeResult> {
     return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
       if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
       const before = frozen.freezes.find(({ scope }) => scope === freeze.scope);
@@ -92,7 +97,7 @@ export class Freezes {
    * an empty one, and the caller must show the user what it contained. A signed record that can't be read is never
    * replaced.
    */
-  thaw(scope: FreezeScope, by: Actor, call: Call, clears: boolean): Promise<ThawResult> {
+  thaw(scope: FreezeScope, by: Actor, call: FreezeCall, clears: boolean): Promise<ThawResult> {
     return this.#change<ThawResult>(call, 'thawing writes', (frozen) => {
       if (frozen.unreadable === true) {
         const { rejected } = frozen;
@@ -123,7 +128,7 @@ export class Freezes {
 
   /** Retries if another process has written in the meantime (optimistic concurrency). */
   async #change<Answer>(
-    call: Call,
+    call: FreezeCall,
     activity: string,
     change: (frozen: FreezeStatus) => { readonly state?: FreezeState; readonly answer: Answer },
   ): Promise<Answer> {
@@ -131,6 +136,7 @@ export class Freezes {
       const stored = await this.#records.get(call);
       const { state, answer } = change(statusOf(stored));
       if (state === undefined) return answer;
+      call.beforeSave?.();
       const saved = await (stored?.rejected === undefined
         ? this.#records.save(stored, state, call)
         : this.#records.replaceUnsigned(stored.rejected, state, call));

@@ -93,6 +93,8 @@ export interface Interaction {
   readonly lateSince?: string | undefined;
   /** Whether the button opens the command's form even if no argument is missing. */
   readonly opensForm?: boolean;
+  /** Whether the command comes from a button, whose message may be old. */
+  readonly isButton?: boolean;
 }
 
 export function channelUserKey({

@@ -65,6 +65,10 @@ function lateCard(request: LateRequest, sentAt: string): Card {
 function runAction({ command, rawArgs }: LateRequest): Action {
   if (command.name !== 'secret set')
     return { label: 'Run now', command: typedCommand(command, rawArgs).slice(1) };
-  const { target = [] } = rawArgs;
-  return { label: 'Open the form', command: typedCommand(command, { target }).slice(1), opensForm: true };
+  const { target = [], dryRun = [] } = rawArgs;
+  return {
+    label: 'Open the form',
+    command: typedCommand(command, { target, dryRun }).slice(1),
+    opensForm: true,
+  };
 }

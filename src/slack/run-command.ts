@@ -80,7 +80,7 @@ export async function runCommand(
  */
 function unacknowledgedCard(request: DispatchRequest): Card | undefined {
   const { command, deliveryId } = request;
-  return isJournaled(command)
+  return isJournaled(request)
     ? refusedCard(request, notStartedError(command), requestIdOf(deliveryId))
     : undefined;
 }
@@ -151,7 +151,7 @@ function lateCard(
   if (card === undefined || refusal === undefined) return card;
   // If the acknowledgement failed, report the refusal only for a journaled command. Any other command may have
   // succeeded in a bot pod that received a duplicate.
-  return isAcknowledged || isJournaled(request.command) ? withBackToFormButton(card, request) : undefined;
+  return isAcknowledged || isJournaled(request) ? withBackToFormButton(card, request) : undefined;
 }
 
 /** Keeps the form open, and shows the refusal at the field that caused it. */

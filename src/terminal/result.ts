@@ -87,6 +87,7 @@ const exitCodeByOutcome: Readonly<Record<CommandResult['outcome'], number>> = {
   warning: exitCodes.done,
   answered: exitCodes.done,
   waiting: exitCodes.done,
+  planned: exitCodes.done,
   partial: exitCodes.partial,
   'not-started': exitCodes.failed,
   'in-progress': exitCodes.failed,

@@ -86,7 +86,7 @@ function member<Name extends string>(of: Set<Name>, name: Name): () => void {
 }
 
 function rotationOf(name: string): string {
-  return `/secret rotate media/${name} api-key --kind password --alphabet symbols --reason "found in a log"`;
+  return `/secret rotate media/${name} api-key --kind password --alphabet symbols --confirm --reason "found in a log"`;
 }
 
 /** Waits until the command has ended, whether or not its reply could be shown. */

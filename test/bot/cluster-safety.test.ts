@@ -144,7 +144,10 @@ test('an undeclared key isn’t rotated while a cluster that reads it is unreach
   await untilShown(world, '/secret status media/prowlarr', 'has no current data from cluster staging');
   const answer = await ask(world, `${rotate} --location vault-only`);
   expect(answer.text).toContain('whether a database there uses this value');
-  const named = await ask(world, '/secret rotate production:media/jellyfin api-key --location vault-only');
+  const named = await ask(
+    world,
+    '/secret rotate production:media/jellyfin api-key --location vault-only --confirm',
+  );
   expect(named.text).toContain('whether a database there uses this value');
   expect(appState(world.production).version).toBe(7);
 });
@@ -158,7 +161,9 @@ test('a vault-only key that an unreachable cluster reads is rotated only if the 
     expect(refused.text).toMatch(/cluster staging, so it can’t tell whether a database there/);
   }
   expect(appState(world.production).version).toBe(7);
-  expect((await ask(world, '/secret rotate production:media/jellyfin api-key')).state).toBe('warning');
+  expect((await ask(world, '/secret rotate production:media/jellyfin api-key --confirm')).state).toBe(
+    'warning',
+  );
   expect(appState(world.production)).toMatchObject({ version: 8, synced: true });
 });
 
@@ -255,7 +260,7 @@ test('a grant for production syncs there, and reveals no name in staging', async
   };
   expect([await replyFor('preview'), await replyFor('nothing')]).toEqual([true, true]);
 
-  await ask(world, '/secret rotate staging:media/jellyfin api-key');
+  await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
   expect(appState(world.production).synced).toBe(false);
   await ask(world, '/secret sync media/jellyfin', { as });
   expect(appState(world.production).synced).toBe(true);
@@ -302,7 +307,7 @@ test('a leak response keeps the old versions and continues if a cluster disappea
 test('a later stage stops if another rotation holds its lock', async () => {
   const world = await start({ shape: 'vault-per-cluster', limits: { pauseSeconds: 0 } });
   world.kubernetes.faults.stuckRollouts.add('media/jellyfin');
-  void ask(world, '/secret rotate production:media/jellyfin api-key').catch(() => undefined);
+  void ask(world, '/secret rotate production:media/jellyfin api-key --confirm').catch(() => undefined);
   await until('the restart', () => appState(world.production).restarts === 1);
   const answer = await ask(world, rotate, { about: 'is already rotating' });
   expect(answer.state).toBe('warning');

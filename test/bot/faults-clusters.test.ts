@@ -81,7 +81,7 @@ describe('a token that staging rejects', () => {
     const { kubernetes } = world.configuration as { readonly kubernetes: { readonly tokenFile: string } };
     await restart(world, { clusters: [{ ...staging, tokenFile: kubernetes.tokenFile }, production] });
     expectProblem(
-      await ask(world, '/secret rotate staging:media/jellyfin api-key'),
+      await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm'),
       'In cluster staging, the bot can’t load Kubernetes resources, because the API server rejected the bot’s token',
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
@@ -89,7 +89,7 @@ describe('a token that staging rejects', () => {
 
     expectProblem(await ask(world, rotate), 'staging must be updated before production', 'token');
     expect(appState(world.production)).toMatchObject({ version: 7, ...untouched });
-    expectProblem(await ask(world, '/secret rotate production:media/jellyfin api-key'), 'staging');
+    expectProblem(await ask(world, '/secret rotate production:media/jellyfin api-key --confirm'), 'staging');
     expect(appState(world.production)).toMatchObject({ version: 8, restarts: 1 });
   });
 
@@ -145,7 +145,7 @@ describe('two entries that are the same cluster', () => {
       'configured API server is already used for cluster staging, so preview is ignored',
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
-    await ask(world, '/secret rotate staging:media/jellyfin api-key');
+    await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
     expect(appState(world.staging)).toMatchObject(delivered);
   });
 });
@@ -187,9 +187,11 @@ describe('one sealed Vault', () => {
     sealVault(world.staging.vault);
     expectProblem(await ask(world, rotate), 'staging', 'sealed');
     expect(appState(world.production)).toMatchObject({ version: 7, ...untouched });
-    expect((await ask(world, '/secret rotate production:media/jellyfin api-key')).state).toBe('success');
+    expect((await ask(world, '/secret rotate production:media/jellyfin api-key --confirm')).state).toBe(
+      'success',
+    );
     unsealVault(world.staging.vault);
-    await untilSucceeds(world, '/secret rotate staging:media/jellyfin api-key');
+    await untilSucceeds(world, '/secret rotate staging:media/jellyfin api-key --confirm');
     expect([appState(world.staging), appState(world.production)]).toMatchObject([delivered, delivered]);
   });
 });
@@ -232,7 +234,7 @@ describe('a cluster that does not respond', () => {
     const world = await start({ shape: 'vault-per-cluster' });
     world.staging.link.cut('silent');
     for (const line of [
-      '/secret rotate production:media/jellyfin api-key',
+      '/secret rotate production:media/jellyfin api-key --confirm',
       '/secret rotate media/prowlarr',
       '/secret sync production:media/sonarr',
       '/secret status production:media/jellyfin',

@@ -291,7 +291,7 @@ describe('without the admission policy', () => {
       );
       const uses = await ask(loose, '/secret uses media/loose');
       expect(uses.text).toContain('A rotation wouldn’t restart any workloads.');
-      const card = await ask(loose, '/secret rotate media/loose');
+      const card = await ask(loose, '/secret rotate media/loose --confirm');
       expect(card.state).toBe('warning');
       for (const words of [
         'home/loose and media/loose still have the old api-key',

@@ -99,14 +99,15 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
   test('a value from the one-time page, and its undo, reach only the named cluster', async () => {
     const world = await start(shape);
     const [before, inProduction] = [valueIn(world.staging), valueIn(world.production)];
-    const link = await ask(world, '/secret set staging:media/jellyfin api-key');
+    const first = await ask(world, '/secret set staging:media/jellyfin api-key');
+    const link = isShared ? await pressAndSee(world, first.entry, 'Run anyway', { about: 'Enter' }) : first;
     expect(/Vault +staging/.test(link.text)).toBe(!isShared);
     // A shared path isn't done until production has it too.
     const outcome = isShared ? 'warning' : 'success';
     expect((await enter(world, link.entry, 'entered-for-staging')).state).toBe(outcome);
     expect(valueIn(world.staging)).toBe('entered-for-staging');
 
-    const { ended } = await startUndo(world, 'staging:media/jellyfin');
+    const { ended } = await startUndo(world, 'staging:media/jellyfin --confirm');
     const { vault } = world.staging;
     vault.write('media/jellyfin', vault.read('media/jellyfin', isShared ? 7 : 3)!.data, 'ada');
     expect((await ended).state).toBe(outcome);

@@ -69,7 +69,7 @@ describe('a path that both clusters read', () => {
 
   test('is delivered only to the cluster that the target names', async () => {
     const { states } = await open();
-    const named = await ask(world, '/secret rotate staging:media/jellyfin api-key');
+    const named = await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
     expect(named.state).toBe('warning');
     expect(changedServers()).toEqual(['kubernetes-staging']);
 
@@ -82,7 +82,7 @@ describe('a path that both clusters read', () => {
 
   test('is synced in one cluster, and the others are only checked', async () => {
     const { states } = await open();
-    await ask(world, '/secret rotate staging:media/jellyfin api-key');
+    await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
     expect((await ask(world, '/secret sync staging:media/jellyfin')).state).toBe('warning');
 
     await ask(world, '/secret sync media/jellyfin');

@@ -301,7 +301,7 @@ test('a sync restarts the app of a ClusterExternalSecret once its ExternalSecret
   await vi.waitFor(() => expect(token()).toBeDefined(), 20_000);
   const restarted = trackChanges(generated, 'Deployment');
 
-  const rotation = await ask(world, '/secret rotate hooks/app token', { about: 'hooks/app' });
+  const rotation = await ask(world, '/secret rotate hooks/app token --confirm', { about: 'hooks/app' });
   expect([rotation.state, restarted()], rotation.text).toEqual(['warning', []]);
 
   // The refresh time has whole seconds, so only a refresh in a later second shows that it came after the write.

@@ -305,6 +305,7 @@ export function openHarness(
 export function shownText(card: Card): string {
   return renderCard(card, { colours: false, width: 100 })
     .replace(/ *\d+(?:\.\d+)? (?:ms|s)(?=   asked by|\.?$)/gm, ' TOOK')
+    .replace(/--plan [0-9a-f]{12}/, '--plan ID')
     .replace(/Request [0-9a-f]{8}/, 'Request ID')
     .replace(/\d+ days ago|\d+ h (?:\d+ min )?ago|\d+ min (?:\d+ s )?ago/g, 'AGO');
 }

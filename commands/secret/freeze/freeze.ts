@@ -58,7 +58,11 @@ export const freeze = defineCommand({
     const requested: Freeze = { scope, by: { id, name, surface }, since, reason };
     const covered = scope === everything ? undefined : await coveredBy(scope, context);
     if (covered === '') return { card: nothingCoveredCard(scope, context) };
-    const answer = await freezes.freeze(requested, call);
+    const beforeSave = (): void =>
+      context.reviewPlan([
+        { action: 'freeze', name: scope, message: scope === everything ? 'all secrets' : covered },
+      ]);
+    const answer = await freezes.freeze(requested, { ...call, beforeSave });
     if (answer.outcome === 'done') {
       const card = frozenCard(context, requested, covered);
       const isUnchecked = covered === undefined && scope !== everything;

@@ -2,6 +2,7 @@
 
 import type { Card } from '../../../src/core/cards/card.ts';
 import { formatObjectName, VaultPath } from '../../../src/core/names/names.ts';
+import { quoteWord } from '../../../src/core/sanitize.ts';
 import type { Removal } from '../../../src/proposals/plan/removal.ts';
 import { proposalSubject } from '../../../src/proposals/proposal.ts';
 
@@ -13,6 +14,7 @@ export function previewCard(
   const words = [progress.target, ...progress.properties].join(' ');
   const category = progress.category === 'application' ? '' : ` --category ${progress.category}`;
   const where = `${path === undefined ? '' : ` --path ${path}`}${mount === undefined ? '' : ` --mount ${mount}`}`;
+  const why = progress.reason === undefined ? '' : ` --reason ${quoteWord(progress.reason)}`;
   return {
     state: 'info',
     title: `Remove ${proposalSubject(progress)}? Nothing has changed yet`,
@@ -37,7 +39,7 @@ export function previewCard(
     actions: [
       {
         label: 'Open a pull request',
-        command: `secret remove ${words}${category}${where} --confirm`,
+        command: `secret remove ${words}${category}${where}${why} --confirm`,
         style: 'danger',
       },
     ],

@@ -7,7 +7,7 @@ import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { categories } from '../../../src/proposals/manifests/manifests.ts';
 import { planRemoval } from '../../../src/proposals/plan/removal.ts';
 import { withSharingClusters } from '../../../src/proposals/plan/shared-files.ts';
-import { startProposal } from '../../../src/proposals/propose/propose.ts';
+import { proposeType, startProposal } from '../../../src/proposals/propose/propose.ts';
 import { mountArgument, targetOfChange, viewForChange } from '../choose-cluster.ts';
 import { previewCard } from './cards.ts';
 
@@ -65,7 +65,10 @@ export const remove = defineCommand({
     });
     if (!confirm) {
       const state = await withSharingClusters(context, removal.state);
-      return { card: previewCard({ ...removal, state }, request) };
+      return {
+        card: previewCard({ ...removal, state }, request),
+        planned: { kind: proposeType.kind, state },
+      };
     }
     const operationCard = await startProposal(context, removal.state);
     return { operationCard };

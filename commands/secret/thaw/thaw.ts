@@ -36,7 +36,8 @@ export const thaw = defineCommand({
     const { permissions, actor, freezes, call } = context;
     const scope = parseScope(typedScope, cluster);
     permissions.requireForFreeze(actor, 'thaw', scope);
-    const answer = await freezes.thaw(scope, actor, call, scope === everything);
+    const beforeSave = (): void => context.reviewPlan([{ action: 'thaw', name: scope }]);
+    const answer = await freezes.thaw(scope, actor, { ...call, beforeSave }, scope === everything);
     if (answer.outcome === 'none') return { card: noFreezeCard(context, scope, answer.others) };
     if (answer.outcome === 'done')
       return { card: thawedCard(context, answer.thawed, await freezes.readRecent()), outcome: 'warning' };

@@ -52,4 +52,6 @@ export interface Call {
   /** Sent along with the actor: to Vault as headers, to Kubernetes in the user agent, and to the log as fields. */
   readonly requestId: string;
   readonly actor?: Actor;
+  /** Set during a dry run, in which no record may be changed. */
+  readonly isDryRun?: true;
 }

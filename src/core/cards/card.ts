@@ -2,6 +2,7 @@
 
 import { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
+import type { PlannedOperation, PlanStep } from '../plan.ts';
 import type { CommandResult, ResultFacts } from '../result.ts';
 import { isCommandLine, quotation } from './message.ts';
 import { parseShellCommand, renderShellCommand, type ShellCommand } from './shell-command.ts';
@@ -303,13 +304,15 @@ export interface Answer {
    * What a command did, if it changed something without an operation and `card` is neither green nor red. Without
    * this, such a card counts as a question or a preview, and the CLI doesn't exit with 0.
    */
-  readonly outcome?: Extract<CommandResult['outcome'], 'warning' | 'partial' | 'in-progress'>;
+  readonly outcome?: Extract<CommandResult['outcome'], 'warning' | 'partial' | 'in-progress' | 'planned'>;
   /** The error behind the card, if the command was refused before it changed anything. */
   readonly refusal?: ChatelaineError;
   /** The last card of an operation. It was already shown where the operation was requested. */
   readonly operationCard?: Card;
   /** The operation that the card previews. The command dispatcher derives the `result` of JSON output from it. */
-  readonly planned?: { readonly kind: string; readonly state: unknown };
+  readonly planned?: PlannedOperation;
+  /** The steps that the card previews, if no operation would run them. The `danger` button confirms the preview. */
+  readonly plan?: readonly PlanStep[];
   /**
    * Computes the command's data for the `result` of JSON output. It is separate from the card, so that it isn't
    * stored with the card and is only computed when needed.

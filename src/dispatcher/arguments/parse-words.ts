@@ -99,11 +99,16 @@ class WordParser {
     name: string,
     { inline, remaining }: { readonly inline: string | undefined; readonly remaining: string[] },
   ): void {
-    const value = inline ?? remaining.shift();
+    const value = inline ?? (this.#startsWithPlanFlag(remaining) ? undefined : remaining.shift());
     if (value === undefined) this.errors.push(`--${name} needs a value`);
     else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));
     else if (field.isTime) this.#set(field, this.#time(value, remaining));
     else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
+  }
+
+  /** Threat: with an empty variable, `--reason $WHY --dry-run` would be a real run whose reason is "--dry-run". */
+  #startsWithPlanFlag([word = '', ...rest]: readonly string[]): boolean {
+    return /^--(?:dry-run|plan)(?:=|$)/.test(word) && !this.#wasQuoted(rest);
   }
 
   /**

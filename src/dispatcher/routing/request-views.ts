@@ -22,7 +22,7 @@ import { routeCertificate } from './certificates.ts';
 import { reconnectFor } from './reconnect.ts';
 import { assertOneStage, type Route, routeTarget } from './route.ts';
 
-type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView'>;
+type BaseContext = Omit<CommandContext, 'secrets' | 'rotations' | 'inView' | 'reviewPlan' | 'reviewWork'>;
 
 export class RequestViews {
   metadataCacheOf(options: Parameters<typeof metadataCacheOf>[0]): MetadataCache {
@@ -61,9 +61,16 @@ export class RequestViews {
         ...valueRequests,
         ask: (request, call) => valueRequests.ask({ ...request, ...stored }, call),
       },
+      reviewPlan: noPlan,
+      reviewWork: noPlan,
       inView: (other) => this.#enter(base, other),
     };
   }
+}
+
+/** `runReviewed` replaces this for every command that changes something. */
+function noPlan(): never {
+  throw new Error('a read-only command has no plan');
 }
 
 /** Chooses the Vault mount and clusters for a command. */

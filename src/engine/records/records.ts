@@ -14,6 +14,7 @@ import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
+import { refuseWriteInDryRun } from '../../core/plan.ts';
 import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
 import { type RejectedRecord, rejectedError } from './rejected.ts';
 import {
@@ -94,6 +95,16 @@ function needsRecord({ labels }: Lease): boolean {
   return !rolesWithoutRecord.includes(labels[roleLabel]);
 }
 
+function guardDryRuns(leases: Leases): Leases {
+  return {
+    get: (name, call) => leases.get(name, call),
+    list: (label, call) => leases.list(label, call),
+    create: (lease, call) => (call.isDryRun ? refuseWriteInDryRun() : leases.create(lease, call)),
+    replace: (lease, call) => (call.isDryRun ? refuseWriteInDryRun() : leases.replace(lease, call)),
+    remove: (lease, call) => (call.isDryRun ? refuseWriteInDryRun() : leases.remove(lease, call)),
+  };
+}
+
 /** The signed records of this installation. */
 export class RecordStore {
   readonly leases: Leases;
@@ -102,7 +113,7 @@ export class RecordStore {
   readonly #logged = new Set<string>();
 
   constructor(options: RecordStoreOptions) {
-    this.leases = options.leases;
+    this.leases = guardDryRuns(options.leases);
     this.#options = options;
   }
 

@@ -2,7 +2,7 @@
 
 import type { Answer, Card } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Operations } from '../../engine/operation.ts';
+import type { Operations, PlannedWork } from '../../engine/operation.ts';
 import { parseStored } from '../../engine/records/unknown-fields.ts';
 import {
   type AnsweredRequest,
@@ -19,7 +19,7 @@ import {
 import { valueLinkCard } from '../../secrets/values/request-cards.ts';
 import { userProvidedNames } from '../../secrets/values/sources.ts';
 import { proposalSubject } from '../proposal.ts';
-import { startProposal } from '../propose/propose.ts';
+import { proposeType, startProposal } from '../propose/propose.ts';
 import type { ProposalContext } from '../services.ts';
 import { NewSecretRequest, type PlanningContext, planNewSecret, previewNewSecret } from './new.ts';
 
@@ -29,12 +29,17 @@ import { NewSecretRequest, type PlanningContext, planNewSecret, previewNewSecret
  * leaves nothing to clean up.
  */
 export async function askForValues(
-  context: ProposalContext & { readonly valueRequests?: ValueRequests },
+  context: ProposalContext & {
+    readonly valueRequests?: ValueRequests;
+    reviewWork(work: PlannedWork): Promise<void>;
+  },
   request: NewSecretRequest,
 ): Promise<Answer> {
   const { actor, replyTo, requestId, call, valueRequests } = context;
   if (valueRequests === undefined) throw pageNotConfigured();
-  const { kind, target, category, file, notes, ...progress } = await previewNewSecret(context, request);
+  const state = await previewNewSecret(context, request);
+  await context.reviewWork({ kind: proposeType.kind, state });
+  const { kind, target, category, file, notes, ...progress } = state.progress;
   const subject: ValueSubject = {
     what: proposalSubject({ target, ...progress }),
     where: file,

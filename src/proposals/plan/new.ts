@@ -135,11 +135,11 @@ export type NewSecretRequest = z.infer<typeof NewSecretRequest>;
 export async function previewNewSecret(
   context: PlanningContext,
   request: NewSecretRequest,
-): Promise<ProposalProgress> {
+): Promise<ProposeState> {
   const placeholders = userProvidedNames(request.sources).map(
     (name) => [name, generate(createRecipe({}), randomBytes)] as const,
   );
-  return (await planNewSecret(context, request, new Map(placeholders))).progress;
+  return planNewSecret(context, request, new Map(placeholders));
 }
 
 /**

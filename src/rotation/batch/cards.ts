@@ -85,7 +85,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
       lines:
         open.length === 0
           ? ['There are no values that need to be rotated.']
-          : [...open, ...warningLines(plan)],
+          : [...open, ...batchWarnings(plan)],
       actions: confirmUnknown,
     };
   }
@@ -101,7 +101,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
         ? ['Each value will be delivered to every cluster that reads it, in rollout order.']
         : []),
       ...open,
-      ...warningLines(plan),
+      ...batchWarnings(plan),
     ],
     details: [...names, ...(isLeak ? [leakCoverage(state)] : [])],
     actions: [
@@ -116,7 +116,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
 }
 
 /** The warnings that `secret rotate` gives before it rotates a key for the first time. */
-function warningLines({ state, hasUnknownLocation, unknownFormats }: BatchPlan): readonly string[] {
+export function batchWarnings({ state, hasUnknownLocation, unknownFormats }: BatchPlan): readonly string[] {
   const isLocationAssumed = state.location !== undefined && state.rotations.length > 0;
   return [
     ...(isLocationAssumed

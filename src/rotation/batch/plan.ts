@@ -3,6 +3,7 @@
 import pLimit from 'p-limit';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { PlannedOperation } from '../../core/plan.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { count, quoteIfWord } from '../../core/text.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
@@ -88,6 +89,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     );
   const plans = await planItems(selections, request);
   const selected = selections.flatMap((each) => each.selected);
+  const ordered = inOrder(plans, context.fleet.clusters);
   const state = {
     scope,
     isLeak,
@@ -95,7 +97,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     reason,
     location,
     rollback: request.rollback,
-    rotations: inOrder(plans, context.fleet.clusters),
+    rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
     left: [
       ...plans.flatMap(({ left }) =>
         left.map(({ what, next, vault }) => ({ what, next, ...(vault && { vault }) })),
@@ -111,7 +113,15 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   if (!hasRoomToGrow(state))
     throw scopeTooLarge(scope, 'this scope contains too many secrets to rotate in one request');
   const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
-  return { state, hasUnknownLocation, unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []) };
+  const parts = ordered.flatMap(({ rotation, work }) =>
+    rotation && work ? { ...work, target: rotation.target, view: rotation.view } : [],
+  );
+  return {
+    state,
+    parts,
+    hasUnknownLocation,
+    unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),
+  };
 }
 
 /**
@@ -119,14 +129,12 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
  * attempt left unfinished go last, because otherwise the app that stopped the batch would stop every attempt to
  * continue it.
  */
-function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefined)[] = []): ItemRotation[] {
+function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefined)[] = []): ItemPlan[] {
   const positionOf = ({ rotation }: ItemPlan): number =>
     clusters.indexOf(rotation && clusterOfItem(rotation));
-  return plans
-    .toSorted(
-      (a, b) => Number(a.isRetry === true) - Number(b.isRetry === true) || positionOf(a) - positionOf(b),
-    )
-    .flatMap(({ rotation }) => rotation ?? []);
+  return plans.toSorted(
+    (a, b) => Number(a.isRetry === true) - Number(b.isRetry === true) || positionOf(a) - positionOf(b),
+  );
 }
 
 interface ScopeContents {
@@ -248,6 +256,7 @@ function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHol
 
 interface ItemPlan {
   readonly rotation?: ItemRotation;
+  readonly work?: PlannedOperation | undefined;
   /** Whether the item was already written after `before`, but is not finished. */
   readonly isRetry?: boolean;
   readonly unknownFormats?: readonly string[];
@@ -262,11 +271,12 @@ async function planRole(
   try {
     if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
     // Throws if the rotation would be refused.
-    await planItem(context, { role, target }, options);
+    const { kind, state } = await planItem(context, { role, target }, options);
+    const work = { kind: kind.operation.kind, state };
     const isRetry =
       since !== undefined &&
       Date.parse((await context.vault.staticRole(role, context.call)).lastRotation) >= Date.parse(since);
-    return { left: [], isRetry, rotation: { target, role, state: 'waiting' } };
+    return { left: [], isRetry, work, rotation: { target, role, state: 'waiting' } };
   } catch (error) {
     return { left: [{ what: passwordLabel(target), next: explainFailure(context, error) }] };
   }
@@ -307,7 +317,7 @@ async function planPath(
             };
           const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
-            ? await findRefusal(context, { path, target, properties: [name] }, request)
+            ? (await planOrExplain(context, { path, target, properties: [name] }, request)).refusal
             : undefined;
           const next =
             refusal ??
@@ -327,13 +337,13 @@ async function planPath(
       (since !== undefined && isReplaced(metadata, properties, { since, isLeak }))
     )
       return { left };
-    const refusal = await findRefusal(context, { path, target, properties }, request);
+    const { work, refusal } = await planOrExplain(context, { path, target, properties }, request);
     if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
     const isRetry = since !== undefined && isWrittenSince(metadata, since);
     const unknownFormats = properties
       .filter((name) => readRecipe(custom, name) === undefined)
       .map((name) => `${quoteIfWord(name)} in ${target}`);
-    return { left, isRetry, unknownFormats, rotation: { target, path, properties, state: 'waiting' } };
+    return { left, isRetry, unknownFormats, work, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
     if (isKnownError(error, 'vault-missing')) return { left: stepsForMissingPath(context, { path, target }) };
     return { left: [{ what: target, next: explainFailure(context, error) }] };
@@ -341,18 +351,18 @@ async function planPath(
 }
 
 /**
- * Plans the item as a rotation of its own, and returns why that is refused, or undefined if it isn't. Planning gives
+ * Plans the item as a rotation of its own, or says why that is refused. Planning gives
  * the precise reason, which depends on how the database gets its password.
  */
-async function findRefusal(
+async function planOrExplain(
   context: RequestContext,
   item: BatchItem,
   options: BatchOptions,
-): Promise<string | undefined> {
+): Promise<{ readonly work?: PlannedOperation; readonly refusal?: string }> {
   try {
-    await planItem(context, item, options);
-    return undefined;
+    const { kind, state } = await planItem(context, item, options);
+    return { work: { kind: kind.operation.kind, state } };
   } catch (error) {
-    return explainFailure(context, error);
+    return { refusal: explainFailure(context, error) };
   }
 }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { locateName, noFocus } from '../../core/names/locate.ts';
 import { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { ConsumerProgress, OtherHolder } from '../../delivery/state.ts';
+import type { PlannedPart } from '../../engine/operation.ts';
 import { withStoredValues } from '../../engine/records/stored-names.ts';
 import { ViewName, type Viewpoint } from '../../ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
@@ -146,6 +147,7 @@ export function isScheduled({ scope }: Pick<BatchState, 'scope'>): boolean {
 
 export interface BatchPlan {
   readonly state: BatchState;
+  readonly parts: readonly PlannedPart[];
   /**
    * Whether a key was left out only because nobody has declared whether its value also exists outside Vault (its
    * location).

@@ -59,8 +59,14 @@ export async function startStaged(
     current: 0,
     step: 0,
   };
+  const parts = plans.map((plan, index) => ({ ...plan, target: stages[index]?.target ?? '' }));
   return {
-    operationCard: await start(context, staged, state, stageLocks(context.vault, first.target, work)),
+    operationCard: await start(
+      { ...context, outline: { parts } },
+      staged,
+      state,
+      stageLocks(context.vault, first.target, work),
+    ),
   };
 }
 

@@ -68,7 +68,7 @@ async function runButton(
   const line = currentButtonCommand(action?.text?.text, value);
   const isConfirmation = action?.style === 'danger' && container?.is_ephemeral === true;
   await Promise.all([
-    answerLine(context, interaction, [], line),
+    answerLine(context, { ...interaction, isButton: true }, [], line),
     isConfirmation ? replacePreview(context, interaction, line) : undefined,
   ]);
 }

@@ -1,6 +1,7 @@
 /** Answers a command that a user typed, or that a button contains. */
 
 import { pastedKeyRefusal } from '../../core/pasted-keys.ts';
+import { asButtonRequest } from '../../dispatcher/plan/flags.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
 import { nothingMissing, openForm } from '../forms/open.ts';
 import { offerToRun } from '../late-message.ts';
@@ -59,6 +60,7 @@ export async function answerLine(
       await openForm(context, interaction, { ...nothingMissing, ...parsed });
     else if (interaction.lateSince !== undefined)
       await offerToRun(context, interaction, parsed, interaction.lateSince);
-    else await runCommand(context, interaction, parsed, actor);
+    else
+      await runCommand(context, interaction, interaction.isButton ? asButtonRequest(parsed) : parsed, actor);
   });
 }

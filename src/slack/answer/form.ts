@@ -8,6 +8,7 @@ import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { requestIdOf } from '../../dispatcher/dispatcher.ts';
 import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
+import { readCommandName } from '../../dispatcher/plan/flags.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
 import { type Form, formCallbackId } from '../forms/build.ts';
 import { errorsAt } from '../forms/errors.ts';
@@ -96,10 +97,11 @@ export function commandFromForm(
   view: FormView,
 ): Pick<Form, 'command' | 'rawArgs' | 'channel' | 'thread'> | undefined {
   const metadata = readMetadata(view);
-  const command = context.dispatcher.commands.find(({ name }) => name === metadata?.command);
+  const { name, implied } = readCommandName(metadata?.command ?? '');
+  const command = context.dispatcher.commands.find((each) => each.name === name);
   if (metadata === undefined || command === undefined) return undefined;
   const { channel, thread } = metadata;
-  return { command, rawArgs: readForm(command, view), channel, thread };
+  return { command, rawArgs: { ...readForm(command, view), ...implied }, channel, thread };
 }
 
 export function unknownForm(): ChatelaineError {

@@ -8,6 +8,7 @@ import { applicabilityOf } from '../../dispatcher/arguments/check.ts';
 import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
+import { isDryRun, storedCommandName } from '../../dispatcher/plan/flags.ts';
 import { renderPlain, renderText } from '../render/mrkdwn.ts';
 
 export interface Form {
@@ -60,7 +61,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   const optional = fields.filter((field) => !isNeeded(field, form));
   const verb = form.command.name.split(' ').at(-1) ?? '';
   const metadata: FormMetadata = {
-    command: form.command.name,
+    command: storedCommandName(form.command.name, form.rawArgs),
     channel: form.channel,
     thread: form.thread,
   };
@@ -70,7 +71,9 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     private_metadata: JSON.stringify(metadata),
     title: plainTextElement(renameCommands([{ command: `/${form.command.name}` }], names), 24),
     submit: plainTextElement(
-      submitLabels[form.command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1),
+      isDryRun(form.rawArgs)
+        ? 'Show plan'
+        : (submitLabels[form.command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1)),
       24,
     ),
     close: plainTextElement('Cancel', 24),
@@ -88,6 +91,8 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
  * value, which would otherwise be lost.
  */
 function isShown(field: FormField, { rawArgs, problems }: Form, all: readonly FormField[]): boolean {
+  // The form's metadata carries this flag, so that it can't get lost.
+  if (field.key === 'dryRun') return false;
   if (field.isAskedLater && rawArgs[field.key] === undefined && problems[field.key] === undefined)
     return false;
   const { kind } = applicabilityOf(field, rawArgs, all);

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../dispatcher/help.ts';
+import { planFlags } from '../../dispatcher/plan/flags.ts';
 import { toSlackError } from '../api/errors.ts';
 import type { Interaction, SlackContext } from '../context.ts';
 import { replyPrivately } from '../messages/reply.ts';
@@ -25,14 +26,14 @@ export const nothingMissing: Omit<FormRequest, 'command' | 'rawArgs'> = {
 /**
  * Returns the command for the "Fill in the form" button, keeping only the secret's name and the valid choices.
  * Threat: other typed text may be a secret value, and Slack would store it in the message. Flags such as `--confirm`
- * are dropped too, because the user gave them for the original command.
+ * are dropped too, because the user gave them for the original command. `--dry-run` and `--plan` stay.
  */
 function formCommand({ command, rawArgs, problems }: FormRequest): string {
   const kept = fieldsOf(command)
     .filter(({ key, kind, isAskedLater }) => (key === 'target' || kind === 'choice') && !isAskedLater)
     .map(({ key }) => key);
   const entries = Object.entries(rawArgs).filter(
-    ([key]) => kept.includes(key) && problems[key] === undefined,
+    ([key]) => (kept.includes(key) || key in planFlags) && problems[key] === undefined,
   );
   return typedCommand(command, Object.fromEntries(entries)).slice(1);
 }

@@ -51,7 +51,7 @@ describe('secret leaked', () => {
         Chatelaine doesn’t know the current format of api-key in media/jellyfin, so it will generate: password, 32 characters, alphanumeric (190 bits). If an app needs another format, rotate its key separately with --kind.
         api-key in media/jellyfin
         Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
-        Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\""
+        Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\"" --plan ID
         Mark unconfirmed values as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
@@ -386,6 +386,8 @@ describe('secret leaked', () => {
       '--confirm',
       '--reason',
       request.rawArgs.reason,
+      '--plan',
+      expect.stringMatching(/^\w+$/),
     ]);
   });
 

@@ -1,0 +1,109 @@
+/** The card that shows a plan, as the result of a dry run or as a question. */
+
+import { type Card, formatMarkup, storedMentions, type Text } from '../../core/cards/card.ts';
+import { type PlanAction, type PlanKey, type PlanStep, planActions } from '../../core/plan.ts';
+import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
+import type { ShownPlan, Surprise } from './summary.ts';
+
+const headings = {
+  'dry-run': { state: 'info', title: 'Dry run: nothing was changed', label: 'Run this plan' },
+  changed: {
+    state: 'warning',
+    title: 'The plan has changed since you saw it. Run the new plan?',
+    label: 'Run this plan',
+  },
+  unseen: { state: 'info', title: 'This is the current plan. Run it?', label: 'Run this plan' },
+  surprising: {
+    state: 'warning',
+    title: 'This may not do what you expect. Run it anyway?',
+    label: 'Run anyway',
+  },
+} as const;
+
+/** Why a plan is shown instead of run. */
+export type PlanOccasion = keyof typeof headings;
+
+interface PlanCardOptions {
+  readonly occasion: PlanOccasion;
+  readonly surprises: readonly Surprise[];
+  /** Runs exactly this plan. Absent if there is nothing to run. */
+  readonly command: string | undefined;
+}
+
+/** These go into the card's lines, so that a long list of changes can't push them out of a Slack message. */
+const warnings: readonly PlanAction[] = ['note', 'skip', 'unverifiable', 'manual'];
+
+export function planCard(
+  { steps, hiddenSteps }: ShownPlan,
+  { occasion, surprises, command }: PlanCardOptions,
+): Card {
+  const { state, title, label } = headings[occasion];
+  const changes = steps.filter(({ action }) => !warnings.includes(action));
+  return {
+    state,
+    title,
+    lines: [
+      ...surprises.map(describeSurprise),
+      ...(occasion === 'dry-run' ? [] : ['Nothing has changed yet.']),
+      ...(changes.length + hiddenSteps === 0 ? ['The command wouldn’t change anything.'] : []),
+      ...(hiddenSteps === 0
+        ? []
+        : [`The plan also has ${count(hiddenSteps, 'step')} in namespaces that you don’t have access to.`]),
+      ...warnings.flatMap((action) => warningLines(action, steps)),
+    ],
+    fields: changes.map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
+    actions: command === undefined ? [] : [{ label, command, style: 'danger' }],
+  };
+}
+
+export function describeSurprise(surprise: Surprise): string {
+  if (surprise.code === 'other-clusters') {
+    const { named, others } = surprise;
+    return `You named only ${named}, but the value in Vault is shared with ${listInProse(others)}. Chatelaine won’t sync or restart anything there, but External Secrets can pick up the change at its next refresh.`;
+  }
+  const { skipped, total } = surprise;
+  const readers = plural(
+    total,
+    'the only ExternalSecret that reads',
+    `${skipped} of the ${total} ExternalSecrets that read`,
+  );
+  return `Chatelaine can’t sync ${readers} this value, so apps may keep using the old one.`;
+}
+
+function warningLines(action: PlanAction, all: readonly PlanStep[]): readonly Text[] {
+  const steps = all.filter((step) => step.action === action);
+  const format = (text: string): Text => formatMarkup(text, storedMentions(text));
+  if (action === 'note' || steps.length === 0) return steps.map(({ message = '' }) => format(message));
+  return [`${planActions[action].label}:`, ...steps.map((step) => format(`• ${describeStep(step)}`))];
+}
+
+function describeStep(step: PlanStep): string {
+  const { kind, name, keys = [], message } = step;
+  const object = withDetails(kind ? `${kind} ${name}` : name, detailsOf(step));
+  return [object, keys.map(describeKey).join(', '), message].filter(Boolean).join(': ');
+}
+
+type Detail = string | 0 | false | undefined;
+
+function detailsOf(step: PlanStep): readonly Detail[] {
+  const { vault, version, restoredVersion, secret, user, restartedBy, settings = {} } = step;
+  return [
+    vault && `Vault ${vault}`,
+    version && `as v${version}`,
+    restoredVersion && `a copy of v${restoredVersion}`,
+    secret && `Secret ${secret}`,
+    user && `user ${user}`,
+    restartedBy === 'reloader' && 'by Reloader',
+    ...Object.entries(settings).map(([flag, value]) => `${flag}: ${value}`),
+  ];
+}
+
+function describeKey({ name, kind, length, alphabet }: PlanKey): string {
+  const source = kind === 'typed' ? 'you enter the value' : kind;
+  return withDetails(quoteIfWord(name), [source, length && `${length} characters`, alphabet]);
+}
+
+function withDetails(text: string, details: readonly Detail[]): string {
+  const known = details.filter(Boolean);
+  return known.length === 0 ? text : `${text} (${known.join(', ')})`;
+}

@@ -1,0 +1,121 @@
+/** Lists what a planned delivery would do with each object that has the value. */
+
+import { locate } from '../../core/names/locate.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import type { PlanStep } from '../../core/plan.ts';
+import { describeReason, type Reason, reasonOf } from '../../core/reasons/reason.ts';
+import { describeSkipCause } from '../../core/reasons/skips.ts';
+import { consumerState, otherHolder } from '../../delivery/inventory.ts';
+import { skipIfSecretIsStale } from '../../delivery/plan/restart-decision.ts';
+import {
+  type ConsumerProgress,
+  type DatabaseUserProgress,
+  isUnfinished,
+  type OtherHolder,
+  type ReaderProgress,
+  type TargetedDelivery,
+} from '../../delivery/state.ts';
+import { visibilityFor } from '../../delivery/visible-state.ts';
+import type { Context, View } from '../../engine/operation.ts';
+import { visibleNamespaces } from '../../permissions/permissions.ts';
+import { clusterKind } from '../../ports/other-holders.ts';
+import { isReconciled } from '../../ports/workloads.ts';
+import { isVisible } from '../../verdict/inventory-cards.ts';
+
+export type PlanViewer = View & Pick<Context, 'actor'>;
+
+type StepObject = Pick<PlanStep, 'kind' | 'name' | 'cluster' | 'isHidden'>;
+
+interface NamedObject {
+  readonly kind: string;
+  readonly namespace?: string | undefined;
+  readonly name: string;
+}
+
+export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer): readonly PlanStep[] {
+  const { readers, databaseUsers, consumers, others = [] } = delivery;
+  const objectOf = objectNamer(delivery, viewer);
+  const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
+  return [
+    ...readers.flatMap((each) => readerSteps(each, objectOf({ ...each, kind: 'ExternalSecret' }), viewer)),
+    ...databaseUsers.map((each) => databaseStep(each, objectOf(each))),
+    ...consumers.flatMap((each) => consumerSteps(each, updated, objectOf(each))),
+    ...others.map((each) => otherHolderStep(each, objectOf(each))),
+  ];
+}
+
+/** Returns a function that names an object in a step, and hides it if the requester may not see it. */
+export function objectNamer(
+  delivery: Pick<TargetedDelivery, 'target'>,
+  { view, permissions, actor }: PlanViewer,
+): (object: NamedObject) => StepObject {
+  const canSee = visibilityFor(delivery, { maySee: visibleNamespaces(permissions, actor) });
+  return (object) => ({ ...stepObject(object, { view }), isHidden: !isVisible(object, canSee) });
+}
+
+export function stepObject({ kind, namespace, name }: NamedObject, { view }: Pick<View, 'view'>): StepObject {
+  if (namespace === undefined) return { kind, name, ...(kind === clusterKind && { cluster: name }) };
+  return { kind, name: `${namespace}/${name}`, cluster: locate(view, { namespace }).cluster };
+}
+
+function readerSteps(reader: ReaderProgress, named: StepObject, { secretSync }: View): readonly PlanStep[] {
+  const found = secretSync.externalSecret(reader);
+  const object = { ...named, secret: found?.targetSecret };
+  if (reader.state === 'skipped') return [{ action: 'skip', ...object, ...explain(reasonOf(reader)) }];
+  if (!isUnfinished(reader)) return [{ action: 'keep', ...object }];
+  const steps: PlanStep[] = [{ action: 'sync', ...object }];
+  const keys = reader.regenerates?.map((name) => ({ name }));
+  if (keys !== undefined) steps.push({ action: 'regenerate', ...object, keys });
+  const doubt = reasonOf(reader) ?? found?.unverifiable[0];
+  if (doubt !== undefined) steps.push({ action: 'unverifiable', ...named, ...explain(doubt) });
+  return steps;
+}
+
+function databaseStep(user: DatabaseUserProgress, object: StepObject): PlanStep {
+  const action = isUnfinished(user) ? 'set-password' : 'unverifiable';
+  return { action, ...object, user: user.user, ...explain(reasonOf(user)) };
+}
+
+function consumerSteps(
+  planned: ConsumerProgress,
+  updated: ReadonlySet<string>,
+  object: StepObject,
+): readonly PlanStep[] {
+  const step = consumerStep(skipIfSecretIsStale(planned, updated), object);
+  // The bot waits for all of a workload's Secrets, but Reloader and Flux react to any one of them.
+  const isAutomatic = planned.by === 'reloader' || planned.by === 'flux';
+  if (step.action !== 'skip' || !isAutomatic || !planned.readers.some((each) => updated.has(each)))
+    return [step];
+  return [consumerStep(planned, object), { ...step, action: 'unverifiable' }];
+}
+
+function consumerStep(consumer: ConsumerProgress, object: StepObject): PlanStep {
+  const { by, kind, reason } = consumer;
+  const step = { ...object, ...explain(reasonOf(consumer)) };
+  if (by !== 'nobody' && isUnfinished(consumer))
+    return { action: isReconciled(kind) ? 'reconcile' : 'restart', ...step, restartedBy: by };
+  const state = consumerState(consumer);
+  if (by !== 'nobody' || state === 'stale' || reason?.code === 'secret-unchanged')
+    return { action: 'skip', ...step };
+  return { action: state === 'no-restart-needed' ? 'keep' : 'unverifiable', ...step };
+}
+
+export function otherHolderStep(other: OtherHolder, object: StepObject): PlanStep {
+  const { state, reason } = otherHolder(other);
+  const step = { ...object, ...explain(reason) };
+  if (state === 'unaffected') return { action: 'keep', ...step };
+  return { action: state === 'stale' ? 'skip' : 'unverifiable', ...step };
+}
+
+/** The words for a skipped step are in the past tense, so a plan only gives their cause. */
+function explain(reason: Reason | undefined): Pick<PlanStep, 'reason' | 'message'> {
+  if (reason === undefined) return {};
+  const isSkip =
+    reason.code === 'sync-skipped' ||
+    reason.code === 'restart-skipped' ||
+    reason.code === 'reconcile-skipped';
+  if (!isSkip) return { reason: reason.code, message: describeReason(reason) };
+  const { code } = reason.cause;
+  const message = code === 'secret-not-synced' ? 'its Secret won’t be synced' : describeSkipCause(reason);
+  return { reason: code, message };
+}

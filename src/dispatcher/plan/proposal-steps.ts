@@ -1,0 +1,70 @@
+/** Lists what a planned pull request would change, in Git and after its merge. */
+
+import { namesakeIn } from '../../core/names/locate.ts';
+import type { PlanKey, PlanStep } from '../../core/plan.ts';
+import type { View } from '../../engine/operation.ts';
+import { shownVaultName } from '../../ports/fleet.ts';
+import type { ApplyState, ProposeState } from '../../proposals/proposal.ts';
+import type { Recipe } from '../../secrets/values/generate.ts';
+import { keyNamesOf, type ValueSource } from '../../secrets/values/sources.ts';
+
+export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {
+  const { progress, files, edit } = state;
+  const { kind, target, secret, change, properties, sharedWith = [] } = progress;
+  const object: PlanStep = {
+    action: change === 'remove' ? 'prune' : 'apply',
+    kind,
+    name: target,
+    cluster: view.view.focus,
+    secret,
+    keys: properties.map((name) => ({ name })),
+  };
+  const byHand: PlanStep = { action: 'manual', name: progress.file, message: 'you edit this file with sops' };
+  return [
+    ...(edit === undefined ? [] : [byHand]),
+    ...files.map(
+      (file): PlanStep => ({
+        action: 'remove' in file ? 'propose-deletion' : 'propose-file',
+        name: file.path,
+      }),
+    ),
+    object,
+    ...sharedWith.map((cluster) => ({ ...object, name: namesakeIn(cluster, target), cluster })),
+    ...vaultSteps(state, change === 'remove' ? 'delete-after-merge' : 'write-after-merge', view),
+    ...noteSteps(target, [...progress.notes, ...(progress.mergeWarnings ?? [])]),
+  ];
+}
+
+/** For keys that Git already has, so that only their values are missing. */
+export function stepsOfApply(state: ApplyState, view: View): readonly PlanStep[] {
+  const { kind, target, secret, notes } = state.progress;
+  return [
+    ...vaultSteps(state, 'write', view),
+    { action: 'sync', kind, name: target, cluster: view.view.focus, secret },
+    ...noteSteps(target, notes),
+  ];
+}
+
+function vaultSteps(
+  { progress: { where }, sources }: Pick<ProposeState, 'progress' | 'sources'>,
+  action: PlanStep['action'],
+  { fleet, view }: View,
+): readonly PlanStep[] {
+  if (where === undefined || (sources.length === 0 && action !== 'delete-after-merge')) return [];
+  return [{ action, name: where, vault: shownVaultName(fleet, view.vault), keys: sources.flatMap(keysOf) }];
+}
+
+function keysOf(source: ValueSource): readonly PlanKey[] {
+  if (source.by === 'recipe') return [generatedKey(source)];
+  const kind = source.by === 'pair' ? source.recipe.kind : 'typed';
+  return keyNamesOf([source]).map((name) => ({ name, kind }));
+}
+
+export function generatedKey({ name, recipe }: { readonly name: string; readonly recipe: Recipe }): PlanKey {
+  const { kind, length, alphabet } = recipe;
+  return { name, kind, length, ...(kind === 'password' && { alphabet }) };
+}
+
+export function noteSteps(name: string, messages: readonly string[]): readonly PlanStep[] {
+  return messages.map((message) => ({ action: 'note', name, message }));
+}

@@ -1,0 +1,47 @@
+/** Reduces a list of steps to the plan that the requester sees, with its ID and its surprises. */
+
+import { createHash } from 'node:crypto';
+import type { PlanAction, PlanStep } from '../../core/plan.ts';
+import type { ResultFacts } from '../../core/result.ts';
+
+export type ShownPlan = NonNullable<ResultFacts['plan']>;
+
+export function shownPlan(all: readonly PlanStep[]): ShownPlan {
+  const steps = [...new Map(all.map((step) => [JSON.stringify(step), step])).values()];
+  const visible = steps.flatMap(({ isHidden, ...step }) => (isHidden === true ? [] : step));
+  return { id: planId(steps), steps: visible, hiddenSteps: steps.length - visible.length };
+}
+
+/** The ID covers hidden steps too. It leaves out wording, which can contain times and differ between bot pods. */
+export function planId(steps: readonly PlanStep[]): string {
+  const identities = steps
+    .filter(({ action }) => action !== 'note' && action !== 'manual')
+    .map(({ message: _message, isHidden: _isHidden, ...step }) => JSON.stringify(step));
+  const text = [...new Set(identities)].toSorted().join('\n');
+  return createHash('sha256').update(text).digest('hex').slice(0, 12);
+}
+
+/** A consequence that someone who typed the command is unlikely to expect. */
+export type Surprise =
+  | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
+  | { readonly code: 'readers-left-behind'; readonly skipped: number; readonly total: number };
+
+const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'switch-login'];
+
+/** `named` is the cluster that the command was limited to. */
+export function findSurprises(steps: readonly PlanStep[], named: string | undefined): readonly Surprise[] {
+  const isNew = steps.some(({ action }) => newValues.includes(action));
+  if (!isNew && !steps.some(({ action }) => action === 'restore')) return [];
+  const surprises: Surprise[] = [];
+  const reached = steps.flatMap(({ action, cluster }) => (action === 'keep' ? [] : (cluster ?? [])));
+  const others = [...new Set(reached)].filter((cluster) => cluster !== named);
+  if (named !== undefined && others.length > 0) surprises.push({ code: 'other-clusters', named, others });
+  const readers = steps.filter(
+    ({ kind, reason }) => kind === 'ExternalSecret' && reason !== 'other-cluster-named',
+  );
+  const skipped = readers.filter(({ action }) => action === 'skip').length;
+  const synced = readers.filter(({ action }) => action === 'sync').length;
+  if (isNew && skipped > synced)
+    surprises.push({ code: 'readers-left-behind', skipped, total: skipped + synced });
+  return surprises;
+}

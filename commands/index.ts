@@ -3,6 +3,7 @@
 import type { Command } from '../src/dispatcher/command.ts';
 import { activity } from './secret/activity/activity.ts';
 import { adopt } from './secret/adopt.ts';
+import { classify } from './secret/classify/classify.ts';
 import { freeze } from './secret/freeze/freeze.ts';
 import { get } from './secret/get.ts';
 import { history } from './secret/history.ts';
@@ -43,6 +44,7 @@ export const commands: readonly Command[] = [
   uses,
   sync,
   policy,
+  classify,
   lease,
   freeze,
   thaw,

@@ -164,7 +164,7 @@ ${Object.entries(planActions)
 | \`secret status\` | \`secret\`, \`upToDate\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
 | \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. The entries have no \`state\` field. |
 | \`secret history\` | \`secret\`, \`paths\`. Each path includes a \`versions\` list. |
-| \`secret list\` | \`externalSecrets\`, \`freezes\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
+| \`secret list\` | \`externalSecrets\`, \`keys\`, \`todo\`, \`unmanagedExternalSecrets\`, \`freezes\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
 | \`secret new\`, \`secret remove\`, \`secret adopt\` | \`pullRequest\` |
 | \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |
@@ -184,6 +184,7 @@ If a command can't read or verify some of the data that it needs, the \`unchecke
 | \`cluster\` | The current state of the Kubernetes cluster |
 | \`vault\` | Information from Vault |
 | \`pods\` | The pods of some workloads |
+| \`dates\` | The ages and policies of some keys in \`secret list\`. This doesn't affect \`--exit-code\` |
 | \`freezes\` | Active freezes |
 | \`proposals\` | Pull requests that the bot is tracking |
 | \`role-policies\` | Rotation policies of database roles |

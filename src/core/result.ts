@@ -100,6 +100,39 @@ const paths = listOf('Paths in the Vault KV secrets engine', {
   historyFull: flag('Whether details of changes were dropped, because the metadata has no room').optional(),
 });
 
+const keys = listOf(
+  'One entry for each key of the secrets that `secret list` shows. These are also the columns of `--output csv`',
+  {
+    vault: vaultName,
+    mount: text('Mount of the KV or database secrets engine'),
+    path: text('Path under the mount'),
+    key: text('Name of the key. Absent if there is a `problem`').optional(),
+    location: text('Recorded location, such as `vault-only` or `not-secret`').optional(),
+    changedAt: text('When the value last changed').optional(),
+    ageDays: integer('Whole days since `changedAt`').optional(),
+    estimated: flag(
+      'Whether `changedAt` is the date of a version that may not have changed this key',
+    ).optional(),
+    rotation: z
+      .enum(['automatic', 'reminder', 'paused', 'none'])
+      .optional()
+      .describe('What happens when a rotation is due'),
+    everyDays: integer('Rotation interval, in days').optional(),
+    dueAt: text('When the next rotation is due').optional(),
+    expiresOn: text('Date on which the current value expires').optional(),
+    renewUrl: text('Page where the value is renewed').optional(),
+    todo: texts('Kinds of open work for this key').optional(),
+    externalSecrets: texts('Listed ExternalSecrets that fetch the key'),
+    workloads: texts(
+      'Kind and name of each workload that may get the value from those ExternalSecrets',
+    ).optional(),
+    problem: z
+      .enum(['unreadable', 'search'])
+      .optional()
+      .describe('Why the keys under this path are unknown. `search` means `dataFrom.find`'),
+  },
+);
+
 const roles = listOf('Roles in the Vault database secrets engine', {
   vault: vaultName,
   mount: text('Database engine mount'),
@@ -295,7 +328,9 @@ export const CommandResult = z.strictObject({
     .optional()
     .describe('The reason that the command was refused or failed'),
   unchecked: z
-    .array(z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations', 'pods']))
+    .array(
+      z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations', 'pods', 'dates']),
+    )
     .readonly()
     .optional()
     .describe(
@@ -307,6 +342,16 @@ export const CommandResult = z.strictObject({
     'Whether the bot verified that everything that uses the secret has the newest value. Only returned by `secret status`',
   ).optional(),
   paths: paths.optional(),
+  keys: keys.optional(),
+  keysReadAt: text('When the oldest data in `keys` was read from Vault').optional(),
+  unclassified: listOf('Keys that have no location. Only returned by `secret classify`', {
+    id: text('Name of the key for `--set`'),
+    suggestion: text('Location that its name and use suggest').optional(),
+  }).optional(),
+  unmanagedExternalSecrets: listOf('ExternalSecrets that read none of the configured Vault mounts', {
+    name: text('`namespace/name`'),
+    reason: text('`other-mount`, `kv-v1`, `other-vault`, `other-provider`, `store-missing` or `no-store`'),
+  }).optional(),
   roles: roles.optional(),
   externalSecrets: externalSecrets.optional(),
   workloads: workloads.optional(),

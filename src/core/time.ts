@@ -69,6 +69,11 @@ export function describeAge(milliseconds: number): string {
   return count(Math.floor(minutes / (24 * 60)), 'day');
 }
 
+/** Counts whole days. A time in the future, from a clock that is ahead, gives 0. */
+export function daysSince(time: string, now: number): number {
+  return Math.max(0, Math.floor((now - Date.parse(time)) / dayMs));
+}
+
 /** A daily window in local time. It spans midnight if `from` is later than `to`. */
 export interface DailyHours {
   /** The first hour of the window, from 0 to 23. */

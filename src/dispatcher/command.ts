@@ -1,7 +1,7 @@
 /** Defines what a command is. */
 
 import { z } from 'zod';
-import type { Answer } from '../core/cards/card.ts';
+import type { Answer, Text } from '../core/cards/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
 import type { Actor, RoleName } from '../core/names/names.ts';
 import type { PlanStep } from '../core/plan.ts';
@@ -121,7 +121,35 @@ export interface Command {
   readonly spansMounts?: true;
   /** Set if the target can also be a certificate. */
   readonly acceptsCertificates?: true;
+  /** Reads what the command's form should show about its target. Changes nothing. */
+  readonly prepareForm?: (
+    context: CommandContext,
+    target: string,
+    rawArgs: RawArguments,
+  ) => Promise<FormContent>;
   run(context: CommandContext, args: unknown): Promise<Answer>;
+}
+
+export interface FormContent {
+  /** Shown above the fields. */
+  readonly notes: readonly Text[];
+  /** Values for the fields that the user hasn't filled in. */
+  readonly defaults?: RawArguments;
+  /** The keys of the fields that don't apply to this target. */
+  readonly hidden?: readonly string[];
+  readonly checklist?: Checklist;
+}
+
+/** Asks for a list field with one menu for each row. Each answer becomes the entry `ID=CHOICE`. */
+export interface Checklist {
+  readonly field: string;
+  /** The label of each choice. */
+  readonly choices: Readonly<Record<string, string>>;
+  readonly rows: readonly {
+    readonly id: string;
+    readonly label: string;
+    readonly suggestion: string | undefined;
+  }[];
 }
 
 /** Defines a command whose handler's argument types are inferred from the schema. */

@@ -8,7 +8,7 @@ import type { LinkState } from '../core/link-state.ts';
 import type { Actor } from '../core/names/names.ts';
 import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { RawArguments } from './arguments/raw.ts';
-import type { Command } from './command.ts';
+import type { Command, FormContent } from './command.ts';
 
 /**
  * The interface between the commands and the user interfaces ("surfaces"), such as Slack and the terminal. A surface
@@ -44,6 +44,10 @@ export interface Dispatcher {
   run(request: DispatchRequest): Promise<Answer>;
   /** Returns the suggestions for a field that match the typed text, limited to what the actor may see. */
   choices(request: ChoicesRequest): Promise<readonly Choice[]>;
+  /** Runs the command's `prepareForm` with the actor's permissions. Undefined if no target is given. Throws its errors. */
+  prepareForm(
+    request: Pick<ChoicesRequest, 'command' | 'rawArgs' | 'actor' | 'call'>,
+  ): Promise<FormContent | undefined>;
   /** Returns the only secret that a text names, such as `media/sonarr`, if the actor may see it. */
   secretNamedIn(text: string, actor: Actor): string | undefined;
   /** Whether a one-time link still works. Throws if its Lease can't be read. */

@@ -19,6 +19,7 @@ import { isFleetOfOne, type ViewName, viewField } from '../ports/fleet.ts';
 import { checkArguments } from './arguments/check.ts';
 import { findChoices } from './arguments/choices.ts';
 import { parseCommand, resolveArguments } from './arguments/parse.ts';
+import { typedName } from './arguments/schemas.ts';
 import { type Command, type CommandContext, isJournaled, isReadOnly } from './command.ts';
 import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
 import { errorButtons, refusedCard } from './error-cards.ts';
@@ -84,6 +85,19 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     parseFields: (command, rawArgs, actor) =>
       refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
     choices: (request) => findChoices(request, options),
+    async prepareForm({ command, rawArgs, actor, call }) {
+      const target = typedName(1).safeParse(rawArgs['target']).data;
+      if (target === undefined) return undefined;
+      requireSomewhere(options, actor, command.permission);
+      const base = {
+        ...options,
+        actor,
+        call,
+        requestId: call.requestId,
+        replyTo: { surface: actor.surface },
+      };
+      return command.prepareForm?.(await views.contextFor(base, command, { target }), target, rawArgs);
+    },
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
     homes: new HomePages({

@@ -8,7 +8,14 @@ import type { RawArguments } from './arguments/raw.ts';
 import type { Command } from './command.ts';
 
 const groups: Readonly<Record<string, readonly string[]>> = {
-  'Change values': ['secret rotate', 'secret set', 'secret undo', 'secret sync', 'secret policy'],
+  'Change values': [
+    'secret rotate',
+    'secret set',
+    'secret undo',
+    'secret sync',
+    'secret policy',
+    'secret classify',
+  ],
   'Add and remove secrets': ['secret new', 'secret adopt', 'secret remove'],
   'Inspect secrets': ['secret list', 'secret status', 'secret uses', 'secret history', 'secret activity'],
   'Get access': ['secret get', 'secret lease'],

@@ -91,6 +91,7 @@ const reads: PortMethods = {
   secretSync: [
     'externalSecrets',
     'externalSecret',
+    'otherExternalSecrets',
     'secretOwners',
     'readersOf',
     'readersOfRole',

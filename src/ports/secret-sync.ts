@@ -19,6 +19,8 @@ import type { DynamicRole, KeyTree, StaticRole, Vault } from './vault.ts';
 export interface SecretSync {
   /** Every cached ExternalSecret that reads the bot's mount. Returns the same array until one of them changes. */
   externalSecrets(): readonly SyncedSecret[];
+  /** The remaining cached ExternalSecrets, each with the reason why it isn't in `externalSecrets`. */
+  otherExternalSecrets(): readonly OtherExternalSecret[];
   /** Looks up a cached ExternalSecret that reads the bot's mount. */
   externalSecret(name: ObjectName): SyncedSecret | undefined;
   /**
@@ -108,6 +110,10 @@ export type SecretEffect = { readonly reader: SyncedSecret } & (
   | { readonly state: 'pinned'; readonly versions: readonly string[] }
   | { readonly state: 'unknown'; readonly doubt: SyncDoubt }
 );
+
+export interface OtherExternalSecret extends ObjectName {
+  readonly reason: 'other-mount' | 'kv-v1' | 'other-vault' | 'other-provider' | 'store-missing' | 'no-store';
+}
 
 export interface ForeignReader extends ObjectName {
   readonly storeKind: StoreName['kind'];

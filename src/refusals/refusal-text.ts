@@ -123,6 +123,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
     next: `Follow the app’s own procedure for changing its encryption key. Then enter the new key for ${target} by running the \`set\` command with \`--replace-encryption-key\`.`,
   }),
+  'not-secret': ({ target, key }) => ({
+    problem: `\`${key}\` is marked as not a secret, so the app doesn’t expect a random value`,
+    next: say`To change the value, run ${suggest(`/secret set ${target} ${key}`)}. If it is a secret, correct its location with ${commandExample(`/secret policy ${target} ${key} --location LOCATION`)}.`,
+  }),
   'suspected-encryption-key': ({ target, key }) => ({
     code: 'location-unknown',
     problem: `\`${key}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,

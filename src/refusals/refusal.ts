@@ -68,6 +68,7 @@ export interface RefusalParameters {
   'value-parsed': OfKey & OfReader;
   'nested-key-unconfirmed': OfKey;
   'encryption-key': OfKey;
+  'not-secret': OfKey;
   'suspected-encryption-key': OfKey;
   'location-unreadable': OfKey & { readonly valid: readonly string[] };
   'recipe-unreadable': OfKey;

@@ -5,6 +5,8 @@ import { type Answer, type Card, type Inline, plainText } from '../core/cards/ca
 import { toStoredCard } from '../core/cards/stored-card.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
+import type { CliOptions } from './command-line.ts';
+import { keysAsCsv } from './csv.ts';
 import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
 import { renderCard, type TerminalStyle } from './render-card.ts';
@@ -13,7 +15,7 @@ import { exitCodeOf, exitCodes, type Report, reportAnswer, reportUsage } from '.
 export interface CliContext {
   readonly dispatcher: Dispatcher;
   readonly style: TerminalStyle;
-  readonly output: 'text' | 'json';
+  readonly output: CliOptions['output'];
   readonly signal: AbortSignal;
   readonly write: (text: string) => void;
   /** Writes to standard error. Default: `write`. */
@@ -79,10 +81,25 @@ function isCommandPart(part: unknown): part is Inline {
 /** Prints the answer and returns the exit code. In text output, an operation has already printed its own result. */
 function finish(context: CliContext, command: Command, answer: Answer): number {
   const report = reportAnswer(command, answer);
+  if (context.output === 'csv' && report.result.keys !== undefined) return exportKeys(context, report);
   if (context.output === 'json') print(context, { ...report, ...answer.jsonParts?.() });
   else if (answer.card !== undefined) print(context, report);
   const code = exitCodeOf(report);
   return code === exitCodes.done && context.failIfUnhealthy === true && isFailing(report)
     ? exitCodes.partial
     : code;
+}
+
+/** Only the CSV goes to standard output. The exit code tells a script whether the export is complete. */
+function exportKeys({ style, write, writeError, failIfUnhealthy }: CliContext, report: Report): number {
+  const {
+    state,
+    title,
+    lines,
+    result: { keys = [], unchecked = [] },
+  } = report;
+  write(keysAsCsv(keys));
+  writeError?.(renderCard({ state, title, lines }, style));
+  const isIncomplete = unchecked.includes('cluster') || keys.some(({ problem }) => problem === 'unreadable');
+  return isIncomplete || (failIfUnhealthy === true && isFailing(report)) ? exitCodes.partial : exitCodes.done;
 }

@@ -4,9 +4,11 @@ export type ParsedCommandLine =
   | { readonly kind: 'run'; readonly options: CliOptions }
   | { readonly kind: 'wrong'; readonly why: string };
 
+export const outputFormats = ['text', 'json', 'csv'] as const;
+
 export interface CliOptions {
   readonly config: string;
-  readonly output: 'text' | 'json';
+  readonly output: (typeof outputFormats)[number];
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy: boolean;
   /** The command and its arguments. If there are none, the bot starts. */
@@ -22,14 +24,19 @@ export function readCommandLine(
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   const { words, flags, flagWithoutValue } = parseFlags(argv.slice(0, end));
   if (flagWithoutValue !== undefined) return { kind: 'wrong', why: `${flagWithoutValue} requires a value` };
-  const output = flags.get('--output') ?? 'text';
-  if (output !== 'text' && output !== 'json') return { kind: 'wrong', why: '--output must be text or json' };
+  const output = outputFormats.find((each) => each === (flags.get('--output') ?? 'text'));
+  if (output === undefined || (output === 'csv' && !isList(words)))
+    return { kind: 'wrong', why: '--output must be text or json, or csv for secret list' };
   const config = flags.get('--config') ?? env['CHATELAINE_CONFIG'] ?? 'chatelaine.yaml';
   const rest = [...words.filter((word) => word !== '--exit-code'), ...argv.slice(end)];
   return {
     kind: 'run',
     options: { config, output, failIfUnhealthy: words.includes('--exit-code'), words: rest },
   };
+}
+
+function isList([group, word]: readonly string[]): boolean {
+  return group === 'secret' && (word === 'list' || word === 'ls');
 }
 
 interface ParsedFlags {
@@ -42,6 +49,7 @@ const shortForms: ReadonlyMap<string, string> = new Map([
   ['-h', '--help'],
   ['--json', '--output=json'],
   ['-ojson', '--output=json'],
+  ['-ocsv', '--output=csv'],
   ['-otext', '--output=text'],
 ]);
 

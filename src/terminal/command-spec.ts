@@ -5,6 +5,7 @@ import { renderBotCommands } from '../core/cards/commands.ts';
 import { type FormField, fieldsOf } from '../dispatcher/arguments/fields.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
+import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
 
 export interface CommandSpec {
@@ -64,8 +65,8 @@ export const outputFlags: readonly FlagSpec[] = [
     name: 'output',
     short: 'o',
     value: 'FORMAT',
-    choices: ['text', 'json'],
-    description: 'Output format: text or json (default: text)',
+    choices: outputFormats,
+    description: 'Output format: text, json, or csv for secret list (default: text)',
   },
   { name: 'json', description: 'Same as --output json' },
 ];

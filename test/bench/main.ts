@@ -13,6 +13,7 @@ import { measureFullCache } from './measure-cache.ts';
 import { measureCli } from './measure-cli.ts';
 import { measureClusters } from './measure-clusters.ts';
 import { measureIdle } from './measure-idle.ts';
+import { measureInventory } from './measure-inventory.ts';
 import { measureLeak } from './measure-leak.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measurePods } from './measure-pods.ts';
@@ -51,6 +52,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
     measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
   parsers: async () => measureParsers(),
   cache: () => measureFullCache(bundle()),
+  inventory: () => measureInventory(bundle()),
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),

@@ -93,9 +93,15 @@ export async function settledMemory(bot: Child): Promise<number | undefined> {
   return last;
 }
 
-export async function askOften(slack: SlackStandIn, text: string): Promise<readonly number[]> {
+export async function askOften(
+  slack: SlackStandIn,
+  text: string,
+  samples = rounds,
+): Promise<readonly number[]> {
+  // A sorted list waits until every path is cached.
+  await ask(slack, '/secret list --sort age');
   const times: number[] = [];
-  for (let round = -warmUps; round < rounds; round += 1) {
+  for (let round = -warmUps; round < samples; round += 1) {
     const took = await ask(slack, text);
     if (round >= 0) times.push(took);
   }

@@ -69,6 +69,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret uses': '/secret uses SECRET [KEYS…]',
   'secret sync': '/secret sync SECRET',
   'secret policy': '/secret policy SECRET [KEYS…] [flags]',
+  'secret classify': '/secret classify NAMESPACE',
   'secret history': '/secret history SECRET',
   'secret set': '/secret set SECRET [KEYS…]',
   'secret new': '/secret new NAME [KEYS…] [flags]',
@@ -181,7 +182,7 @@ describe('a hostile target', () => {
     expect(card.text).toContain('[Rotate 4 values]');
   });
 
-  test.each([['../x'], ['Media'], ['-media-'], ['a'.repeat(64)], ['media other'], ['*'], ['mediа']])(
+  test.each([['../x'], ['a//b'], ['a'.repeat(300)], ['media other'], ['***'], ['mediа']])(
     'is also refused as a namespace: %s',
     async (namespace) => {
       expect(await refused(`/secret list ${namespace}`)).toContain('/secret list was not run: ');

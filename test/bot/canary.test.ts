@@ -106,6 +106,7 @@ function linesFor(name: string): readonly string[] {
     `/secret rotate ${target} --length 4`,
     `/secret status ${target}`,
     `/secret uses ${target}`,
+    `/secret classify ${target}`,
     `/secret set ${target} api-key --reason "the vendor's"`,
     `/secret policy ${target} other --location external`,
     `/secret policy ${target} api-key --location vault-only`,

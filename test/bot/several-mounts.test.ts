@@ -1,7 +1,13 @@
 import { afterEach, expect, test } from 'vitest';
-import { appState, type FleetWorld, sealVault, startFleetWorld } from '../support/fleet-world.ts';
+import {
+  appState,
+  type FleetWorld,
+  sealVault,
+  startFleetWorld,
+  untilLoaded,
+} from '../support/fleet-world.ts';
 import { until } from '../support/until.ts';
-import { ask } from './ask.ts';
+import { ask, pressAndSee } from './ask.ts';
 
 let world: FleetWorld;
 
@@ -26,6 +32,34 @@ test.each(shapes)('list, status and a leak cover both clusters with %s', async (
   expect(leak.text).not.toMatch(/production:[^]*staging:/);
   const status = await ask(world, '/secret status media/jellyfin', { about: 'newest version' });
   expect(status.state).toBe('success');
+});
+
+test.each(shapes)('a namespace is scheduled and rotated in both clusters with %s', async (shape) => {
+  world = await startFleetWorld({ shape });
+  await untilLoaded(world);
+  const preview = await ask(world, '/secret policy media/* --every 90d --auto');
+  expect((await pressAndSee(world, preview.entry, 'Save policy', { about: 'Scheduled' })).state).toBe(
+    'success',
+  );
+  const list = await ask(world, '/secret list jelly');
+  expect(list.text).not.toContain('doesn’t manage');
+  const rotation = await ask(world, '/secret rotate media/jellyfin');
+  for (const cluster of ['staging', 'production'])
+    expect(list.text).toMatch(new RegExp(`${cluster}:media/jellyfin +Ready +~?\\d+d +.* yes +1`));
+  expect(rotation.entry.blocks.map((block) => block['text']?.text).join('\n')).toMatch(
+    /^✓ staging: .*\n✓ production: /m,
+  );
+});
+
+test('a key is classified in only one of two Vaults', async () => {
+  world = await startFleetWorld({ shape: 'vault-per-cluster' });
+  await untilLoaded(world);
+  const { staging, production } = world;
+  for (const { vault } of [staging, production])
+    vault.write('media/jellyfin', { 'api-key': 'x', host: 'y' }, 'test');
+  await ask(world, '/secret classify media --set staging:kv/media/jellyfin/host=not-secret');
+  expect(staging.vault.custom('media/jellyfin')['chatelaine-locations']).toContain('host=not-secret');
+  expect(production.vault.custom('media/jellyfin')['chatelaine-locations']).not.toContain('host');
 });
 
 test('status shows staging while the Vault of production is sealed', async () => {

@@ -48,6 +48,17 @@ describe.concurrent('exit codes and output', () => {
     );
   });
 
+  test('exports one row per key as CSV, and nothing else on standard output', async () => {
+    const { code, out } = await run('secret list grafana -o csv');
+    expect(code).toBe(0);
+    expect(
+      out
+        .split('\r\n')
+        .map((row) => row.split(',')[3] ?? '')
+        .toSorted(),
+    ).toEqual(['', 'admin-password', 'admin-user', 'key']);
+  });
+
   test('exits with 1 on a refusal, and changes nothing', async () => {
     const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);

@@ -51,9 +51,13 @@ export interface Opened {
 const takesPictures = process.env['SCREENSHOTS'] !== undefined;
 
 /** Opens the playground in a new window. */
-export async function openPage(browser: Browser, url: string): Promise<Opened> {
+export async function openPage(
+  browser: Browser,
+  url: string,
+  viewport = { width: 1280, height: 800 },
+): Promise<Opened> {
   const context = await browser.newContext({
-    viewport: { width: 1280, height: 800 },
+    viewport,
     // Animations are expensive to render without a GPU.
     reducedMotion: 'reduce',
     deviceScaleFactor: takesPictures ? 1.5 : 1,
@@ -67,7 +71,7 @@ export async function openPage(browser: Browser, url: string): Promise<Opened> {
       complaints.push(`${message.text()} ${message.location().url}`);
   });
   await page.goto(url);
-  await page.locator('#channels button').first().waitFor();
+  await page.locator('#channels button').first().waitFor({ state: 'attached' });
   return { page, complaints };
 }
 

@@ -110,6 +110,7 @@ function linesFor(name: string): readonly string[] {
     `/secret sync ${target}`,
     `/secret status ${target}`,
     `/secret uses ${target}`,
+    `/secret classify ${target}`,
     `/secret policy ${target} other --location external`,
     '/secret list media --failing',
     '/secret help rotate',

@@ -14,6 +14,7 @@ import { openProcesses, type Processes } from '../servers/processes.ts';
 import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { until } from '../servers/until.ts';
 import { startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import { openHarness } from '../support/harness.ts';
 import { followRestoreRunbook } from './restore-runbook.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
@@ -75,6 +76,42 @@ describe.each([
     work.child.stdin?.end(input);
     return (await work).stdout;
   }
+
+  test('a namespace is classified, scheduled and listed, although the quota on values is used up', async () => {
+    const { address } = await cluster.active();
+    const admin = vaultCall(address, cluster.rootToken);
+    const settings = Array.from({ length: 40 }, (_, index) => `service-${index}-host`);
+    const data = Object.fromEntries(['api-key', ...settings].map((key) => [key, 'value']));
+    await admin('POST', 'kv/data/media/jellyfin', { data });
+    await admin('POST', 'sys/quotas/rate-limit/kv-data', { path: 'kv/data/*', rate: 1, interval: '1h' });
+    onTestFinished(async () => void (await admin('DELETE', 'sys/quotas/rate-limit/kv-data')));
+    await until(async () => (await admin('GET', 'kv/data/media/jellyfin')).status === 429, {
+      what: 'the quota to be used up',
+    });
+    const harness = openHarness({
+      over: { ...openHarness(), vault: await connectAsBot(cluster, address) },
+      watches: false,
+    });
+    const answers = ['api-key=vault-only', ...settings.map((key) => `${key}=not-secret`)];
+    for (const line of [
+      `classify media ${answers.map((each) => `--set kv/media/jellyfin/${each}`).join(' ')}`,
+      'policy media/* --every 90d --auto --confirm',
+      'policy media/jellyfin api-key --expires 1y',
+    ])
+      expect(await harness.ask(`secret ${line}`)).toMatchObject({ state: 'success' });
+    const { keys } = (await harness.run(harness.read('secret list jelly'))).facts();
+    expect(keys).toHaveLength(41);
+    expect(keys.filter(({ location }) => location !== 'not-secret')).toMatchObject([
+      {
+        key: 'api-key',
+        ageDays: 0,
+        estimated: false,
+        rotation: 'automatic',
+        everyDays: 90,
+        expiresOn: expect.any(String),
+      },
+    ]);
+  });
 
   test('the worker restores a version exactly and once, and its policy allows nothing else', async () => {
     const { address } = await cluster.active();

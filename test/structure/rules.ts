@@ -319,7 +319,8 @@ const greenWithoutVerdict = [
   'src/freeze',
   'commands/secret/freeze/cards.ts',
   'commands/secret/thaw/cards.ts',
-  'commands/secret/policy/policy.ts',
+  'commands/secret/policy/one-secret.ts',
+  'commands/secret/policy/scope.ts',
   'commands/secret/policy/changes.ts',
   'playground',
 ];

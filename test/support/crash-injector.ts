@@ -35,6 +35,7 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   readersOfRole: true,
   possibleReadersOf: true,
   foreignReadersOf: true,
+  otherExternalSecrets: true,
   definingObjects: true,
   reviewedSources: true,
   workloadsUsing: true,

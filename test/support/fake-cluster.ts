@@ -211,6 +211,10 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     });
   }
 
+  otherExternalSecrets() {
+    return [];
+  }
+
   foreignReadersOf() {
     return this.otherReaders.map((name) => ({
       ...name,

@@ -41,8 +41,8 @@ describe('the command line', () => {
   test.each<[readonly string[], string]>([
     [['--output'], '--output requires a value'],
     [['secret', 'list', '--config'], '--config requires a value'],
-    [['--output', 'yaml'], '--output must be text or json'],
-    [['--output='], '--output must be text or json'],
+    [['--output', 'yaml'], '--output must be text or json, or csv for secret list'],
+    [['--output='], '--output must be text or json, or csv for secret list'],
   ])('%j is wrong: %s', (argv, why) => {
     expect(readCommandLine(argv, {})).toEqual({ kind: 'wrong', why });
   });

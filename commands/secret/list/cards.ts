@@ -1,19 +1,58 @@
-/** The cards of `secret list`. */
+/** The card of `secret list`. */
 
-import { type Card, mentionActor, type Table, type Text } from '../../../src/core/cards/card.ts';
-import { formatObjectName } from '../../../src/core/names/names.ts';
-import { count, plural } from '../../../src/core/text.ts';
+import { type Action, type Card, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { count, listInProse, plural } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
-import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import {
-  type OverdueRotation,
-  overdueName,
-  type RotationReport,
-} from '../../../src/rotation/schedule/metadata-cache.ts';
+import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
+import { formatWorkload } from '../../../src/delivery/state.ts';
+import { coverageLines, distinctWorkloads } from '../../../src/dispatcher/failing-workloads.ts';
+import { staleCacheLines } from '../../../src/ports/cluster.ts';
+import { describeFreshness, gapLines } from '../../../src/rotation/catalog/catalog.ts';
+import { describeUnmanaged } from '../../../src/rotation/catalog/unmanaged-secrets.ts';
+import { type OverdueRotation, overdueName } from '../../../src/rotation/schedule/metadata-cache.ts';
+import { kindsOfWork } from '../../../src/rotation/todo/kinds.ts';
+import { describeWork } from '../../../src/rotation/todo/wording.ts';
+import { reasonsOf } from '../../../src/verdict/inventory-cards.ts';
+import { activeFilters, matches } from './entries.ts';
+import { type Listing, overdueIn } from './listing.ts';
+import { legend, tableOf } from './table.ts';
+
+/** `notes` are about freezes and pull requests. */
+export function listCard(listing: Listing, notes: readonly Text[], actions: readonly Action[]): Card {
+  const { all, shown, health, coverage, cluster, unmanaged } = listing;
+  const { title, lines, isWarning } =
+    activeFilters(listing.request).length === 0 ? summarise(listing) : summariseMatches(listing);
+  const [outage] = health.outages.values();
+  const card: Card = {
+    state: isWarning ? 'warning' : 'info',
+    title,
+    lines: [
+      ...lines,
+      ...notes,
+      ...(all.length + unmanaged.length === 0
+        ? ['Either none exist, or you don’t have permission to see them.']
+        : []),
+      ...staleCacheLines(cluster),
+      ...describeUnmanaged(unmanaged),
+      ...catalogLines(listing),
+    ],
+    // Overdue rotations have a line each.
+    ...(shown.length > 0 && !isPlainOverdue(listing) && { table: tableOf(listing) }),
+    details: [
+      ...(shown.length === 0 || isPlainOverdue(listing) ? [] : legend),
+      `Checked ${count(coverage.checked, 'path')}.`,
+    ],
+    actions,
+  };
+  return outage === undefined ? card : withOutage(card, outage, title);
+}
+
+function isPlainOverdue({ request }: Listing): boolean {
+  return request.overdue === true && request.sort === undefined;
+}
 
 /** Makes a Vault outage the card's title, because it matters more than the list. */
-export function withOutage(card: Card, outage: string, summary: string): Card {
+function withOutage(card: Card, outage: string, summary: string): Card {
   return {
     ...card,
     state: 'warning',
@@ -26,60 +65,105 @@ export function withOutage(card: Card, outage: string, summary: string): Card {
   };
 }
 
-interface Counts {
-  readonly notReady: number;
-  readonly waiting: number;
-  /** Counts workloads, not secrets. */
-  readonly failing: number;
+function catalogLines({ coverage, health, entries, request }: Listing): readonly string[] {
+  const unmanaged =
+    request.unmanaged === true ? 0 : entries.filter((each) => matches(each, 'unmanaged')).length;
+  return [
+    ...gapLines(health.outages.size === 0 ? coverage : { ...coverage, pending: 0 }),
+    ...(unmanaged === 0
+      ? []
+      : [
+          `${count(unmanaged, 'secret')} ${plural(unmanaged, 'has', 'have')} keys with no rotation policy or expiry date.`,
+        ]),
+    ...(coverage.checked === 0 ? [] : [describeFreshness(coverage)]),
+  ];
 }
 
-export function summaryOf(
-  all: readonly SyncedSecret[],
-  counts: Counts,
-  namespace: string | undefined,
-): string {
-  const { notReady, waiting, failing } = counts;
-  const synced = syncSummary(all, counts, namespace);
-  if (failing === 0) return synced;
-  return `${synced}, ${notReady + waiting === 0 ? 'but' : 'and'} ${count(failing, 'workload')} ${plural(failing, 'is', 'are')} failing`;
+interface Summary {
+  readonly title: string;
+  readonly lines: readonly Text[];
+  readonly isWarning: boolean;
 }
 
-function syncSummary(
-  all: readonly SyncedSecret[],
-  { notReady, waiting }: Counts,
-  namespace: string | undefined,
-): string {
-  const where = namespace === undefined ? '' : ` in ${namespace.replace(/^(.*):$/, 'cluster $1')}`;
-  if (all.length === 0) return `No secrets${where} are visible to you`;
-  const secrets = `${count(all.length, 'secret')}${where}`;
-  if (notReady > 0)
-    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, and ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
-  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'is', 'are')} waiting for a value`;
-  if (all.length === 1) return `The only secret${where} is Ready`;
-  return all.length === 2 ? `Both secrets${where} are Ready` : `All ${secrets} are Ready`;
-}
+const maxWorkLines = 3;
 
-export function overdueCard({ overdue, checked, unreadable, why }: RotationReport, now: number): Card {
+function summarise(listing: Listing): Summary {
+  const { health, work, now } = listing;
+  const workloads = distinctWorkloads(health.survey.failing);
+  const urgent = work.filter(({ kind }) => kindsOfWork[kind].isWarning);
+  const problems = [
+    ...(workloads.length === 0
+      ? []
+      : [`${count(workloads.length, 'workload')} ${plural(workloads.length, 'is', 'are')} failing`]),
+    ...(urgent.length === 0
+      ? []
+      : [`${count(urgent.length, 'value')} ${plural(urgent.length, 'needs', 'need')} attention`]),
+  ];
+  const conjunction = health.notSyncing.size + health.waiting.size === 0 ? 'but' : 'and';
   return {
-    state: unreadable > 0 ? 'warning' : 'info',
-    title:
-      checked === 0 && unreadable > 0
-        ? 'Can’t tell whether any rotations are overdue'
-        : overdue.length === 0
-          ? 'No rotations are overdue'
-          : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
+    title: `${syncSummary(listing)}${problems.length === 0 ? '' : `, ${conjunction} ${problems.join(' and ')}`}`,
     lines: [
-      ...overdue.map((each): Text => overdueLine(each, now)),
-      ...(unreadable > 0 ? [`Couldn’t read ${count(unreadable, 'Vault path')}: ${why}.`] : []),
+      ...reasonsOf(
+        workloads.map(({ workload, reason }) => ({
+          type: 'workload',
+          name: formatWorkload(workload),
+          ...unhealthyState(reason),
+        })),
+      ),
+      ...coverageLines(health.survey),
+      ...urgent.slice(0, maxWorkLines).map((each) => describeWork(each, now)),
     ],
-    details: [`Checked ${count(checked, 'path')}.`],
+    isWarning: problems.length > 0,
   };
 }
 
-export function tableWithPaths(shown: readonly SyncedSecret[], marks: RowMarks, mount: string): Table {
+function describeScope({ request: { namespace }, isSearch, all }: Listing): string {
+  if (namespace === undefined) return '';
+  return isSearch && all.length > 0
+    ? ` matching ${namespace}`
+    : ` in ${namespace.replace(/^(.*):$/, 'cluster $1')}`;
+}
+
+function syncSummary(listing: Listing): string {
+  const { all, health, unmanaged } = listing;
+  const [notReady, waiting] = [health.notSyncing.size, health.waiting.size];
+  const where = describeScope(listing);
+  const noun = unmanaged.length === 0 ? 'secret' : 'managed secret';
+  if (all.length === 0) return `No ${noun}s${where} are visible to you`;
+  const secrets = `${count(all.length, noun)}${where}`;
+  if (notReady > 0)
+    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, and ${waiting} ${plural(waiting, 'is', 'are')} waiting for a value`}`;
+  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'is', 'are')} waiting for a value`;
+  if (all.length === 1) return `The only ${noun}${where} is Ready`;
+  return all.length === 2 ? `Both ${noun}s${where} are Ready` : `All ${secrets} are Ready`;
+}
+
+const adjectives = {
+  failing: 'failing',
+  overdue: 'overdue',
+  expiring: 'expired or expiring soon',
+  unmanaged: 'unmanaged',
+} as const;
+
+function summariseMatches(listing: Listing): Summary {
+  const { request, coverage, shown, health, now } = listing;
+  const filters = [...(request.failing === true ? (['failing'] as const) : []), ...activeFilters(request)];
+  const isOnlyOverdue = filters.every((each) => each === 'overdue');
+  const overdue = request.overdue === true ? overdueIn(listing) : [];
+  const [amount, noun] = isOnlyOverdue ? [overdue.length, 'rotation'] : [shown.length, 'secret'];
+  const adjective = listInProse(filters.map((each) => adjectives[each]));
+  const isIncomplete = coverage.unread.size > 0;
+  const none = `${isIncomplete ? 'Can’t tell whether any' : 'No'} ${noun}s are ${adjective}`;
   return {
-    columns: ['Secret', 'State', `Path in ${mount}`],
-    rows: shown.map((each) => [...rowOf(each, marks), pathsOf(each).join(', ') || 'by search']),
+    title: amount === 0 ? none : `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`,
+    lines: [
+      ...overdue.map((each) => overdueLine(each, now)),
+      ...(request.unmanaged === true
+        ? ['A secret is unmanaged if one of its keys has no rotation policy and no expiry date.']
+        : []),
+      ...coverageLines(health.survey),
+    ],
+    isWarning: isIncomplete || (amount > 0 && !isOnlyOverdue),
   };
 }
 
@@ -90,17 +174,4 @@ function overdueLine(each: OverdueRotation, now: number): Text {
     ...by,
     ...(each.isPaused ? ['. Automatic rotation is paused after a rollback'] : []),
   ];
-}
-
-interface RowMarks {
-  readonly waiting: readonly SyncedSecret[];
-  /** The names of the secrets that a failing workload uses. */
-  readonly failing: ReadonlySet<string>;
-}
-
-export function rowOf(secret: SyncedSecret, { waiting, failing }: RowMarks): readonly string[] {
-  const { status, reason } = secret.ready;
-  const name = formatObjectName(secret);
-  if (status === 'True') return [name, failing.has(name) ? 'workload failing' : 'Ready'];
-  return [name, waiting.includes(secret) ? 'waiting for a value' : reason];
 }

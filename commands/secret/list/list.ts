@@ -1,51 +1,52 @@
 /** `secret list`: lists the secrets that the user may see. */
 
 import { z } from 'zod';
-import { type Answer, type Card, lazyRows } from '../../../src/core/cards/card.ts';
-import { formatObjectName, QualifiedNamespace, validatedString } from '../../../src/core/names/names.ts';
-import type { ResultFacts } from '../../../src/core/result.ts';
-import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
-import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
-import {
-  coverageLines,
-  distinctWorkloads,
-  joinSurveys,
-  surveyWorkloads,
-  type WorkloadSurvey,
-} from '../../../src/dispatcher/failing-workloads.ts';
+import type { Action, Answer } from '../../../src/core/cards/card.ts';
+import { secretTargets } from '../../../src/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/dispatcher/command.ts';
+import { uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
+import { typedCommand } from '../../../src/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
-import { describeOutage } from '../../../src/incidents/seal/wording.ts';
-import { staleCacheLines } from '../../../src/ports/cluster.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
-import type { RotationReport } from '../../../src/rotation/schedule/metadata-cache.ts';
-import { reasonsOf } from '../../../src/verdict/inventory-cards.ts';
-import { overdueCard, rowOf, summaryOf, tableWithPaths, withOutage } from './cards.ts';
-import { type ListSources, listSources, type MountSecrets } from './sources.ts';
+import { parseScopes } from '../policy/scope.ts';
+import { listCard } from './cards.ts';
+import { activeFilters, type Entry, matches } from './entries.ts';
+import { listFacts } from './facts.ts';
+import { type Listing, readListing, sortOrders } from './listing.ts';
+import { tableWithPaths } from './table.ts';
 
-/** `media`, `staging:media` or `staging:`. */
-const NamespaceFilter = validatedString(
-  (text) => QualifiedNamespace.safeParse(text.replace(/:$/, ':default')).error?.issues[0]?.message,
-);
-
-/** The list comes from the cache, and the health of workloads from their pods. Vault is only asked for the status of its nodes, unless `--overdue` is given. */
+/** The list and the dates come from caches, and the health of workloads from their pods. */
 export const list = defineCommand({
   name: 'secret list',
   aliases: ['ls'],
   notDone: () => 'Can’t list secrets',
-  summary: 'List secrets and their sync status',
-  examples: ['secret list', 'secret list media', 'secret list --overdue'],
+  summary: 'List secrets with their age and status',
+  details: [
+    'If you combine filters, a secret must match them all. To export one row per key, run this command in a terminal with --output csv or --output json.',
+  ],
+  guide: 'inventory.md',
+  examples: [
+    'secret list',
+    'secret list media',
+    'secret list --overdue',
+    'secret list --sort age',
+    'secret list media/* --unmanaged',
+  ],
   permission: 'read',
   writes: false,
   spansMounts: true,
   args: z.object({
-    namespace: NamespaceFilter.optional().meta({
-      title: 'Namespace',
-      description:
-        'Only list secrets in this namespace. If you have several clusters, you can also specify a cluster name followed by a colon, such as “staging:”',
-    }),
+    // The released MCP tool declares no limits on the length, so this schema must not declare any.
+    namespace: z
+      .string()
+      .overwrite((text) => secretTargets().catch('').parse(text))
+      .refine((text) => parseScopes(text) !== undefined, 'is not a valid name or pattern')
+      .optional()
+      .meta({
+        title: 'Namespace',
+        description:
+          'Namespace, part of a secret’s name, or a pattern such as media/*. If you have several clusters, you can also specify a cluster name followed by a colon, such as “staging:”',
+        acceptsSeveral: true,
+      }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',
       description: 'Only list secrets that are overdue for rotation',
@@ -54,180 +55,79 @@ export const list = defineCommand({
       title: 'Failing',
       description: 'Only list secrets whose ExternalSecret is not Ready, or that a failing workload uses',
     }),
+    expiring: z.boolean().optional().meta({
+      title: 'Expiring',
+      description: 'Only list secrets with a value that has expired or expires within 30 days',
+    }),
+    unmanaged: z.boolean().optional().meta({
+      title: 'Unmanaged',
+      description: 'Only list secrets with a key that has neither a rotation policy nor an expiry date',
+    }),
+    sort: z.enum(sortOrders).optional().meta({
+      title: 'Sort by',
+      description: 'Sort order (default: secrets with problems first)',
+    }),
   }),
   positional: ['namespace'],
-  async handler(context, { namespace, failing, overdue }) {
-    const { gitops, call } = context;
-    const { mounts, all, cluster } = listSources(context, namespace);
-    if (overdue === true) return listOverdue(context, { mounts, all, cluster });
-    const notReady = all.filter(({ ready }) => ready.status !== 'True');
-    const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
-    const waiting = notReady.filter((each) => awaiting.has(formatObjectName(each)));
-    // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
-    // notices only at their next refresh, up to an hour later.
-    const [outage, survey] = await Promise.all([findOutage(mounts), surveyMounts(mounts)]);
-    const marks = { waiting, failing: new Set(survey.failing.map(({ reader }) => formatObjectName(reader))) };
-    const shown = selectRows(all, notReady, marks.failing, failing === true);
-    const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
-    const workloads = distinctWorkloads(survey.failing);
-    const summary = summaryOf(
-      all,
-      { notReady: failures.length, waiting: waiting.length, failing: workloads.length },
-      namespace,
-    );
-    const { lines: frozen, freezes } = await reportFreezes(context);
+  async handler(context, request): Promise<Answer> {
+    const listing = await readListing(context, request);
+    const { cluster, health, coverage, shown } = listing;
+    const isAboutDates = activeFilters(request).length > 0;
+    const { lines: frozen, freezes } = isAboutDates
+      ? { lines: [], freezes: undefined }
+      : await reportFreezes(context);
+    const isUnsigned = context.noSigningKey !== undefined;
     // Without a signing key, the records of pull requests can't be checked. Say so if any secret is failing, because
     // it may only be waiting for a value after its pull request was merged.
-    const proposals = context.noSigningKey !== undefined && gitops !== undefined && notReady.length > 0;
-    const notes = [
-      ...reasonsOf(
-        workloads.map(({ workload, reason }) => ({
-          type: 'workload',
-          name: formatWorkload(workload),
-          ...unhealthyState(reason),
-        })),
-      ),
-      ...coverageLines(survey),
-      ...(proposals ? uncheckedLines(['freezes', 'proposals']) : frozen),
-      ...(all.length === 0 ? ['Either none exist, or you don’t have permission to see them.'] : []),
-      ...staleCacheLines(cluster),
-    ];
-    const table = {
-      columns: ['Secret', 'State'],
-      rows: lazyRows(shown, (each) => rowOf(each, marks)),
-    };
-    const card: Card = {
-      state: workloads.length === 0 ? 'info' : 'warning',
-      title: summary,
-      lines: notes,
-      ...(shown.length === 0 ? {} : { table }),
-      actions: [...failures, ...marks.failing]
-        .slice(0, 1)
-        .map((name) => ({ label: `Diagnose ${name}`, command: `secret status ${name}` })),
-    };
+    const proposals =
+      !isAboutDates && isUnsigned && context.gitops !== undefined && health.notSyncing.size > 0;
+    const notes = proposals ? uncheckedLines(['freezes', 'proposals']) : frozen;
+    const hasGaps = coverage.unread.size > 0;
     return {
-      card: outage === undefined ? card : withOutage(card, outage, summary),
-      jsonParts: () =>
-        shown.length === 0
-          ? {}
-          : {
-              table: tableWithPaths(
-                shown,
-                marks,
-                [...new Set(mounts.map((each) => each.context.vault.mount))].join(' or '),
-              ),
-            },
+      card: listCard(listing, notes, actionsOf(listing)),
+      jsonParts: () => (shown.length === 0 ? {} : { table: tableWithPaths(listing) }),
       facts: () => ({
         unchecked: uncheckedSources(cluster, {
-          freezes: freezes === undefined,
-          proposals,
-          pods: survey.unchecked.length > 0,
+          ...(isAboutDates
+            ? { vault: hasGaps, 'role-policies': hasGaps && isUnsigned }
+            : { freezes: freezes === undefined, proposals, dates: hasGaps }),
+          pods: health.survey.unchecked.length > 0,
         }),
-        ...surveyFacts(survey),
-        externalSecrets: shown.map(externalSecretFacts),
+        ...listFacts(listing),
         freezes,
       }),
     };
   },
 });
 
-async function listOverdue(context: CommandContext, { mounts, cluster }: ListSources): Promise<Answer> {
-  const report = await findOverdue(mounts);
-  const card = overdueCard(report, context.clock.now());
-  return {
-    card: { ...card, lines: [...(card.lines ?? []), ...staleCacheLines(cluster)] },
-    facts: () => overdueFacts(report, { ...context, cluster }),
-  };
+function actionsOf({ request, health, shown, work }: Listing): readonly Action[] {
+  const broken = shown.find(({ name }) => health.notSyncing.has(name) || health.failing.has(name))?.name;
+  const byAge = typedCommand(list, { ...request, sort: 'age' }).slice(1);
+  return [
+    ...(broken === undefined ? [] : [{ label: `Diagnose ${broken}`, command: `secret status ${broken}` }]),
+    ...(work.length === 0 ? [] : [{ label: 'To-do list', command: 'secret todo' }]),
+    ...(shown.length < 2 || request.sort === 'age' ? [] : [{ label: 'Oldest first', command: byAge }]),
+    ...setUpActions(shown),
+  ];
 }
 
-async function findOverdue(mounts: readonly MountSecrets[]): Promise<RotationReport> {
-  const reports = await Promise.all(
-    mounts.map(({ context, secrets }) => context.rotations.overdue(secrets, context.call)),
+/** Offers the next step for the first namespace that has an unmanaged secret. */
+function setUpActions(shown: readonly Entry[]): readonly Action[] {
+  const mayChange = ({ context: { permissions, actor }, secret }: Entry): boolean =>
+    permissions.allows(actor, 'policy', { namespace: secret.namespace });
+  const namespace = shown.find((each) => matches(each, 'unmanaged') && mayChange(each))?.secret.namespace;
+  if (namespace === undefined) return [];
+  const hasQuestions = shown.some(
+    ({ secret, keys }) =>
+      secret.namespace === namespace && keys.some(({ location, role }) => (location ?? role) === undefined),
   );
-  return {
-    overdue: reports.flatMap(({ overdue }) => overdue).toSorted((a, b) => a.due.localeCompare(b.due)),
-    checked: reports.reduce((sum, { checked }) => sum + checked, 0),
-    unreadable: reports.reduce((sum, { unreadable }) => sum + unreadable, 0),
-    why: reports.find(({ why }) => why !== undefined)?.why,
-  };
-}
-
-/** Describes the first Vault that is sealed or unreachable. Names it if there are several. */
-async function findOutage(mounts: readonly MountSecrets[]): Promise<string | undefined> {
-  const vaults = new Map(mounts.map(({ context }) => [context.view.vault, context]));
-  const outages = await Promise.all(
-    [...vaults].map(async ([name, { vault, call, fleet }]) => {
-      const outage = describeOutage(await vault.replicas(call));
-      const hasOthers = fleet.mounts.some((each) => each.vault !== name);
-      return outage !== undefined && hasOthers ? `${name}: ${outage}` : outage;
-    }),
-  );
-  return outages.find((each) => each !== undefined);
-}
-
-async function surveyMounts(mounts: readonly MountSecrets[]): Promise<WorkloadSurvey> {
-  return joinSurveys(
-    await Promise.all(mounts.map(({ context, secrets }) => surveyWorkloads(context, secrets))),
-  );
-}
-
-function surveyFacts({ failing, skipped }: WorkloadSurvey): ResultFacts {
-  return {
-    workloads: distinctWorkloads(failing).map(({ workload }) => ({
-      kind: workload.kind,
-      name: formatObjectName(workload),
-      state: 'failing',
-    })),
-    skippedWorkloads: distinctWorkloads(skipped).length,
-  };
-}
-
-/** Puts the secrets that don't sync first, followed by those whose workloads are failing. */
-function selectRows(
-  all: readonly SyncedSecret[],
-  notReady: readonly SyncedSecret[],
-  failing: ReadonlySet<string>,
-  isOnlyFailing: boolean,
-): readonly SyncedSecret[] {
-  if (failing.size === 0) return isOnlyFailing ? notReady : notReadyFirst(all, notReady);
-  const { used = [], rest = [] } = Object.groupBy(
-    all.filter(({ ready }) => ready.status === 'True'),
-    (each) => (failing.has(formatObjectName(each)) ? 'used' : 'rest'),
-  );
-  return [...notReady, ...used, ...(isOnlyFailing ? [] : rest)];
-}
-
-function notReadyFirst(
-  all: readonly SyncedSecret[],
-  notReady: readonly SyncedSecret[],
-): readonly SyncedSecret[] {
-  if (notReady.length === 0) return all;
-  const sorted = sortedLists.get(all) ?? notReady.concat(all.filter(({ ready }) => ready.status === 'True'));
-  sortedLists.set(all, sorted);
-  return sorted;
-}
-
-/**
- * Caches the sorted copy of each list of secrets, to save memory. An entry can't go stale, because the list is
- * replaced whenever one of its secrets changes.
- */
-const sortedLists = new WeakMap<readonly SyncedSecret[], readonly SyncedSecret[]>();
-
-function overdueFacts(
-  { overdue, unreadable }: RotationReport,
-  { cluster, noSigningKey }: Pick<CommandContext, 'noSigningKey'> & Pick<ListSources, 'cluster'>,
-): ResultFacts {
-  return {
-    unchecked: uncheckedSources(cluster, {
-      vault: unreadable > 0,
-      'role-policies': unreadable > 0 && noSigningKey !== undefined,
-    }),
-    overdue: overdue.map(({ path, property, days, last, due }) => ({
-      path,
-      key: property,
-      everyDays: days,
-      lastRotatedAt: last,
-      dueAt: due,
-    })),
-  };
+  return hasQuestions
+    ? [{ label: `Classify ${namespace}`, command: `secret classify ${namespace}`, opensForm: true }]
+    : [
+        {
+          label: `Schedule ${namespace}`,
+          command: `secret policy ${namespace}/* --every 90d`,
+          opensForm: true,
+        },
+      ];
 }

@@ -1,13 +1,18 @@
 /** Collects the secrets for `secret list` from every Vault mount in which the user may read secrets. */
 
-import { withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
-import { locate } from '../../../src/core/names/locate.ts';
-import type { Namespace } from '../../../src/core/names/names.ts';
+import { clusterOf, inCluster, withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
+import { formatPlainName, locate, noFocus } from '../../../src/core/names/locate.ts';
+import { type ClusterName, formatObjectName, type ObjectName } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { clusterNamedBy } from '../../../src/dispatcher/routing/route.ts';
+import { mountViews } from '../../../src/engine/views.ts';
+import { everything, type FreezeScope } from '../../../src/permissions/freeze-scope.ts';
 import type { Cluster } from '../../../src/ports/cluster.ts';
 import { viewOfMount } from '../../../src/ports/fleet.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import type { OtherExternalSecret, SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import { isInScopeCluster, patternOf, selectSecrets } from '../../../src/rotation/batch/selection.ts';
+import { findUnmanagedSecrets } from '../../../src/rotation/catalog/unmanaged-secrets.ts';
+import { parseScopes } from '../policy/scope.ts';
 
 export interface MountSecrets {
   readonly context: CommandContext;
@@ -21,54 +26,100 @@ export interface ListSources {
   readonly all: readonly SyncedSecret[];
   /** The health of all the clusters that were asked for. */
   readonly cluster: Pick<Cluster, 'health'>;
+  /** The matching ExternalSecrets that read none of the configured mounts. */
+  readonly unmanaged: readonly OtherExternalSecret[];
+  /** Whether a word was taken as a part of a name. */
+  readonly isSearch: boolean;
 }
 
-/** `filter` is a namespace, with or without a cluster, or only a cluster (`staging:`). Throws cache-not-ready. */
+/** `filter` is a list of names or patterns, each with or without a cluster. Throws cache-not-ready, bad-argument. */
 export function listSources(context: CommandContext, filter: string | undefined): ListSources {
-  const { fleet, actor } = context;
-  const only = clusterNamedBy(fleet, filter ?? '');
-  const namespace = (withoutCluster(filter ?? '') || undefined) as Namespace | undefined;
-  const contexts = fleet.mounts
-    .filter(({ clusters }) => only === undefined || clusters.includes(only))
-    .map((mount) => context.inView(viewOfMount(mount)))
-    .filter(({ permissions }) => permissions.allows(actor, 'read', {}));
+  const scopes = filter === undefined ? undefined : parseScopes(filter);
+  const contexts = mountsIn(context, scopes ?? [everything]);
   const loaded = contexts.filter(({ cluster }) => cluster.health().ready);
-  const mounts = (loaded.length > 0 ? loaded : contexts).map((each) => {
-    const secrets = each.secrets.all(namespace);
-    return {
-      context: each,
-      secrets: only ? secrets.filter((one) => locate(each.view, one).cluster === only) : secrets,
-    };
-  });
+  const searched = loaded.length > 0 ? loaded : contexts;
+  const selectors = scopes?.map((scope) => selectorOf(searched, scope));
+  const mounts = searched.map((each) => ({ context: each, secrets: selectIn(each, selectors) }));
   return {
     mounts,
     all: distinct(mounts),
     cluster: joinHealth(contexts),
+    unmanaged: unmanagedIn(context, selectors),
+    isSearch: selectors?.some(({ kind }) => kind === 'search') === true,
   };
 }
 
-type Secrets = readonly SyncedSecret[];
+function mountsIn(context: CommandContext, scopes: readonly FreezeScope[]): readonly CommandContext[] {
+  const { fleet, actor } = context;
+  // This reports a misspelled cluster.
+  for (const scope of scopes) if (!clusterOf(scope)?.includes('*')) clusterNamedBy(fleet, scope);
+  const isWanted = (cluster: ClusterName): boolean =>
+    scopes.some((scope) => isInScopeCluster(scope, cluster));
+  return fleet.mounts
+    .filter(({ clusters }) => clusters.length === 0 || clusters.some(isWanted))
+    .map((mount) => context.inView(viewOfMount(mount)))
+    .filter(({ permissions }) => permissions.allows(actor, 'read', {}));
+}
 
-/**
- * Caches the last result of `distinct` with the per-mount lists that it was merged from. The key is the first mount's
- * list.
- */
-const merged = new WeakMap<Secrets, { readonly parts: readonly Secrets[]; readonly all: Secrets }>();
+interface Selector {
+  /** As in a bulk rotation, a pattern also selects secrets by their paths and workloads. */
+  readonly kind: 'pattern' | 'namespace' | 'search';
+  readonly scope: FreezeScope;
+  readonly hasName: (object: ObjectName) => boolean;
+}
 
-/**
- * Merges the mounts' secrets into one list without duplicates. It returns the same array until a mount's list
- * changes, because `secret list` uses that array as the key under which it caches the sorted list.
- */
-function distinct(mounts: readonly MountSecrets[]): Secrets {
-  const parts = mounts.map(({ secrets }) => secrets);
-  const [first = []] = parts;
-  if (parts.length < 2) return first;
-  const last = merged.get(first);
-  if (last?.parts.length === parts.length && last.parts.every((part, at) => part === parts[at]))
-    return last.all;
-  const all = [...new Map(parts.flat().map((each) => [each.namespace + each.uid, each])).values()];
-  merged.set(first, { parts, all });
-  return all;
+/** A single word is a namespace if the user can see secrets in it, and otherwise a part of a secret's name. */
+function selectorOf(contexts: readonly CommandContext[], scope: FreezeScope): Selector {
+  const hasName = matcherOf(scope);
+  const word = withoutCluster(scope);
+  if (!/^[^/*]+$/.test(word)) return { kind: 'pattern', scope, hasName };
+  if (contexts.some(({ secrets }) => secrets.all().some(hasName)))
+    return { kind: 'namespace', scope, hasName };
+  const hasWord = matcherOf(inCluster(clusterOf(scope), `*/*${word}*`) as FreezeScope);
+  return { kind: 'search', scope, hasName: (object) => hasName(object) || hasWord(object) };
+}
+
+function selectIn(
+  context: CommandContext,
+  selectors: readonly Selector[] | undefined,
+): readonly SyncedSecret[] {
+  const all = context.secrets.all();
+  if (selectors === undefined) return all;
+  const selected = selectors.flatMap(({ kind, scope, hasName }) =>
+    kind === 'pattern' ? selectSecrets(context, scope).map(({ secret }) => secret) : all.filter(hasName),
+  );
+  return [...new Set(selected)];
+}
+
+function matcherOf(scope: FreezeScope): (object: ObjectName) => boolean {
+  const pattern = patternOf(scope);
+  return (object) => {
+    const { cluster, namespace } = locate(noFocus, object);
+    return (
+      (pattern.test(namespace) || pattern.test(formatPlainName(object))) && isInScopeCluster(scope, cluster)
+    );
+  };
+}
+
+function unmanagedIn(
+  { fleet, actor }: CommandContext,
+  selectors: readonly Selector[] | undefined,
+): readonly OtherExternalSecret[] {
+  const views = mountViews(fleet).filter(({ cluster }) => cluster.health().ready);
+  return findUnmanagedSecrets(views).filter(
+    (each) =>
+      (selectors?.some(({ hasName }) => hasName(each)) ?? true) &&
+      views.some(({ permissions }) => permissions.allows(actor, 'read', { namespace: each.namespace })),
+  );
+}
+
+function distinct(mounts: readonly MountSecrets[]): readonly SyncedSecret[] {
+  if (mounts.length < 2) return mounts[0]?.secrets ?? [];
+  return [
+    ...new Map(
+      mounts.flatMap(({ secrets }) => secrets).map((each) => [formatObjectName(each), each]),
+    ).values(),
+  ];
 }
 
 export function joinHealth(contexts: readonly Pick<CommandContext, 'cluster'>[]): Pick<Cluster, 'health'> {

@@ -15,13 +15,16 @@ import { askForValues } from '../../../src/proposals/plan/bootstrap-values.ts';
 import { planEdit } from '../../../src/proposals/plan/edit.ts';
 import { type NewSecretRequest, planNewSecret } from '../../../src/proposals/plan/new.ts';
 import { startProposal } from '../../../src/proposals/propose/propose.ts';
+import { locationMeanings } from '../../../src/secrets/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../../src/secrets/values/generate.ts';
 import {
+  generatedLocations,
   keyNamesOf,
   userProvidedNames,
   type ValueSourceKind,
   valueSourceKinds,
   valueSources,
+  withLocations,
 } from '../../../src/secrets/values/sources.ts';
 import { inMountOfStore, mountArgument, targetOfChange, viewForChange } from '../choose-cluster.ts';
 import { choosePathCard } from './cards.ts';
@@ -73,8 +76,8 @@ export const newSecret = defineCommand({
   ],
   permission: 'propose',
   writes: true,
-  needsPerson: ({ category, kind, typed }) =>
-    category === 'bootstrap' && (kind === 'typed' || typed !== undefined),
+  needsPerson: ({ category, kind, typed, location }) =>
+    location !== undefined || (category === 'bootstrap' && (kind === 'typed' || typed !== undefined)),
   args: z.object({
     category: z.enum(categories).default('application').meta({
       title: 'Category',
@@ -181,6 +184,15 @@ export const newSecret = defineCommand({
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),
+    location: z
+      .enum(generatedLocations)
+      .optional()
+      .meta({
+        title: 'Location',
+        description: 'Where else the generated values will be stored',
+        meanings: locationMeanings,
+        onlyWith: { category: ['infrastructure', 'application'] },
+      }),
     mount: mountArgument(),
     reason: reasonArgument('Reason to show to the reviewer'),
   }),
@@ -195,6 +207,7 @@ export const newSecret = defineCommand({
       dns,
       path,
       database,
+      location,
       reason,
       ...sourceOptions
     } = args;
@@ -202,7 +215,7 @@ export const newSecret = defineCommand({
     const request: NewSecretRequest = {
       target,
       category,
-      sources: [...valueSources(properties, sourceOptions)],
+      sources: withLocations(valueSources(properties, sourceOptions), { location, database }),
       dnsNames: dns,
       path,
       database,

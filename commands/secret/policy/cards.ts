@@ -1,12 +1,20 @@
 /** The text of the `secret policy` card. */
 
 import type { Text } from '../../../src/core/cards/card.ts';
+import { describeExpiryDate, resolveExpiry } from '../../../src/core/expiry-date.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { count, quoteIfWord } from '../../../src/core/text.ts';
+import type { SecretMetadata } from '../../../src/ports/vault.ts';
 import { locationWarnings } from '../../../src/secrets/location-cards.ts';
 import type { Location } from '../../../src/secrets/metadata/locations.ts';
-import { parseDays } from '../../../src/secrets/metadata/rotation-policy.ts';
+import {
+  modeOf,
+  parseDays,
+  type RotationPolicy,
+  readRotationPolicies,
+} from '../../../src/secrets/metadata/rotation-policy.ts';
 import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
+import { parseRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
 import { createRecipe, describeRecipe } from '../../../src/secrets/values/generate.ts';
 
 /** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
@@ -25,8 +33,10 @@ export function undoLines(
 }
 
 export interface Policy {
-  readonly location: Location | undefined;
-  readonly every: string | undefined;
+  readonly location?: Location | undefined;
+  readonly every?: string | undefined;
+  readonly expires?: string | undefined;
+  readonly renewUrl?: string | undefined;
   readonly auto?: boolean | undefined;
 }
 
@@ -35,11 +45,12 @@ const locationTitles: Readonly<Record<Location, string>> = {
   shared: 'also stored in another system',
   external: 'issued by a vendor',
   'encryption-key': 'an encryption key',
+  'not-secret': 'not a secret',
 };
 
 export function policyTitle(what: string, { location, every, auto }: Policy): string {
   if (every === undefined)
-    return location === undefined ? what : `Marked ${what} as ${locationTitles[location]}`;
+    return location === undefined ? `Updated ${what}` : `Marked ${what} as ${locationTitles[location]}`;
   if (every === 'never') return `${what} no longer has a rotation policy`;
   const days = count(parseDays(every) ?? 0, 'day');
   return auto === true
@@ -68,6 +79,8 @@ export function locationLines(location: Location | undefined): readonly Text[] {
   if (location === undefined) return [];
   if (location === 'encryption-key')
     return ['Chatelaine will never rotate it, not even in a bulk rotation, after a leak or on a schedule.'];
+  if (location === 'not-secret')
+    return ['Chatelaine will leave it out of rotations, reminders and leak reports.'];
   if (location !== 'vault-only')
     return [
       'Chatelaine won’t rotate this key, because changing the value only in Vault would lock the app out.',
@@ -77,4 +90,44 @@ export function locationLines(location: Location | undefined): readonly Text[] {
     ...locationWarnings,
     `Unless Chatelaine generated the current value or you pass --kind, a rotation will generate: ${describeRecipe(createRecipe({}))}.`,
   ];
+}
+
+export function expiryLines({ expires, renewUrl }: Policy, now: number): readonly Text[] {
+  const date = expires && resolveExpiry(expires, now);
+  const link = parseRenewalLink(renewUrl ?? '');
+  const expiry = date
+    ? `The current value ${describeExpiryDate(date, now)}.`
+    : 'The value no longer has an expiry date.';
+  const renewal =
+    'host' in link ? `Its renewal page is on ${link.host}.` : 'It no longer has a renewal page.';
+  return [...(expires === undefined ? [] : [expiry]), ...(renewUrl === undefined ? [] : [renewal])];
+}
+
+const modeLabels = {
+  automatic: 'automatic rotation',
+  paused: 'paused automatic rotation',
+  reminder: 'a reminder',
+} as const;
+
+/** `a reminder every 90 days`. */
+export function describeSchedule(
+  policy: Pick<RotationPolicy, 'days' | 'autoBy' | 'isPaused'> | undefined,
+): string {
+  return policy === undefined
+    ? 'no rotation policy'
+    : `${modeLabels[modeOf(policy)]} every ${count(policy.days, 'day')}`;
+}
+
+/** A reminder for the whole secret doesn't replace the policies of its keys, which may rotate them automatically. */
+export function keptPolicyLines(target: string, metadata: SecretMetadata, every: string): readonly Text[] {
+  return readRotationPolicies(metadata).flatMap(({ property, ...policy }) =>
+    property === undefined
+      ? []
+      : [
+          [
+            `The key ${quoteIfWord(property)} keeps its own policy: ${describeSchedule(policy)}. To change it, run `,
+            { command: `/secret policy ${target} ${property} --every ${every}` },
+          ],
+        ],
+  );
 }

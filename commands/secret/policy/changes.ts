@@ -1,54 +1,72 @@
-/** Saves the changes that `secret policy` makes to a rotation policy. */
+/** Checks and prepares the changes that `secret policy` makes to one secret. */
 
 import type { Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
+import { resolveExpiry } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { planSettings } from '../../../src/core/plan.ts';
 import { plural, quoteIfWord } from '../../../src/core/text.ts';
 import { findConfirmableClusters } from '../../../src/delivery/plan/cluster-databases.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import type { KeyTree, StaticRole } from '../../../src/ports/vault.ts';
+import {
+  credentialsPath,
+  type KeyTree,
+  type SecretMetadata,
+  type StaticRole,
+} from '../../../src/ports/vault.ts';
 import { assertNoRefusal } from '../../../src/refusals/refusal-error.ts';
 import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
 import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
-import { findLeaves, readKeyTree } from '../../../src/secrets/keys/nested.ts';
-import { encryptionKeyQuestion, policyCommand } from '../../../src/secrets/location-cards.ts';
+import { findLeaves } from '../../../src/secrets/keys/nested.ts';
+import { chooseKeys } from '../../../src/secrets/keys/select.ts';
+import { encryptionKeyQuestion } from '../../../src/secrets/location-cards.ts';
+import type { MetadataPatch } from '../../../src/secrets/metadata/lists.ts';
 import {
   isConfirmedRotatable,
-  type Location,
   locationsPatch,
   readLocations,
+  secretKeysAmong,
 } from '../../../src/secrets/metadata/locations.ts';
 import { parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
 import {
   type SharedDatabases,
   sharedDatabasesPatch,
 } from '../../../src/secrets/metadata/shared-databases.ts';
+import { expiryPatch } from '../../../src/secrets/metadata/values/expiry.ts';
+import { renewalLinkPatch } from '../../../src/secrets/metadata/values/renewal-links.ts';
 import { intervalLines, type Policy, policyTitle } from './cards.ts';
 
-interface LocationChange extends Policy {
+export interface PathChange extends Policy {
   readonly path: VaultPath;
   readonly tree: KeyTree;
+  readonly metadata: SecretMetadata;
   readonly properties: readonly KeyName[];
-  readonly location: Location;
+  /** Repeats the request with `--confirm`. */
+  readonly confirmCommand: string;
   readonly confirm?: boolean | undefined;
   readonly sharedDatabase?: boolean | undefined;
 }
 
 /**
- * Saves the keys' location: whether their values also exist outside Vault. If that could allow a known or suspected
- * encryption key to be rotated, it saves nothing and returns a card that asks for confirmation.
+ * Prepares the keys' location: whether their values also exist outside Vault. If that could allow a known or suspected
+ * encryption key to be rotated, it returns a card that asks for confirmation instead.
  */
-export async function saveLocation(
+export async function planLocation(
   context: CommandContext,
   { name: target, target: { namespace } }: Secret,
-  change: LocationChange,
-): Promise<{ readonly question?: Card; readonly shared?: SharedDatabases | undefined }> {
-  const { vault, secretSync, workloads, call, permissions, actor } = context;
-  const { path, properties, location, every, auto, confirm } = change;
+  change: PathChange,
+): Promise<{
+  readonly patch?: MetadataPatch;
+  readonly question?: Card;
+  readonly shared?: SharedDatabases | undefined;
+}> {
+  const { secretSync, workloads, permissions, actor } = context;
+  const { path, properties, location, confirm, confirmCommand } = change;
+  if (location === undefined) return {};
   permissions.require(actor, 'policy', { namespace, path });
-  const { custom } = await vault.metadata(path, call);
+  const { custom } = change.metadata;
   const stored = readLocations(custom, properties);
   const marked = properties.filter((name) => stored.get(name) === 'encryption-key');
   const suspected = findSuspectedEncryptionKeys({ secretSync, workloads }, path, properties).filter(
@@ -56,8 +74,6 @@ export async function saveLocation(
   );
   const names = location === 'encryption-key' ? [] : [...new Set([...marked, ...suspected])];
   if (names.length > 0 && confirm !== true) {
-    const schedule = `${every === undefined ? '' : ` --every ${every}`}${auto === true ? ' --auto' : ''}`;
-    const confirmCommand = `${policyCommand(target, properties, location)}${schedule}${change.sharedDatabase === true ? ' --shared-database' : ''} --confirm`;
     return {
       question: encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand }),
     };
@@ -69,8 +85,7 @@ export async function saveLocation(
     ...locationsPatch(custom, changes, names),
     ...sharedDatabasesPatch(custom, shared ?? new Map(), withdrawn),
   };
-  await vault.annotate(path, patch, call);
-  return { shared };
+  return { patch, shared };
 }
 
 /**
@@ -79,7 +94,7 @@ export async function saveLocation(
  */
 async function findSharedDatabases(
   context: CommandContext,
-  change: LocationChange,
+  change: PathChange,
 ): Promise<SharedDatabases | undefined> {
   if (change.sharedDatabase !== true) return undefined;
   const found = await Promise.all(
@@ -99,16 +114,18 @@ export function selectedRoles(
 }
 
 export async function saveRolePolicy(
-  { permissions, actor, rotations, call }: CommandContext,
+  context: CommandContext,
   { name, target: { namespace } }: Secret,
   roles: readonly StaticRole[],
-  { location, every = 'never', auto = false }: Policy,
+  { location, every = 'never', auto = false, expires, renewUrl }: Policy,
 ): Promise<Card> {
-  if (location !== undefined) {
+  const { permissions, actor, rotations, call } = context;
+  const [flag] = Object.keys(planSettings({ location, expires, 'renew-url': renewUrl }));
+  if (flag !== undefined) {
     throw new ChatelaineError({
       code: 'bad-argument',
-      activity: `setting the location of the password for ${name}`,
-      problem: 'Vault manages this database password, so --location doesn’t apply',
+      activity: `setting the policy of the password for ${name}`,
+      problem: `Vault manages this database password, so --${flag} doesn’t apply`,
       state: 'Nothing was changed.',
       next: say`To rotate it on a schedule, run ${suggest(`/secret policy ${name} --every 90d --auto`)}.`,
     });
@@ -117,6 +134,8 @@ export async function saveRolePolicy(
     permissions.require(actor, 'policy', { namespace, role });
     if (auto) permissions.require(actor, 'rotate', { namespace, role });
   }
+  const settings = planSettings({ every, auto });
+  context.reviewPlan(roles.map((role) => ({ action: 'save-record', name: credentialsPath(role), settings })));
   for (const role of roles)
     await rotations.saveRolePolicy(
       { role, target: name, days: parseDays(every), isAuto: auto, by: actor },
@@ -132,21 +151,24 @@ export async function saveRolePolicy(
   };
 }
 
-export async function saveInterval(
-  { vault, secretSync, deployer, workloads, databases, call, permissions, actor, view }: CommandContext,
+export async function planInterval(
+  { secretSync, deployer, workloads, databases, call, permissions, actor, view }: CommandContext,
   { name, target }: Secret,
-  path: VaultPath,
-  { properties, every, auto = false }: IntervalChange,
-): Promise<void> {
-  const metadata = await vault.metadata(path, call);
-  if (!auto) {
-    await vault.annotate(path, rotationPolicyPatch(metadata, properties, parseDays(every)), call);
-    return;
+  { path, tree, metadata, properties, every, auto }: PathChange,
+): Promise<MetadataPatch> {
+  if (every === undefined) return {};
+  if (every !== 'never') {
+    const secrets = secretKeysAmong(metadata.custom, properties);
+    const settings = properties.filter((key) => !secrets.includes(key));
+    assertNoRefusal(
+      settings.map((key) => ({ code: 'not-secret', target: name, key })),
+      `scheduling the rotation of ${name}`,
+    );
   }
+  if (auto !== true) return rotationPolicyPatch(metadata, properties, parseDays(every));
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
   // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
   // instead of covering the whole path, where it would also apply to keys that someone else adds later.
-  const tree = await readKeyTree(vault, path, call);
   const candidates = properties.length === 0 ? findLeaves(tree).names : properties;
   const {
     replaceable: names,
@@ -159,13 +181,30 @@ export async function saveInterval(
   if (names.length === 0 || properties.length > 0)
     assertNoRefusal(protections.values(), `scheduling the rotation of ${name}`);
   if (names.length === 0) throw notAutomaticError(name, candidates, lockedOut);
-  await vault.annotate(path, rotationPolicyPatch(metadata, names, parseDays(every), actor.id), call);
+  return rotationPolicyPatch(metadata, names, parseDays(every), actor.id);
 }
 
-interface IntervalChange {
-  readonly properties: readonly KeyName[];
-  readonly every: string;
-  readonly auto?: boolean | undefined;
+/** An expiry date belongs to a value, so its key must exist. Throws no-such-property, limit-reached. */
+export function planExpiry(
+  { vault, actor, clock }: CommandContext,
+  secret: Secret,
+  change: PathChange,
+): MetadataPatch {
+  const { path, tree, metadata, properties, expires, renewUrl } = change;
+  if ((expires ?? renewUrl) === undefined) return {};
+  const existing = findLeaves(tree).names;
+  const keys = chooseKeys({
+    secret,
+    properties,
+    existing,
+    where: `${vault.mount}/${path}`,
+    action: 'rotate',
+    actor,
+  });
+  return {
+    ...(expires !== undefined && expiryPatch(metadata, keys, resolveExpiry(expires, clock.now()))),
+    ...(renewUrl !== undefined && renewalLinkPatch(metadata.custom, keys, renewUrl)),
+  };
 }
 
 function notAutomaticError(

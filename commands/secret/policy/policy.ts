@@ -1,22 +1,23 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { listKeys } from '../../../src/core/text.ts';
+import { planSettings } from '../../../src/core/plan.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
-import { keyArguments, pathArgument, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
+import { expiresArgument, renewUrlArgument } from '../../../src/dispatcher/arguments/expiry.ts';
+import { keyArguments, pathArgument, secretTargets } from '../../../src/dispatcher/arguments/schemas.ts';
 import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { singlePath } from '../../../src/permissions/visible-secrets.ts';
-import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
-import { findLeaves, hasKey, readKeyTree } from '../../../src/secrets/keys/nested.ts';
+import { typedCommand } from '../../../src/dispatcher/help.ts';
+import { defaultView } from '../../../src/ports/fleet.ts';
+import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
 import { locationMeanings, locations } from '../../../src/secrets/metadata/locations.ts';
 import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
-import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
-import { intervalLines, locationLines, policyTitle, sharedDatabaseLines, undoLines } from './cards.ts';
-import { saveInterval, saveLocation, saveRolePolicy, selectedRoles } from './changes.ts';
+import { describeCurrentPolicy } from './form.ts';
+import { changeManySecrets } from './many-secrets.ts';
+import { changeOneSecret } from './one-secret.ts';
 
 /** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
 function formatInterval(milliseconds: number): Parsed<{ readonly text: string }> {
@@ -28,7 +29,7 @@ function formatInterval(milliseconds: number): Parsed<{ readonly text: string }>
 
 const args = z
   .object({
-    target: secretTarget(),
+    target: secretTargets(),
     properties: keyArguments().default([]),
     location: z.enum(locations).optional().meta({
       title: 'Location',
@@ -40,15 +41,21 @@ const args = z
       description:
         'Rotation interval, such as 90d, 12w or 1y. Use “never” to remove the interval. If you don’t specify any keys, the interval applies to the whole secret',
     }),
-    auto: z.boolean().optional().meta({
-      title: 'Automatic rotation',
-      description:
-        'Rotate the secret automatically when it is due. Automatic rotations run overnight, and skip any keys that require manual steps',
-    }),
+    auto: z
+      .boolean()
+      .optional()
+      .meta({
+        title: 'When a rotation is due',
+        meanings: { unset: 'Remind me', yes: 'Rotate automatically' },
+        description:
+          'Rotate the secret automatically when it is due. Automatic rotations run overnight, and skip any keys that require manual steps',
+      }),
+    expires: expiresArgument(),
+    renewUrl: renewUrlArgument(),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Confirm that the value is not an encryption key. Only needed if Chatelaine suspects that it is one',
+        'Confirm that the value is not an encryption key. Only needed if Chatelaine suspects that it is one. With several secrets, save the policy without a preview',
       isAskedLater: true,
     }),
     sharedDatabase: z.boolean().optional().meta({
@@ -63,29 +70,25 @@ const args = z
     path: ['sharedDatabase'],
     message: 'requires --location vault-only',
   })
-  .superRefine(({ location, every, properties, auto }, context) => {
-    if (auto === true ? (every ?? 'never') === 'never' : auto === false && every === undefined)
-      context.addIssue({
-        code: 'custom',
-        path: ['every'],
-        message: 'is missing: specify a rotation interval',
-      });
+  .refine(
+    ({ auto, every }) =>
+      auto === true ? (every ?? 'never') !== 'never' : auto === undefined || every !== undefined,
+    {
+      path: ['every'],
+      message: 'is missing: specify a rotation interval',
+    },
+  )
+  .superRefine(({ target, location, every, properties, expires, renewUrl, path }, context) => {
+    const report = (key: string, message: string): void =>
+      context.addIssue({ code: 'custom', path: [key], message });
     const named = properties.length > 0;
-    if (location === undefined && every === undefined)
-      context.addIssue({ code: 'custom', path: [named ? 'location' : 'every'], message: 'is missing' });
-    if (location !== undefined && !named)
-      context.addIssue({ code: 'custom', path: ['properties'], message: 'are missing' });
+    const ofKeys = Object.keys(planSettings({ location, expires, renewUrl }));
+    if (ofKeys.length === 0 && every === undefined) report(named ? 'location' : 'every', 'is missing');
+    if (isBatchTarget(target)) {
+      for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])
+        report(key, 'can’t be used with several secrets');
+    } else if (ofKeys.length > 0 && !named) report('properties', 'are missing');
   });
-
-/** Warns if a key doesn't exist. The change is incomplete if `--shared-database` found no cluster to confirm for a key. */
-function judgePolicy(
-  unknown: readonly string[],
-  shared: SharedDatabases | undefined,
-): Pick<Answer, 'outcome'> & Pick<Card, 'state'> {
-  const areAllConfirmed = [...(shared?.values() ?? [])].every((clusters) => clusters.length > 0);
-  if (!areAllConfirmed) return { state: 'warning', outcome: 'partial' };
-  return unknown.length === 0 ? { state: 'success' } : { state: 'warning', outcome: 'warning' };
-}
 
 /** A policy says how often keys are rotated, and where else their values are stored. */
 export const policy = defineCommand({
@@ -94,6 +97,7 @@ export const policy = defineCommand({
   summary: 'Configure a secret’s rotation policy',
   details: [
     `Use --every to set how often the secret should be rotated, and add --auto to rotate it automatically. To list overdue rotations, run ${commandExample('/secret list --overdue')}. Chatelaine also posts that list in the alerts channel once a week.`,
+    'To set the interval for several secrets at once, list their names or use a pattern such as media/*. You will see a preview first.',
     'Use --location to record whether a value is also stored outside Vault, for example in a database. Chatelaine uses this setting to decide whether the value is safe to rotate.',
   ],
   guide: 'rotation.md#scheduled-rotation',
@@ -101,70 +105,41 @@ export const policy = defineCommand({
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin --every 90d --auto',
     'secret policy media/jellyfin api-key --every never',
+    'secret policy media/* --every 90d',
+    'secret policy network/external-dns api-token --expires 90d',
   ],
   permission: 'policy',
   writes: false,
   allowedWhileFrozen: false,
-  needsPerson: ({ location, auto }) => location !== undefined || auto !== undefined,
+  needsPerson: ({ target, location, auto, renewUrl, confirm }) =>
+    (location ?? auto ?? renewUrl) !== undefined ||
+    (confirm === true && isBatchTarget(secretTargets().catch('').parse(target))),
   args,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
-  async handler(context, { target, properties, location, every, auto, path: chosen, ...confirmations }) {
-    const secret = await findSecretToChange(context, {
-      target,
-      permission: 'policy',
-      properties,
-      path: chosen,
-    });
-    const roles = selectedRoles(secret, properties);
-    if (roles.length > 0)
-      return { card: await saveRolePolicy(context, secret, roles, { location, every, auto }) };
-    const path = singlePath(secret, context.vault.mount);
-    const tree = await readKeyTree(context.vault, path, context.call);
-    const existing = findLeaves(tree).names;
-    const unknown = properties.filter((name) => !hasKey(tree, name));
-    const { question, shared } = location
-      ? await saveLocation(context, secret, {
-          path,
-          tree,
-          properties,
-          location,
-          every,
-          auto,
-          ...confirmations,
-        })
-      : {};
-    if (question !== undefined) return { card: question };
-    if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
-    const what = properties.length === 0 ? secret.name : `${listKeys(properties)} in ${secret.name}`;
-    const { state, outcome } = judgePolicy(unknown, shared);
-    return {
-      outcome,
-      card: {
-        state,
-        title: policyTitle(what, { location, every, auto }),
-        lines: [
-          ...(unknown.length === 0
-            ? []
-            : [
-                `The current version doesn’t contain ${unknown.join(', ')}. Its keys are: ${existing.join(', ')}.`,
-                ...undoLines(secret.name, unknown, every),
-              ]),
-          ...sharedDatabaseLines(shared),
-          ...locationLines(location),
-          ...intervalLines(every, auto),
-        ],
-        details: [`Saved in the metadata of ${context.vault.mount}/${path}.`],
-        actions:
-          location === 'vault-only'
-            ? [
-                {
-                  label: 'Rotate',
-                  command: `secret rotate ${secret.name} ${properties.join(' ')}${chosen === undefined ? '' : ` --path ${chosen}`}`,
-                },
-              ]
-            : [],
-      },
+  // The permission is checked for each path and role.
+  spansMounts: true,
+  viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
+  prepareForm: describeCurrentPolicy,
+  async handler(context, values): Promise<Answer> {
+    const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
+    const request = {
+      ...values,
+      confirmCommand: typedCommand(policy, { ...values, confirm: true }).slice(1),
     };
+    if (values.auto !== true || context.actor.surface === 'slack') return change(context, request);
+    return withoutAutomaticRotation(await change(context, { ...request, auto: false }));
   },
 });
+
+/** A scheduled rotation runs with the permissions of a Slack user, so a terminal can only set a reminder. */
+function withoutAutomaticRotation({ card, ...answer }: Answer): Answer {
+  if (card === undefined) return answer;
+  const lines = [
+    '--auto only works in Slack, because automatic rotations run on behalf of a Slack user. From a terminal, you can only set a reminder.',
+    ...(card.lines ?? []),
+  ];
+  return card.state === 'success'
+    ? { ...answer, outcome: 'warning', card: { ...card, state: 'warning', lines } }
+    : { ...answer, card: { ...card, lines } };
+}

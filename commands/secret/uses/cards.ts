@@ -26,8 +26,16 @@ import {
   type Visibility,
 } from '../../../src/verdict/inventory-cards.ts';
 
+/** A Vault path or role, with the ExternalSecrets that read it and the workloads that its rotation would reach. */
+interface Source {
+  readonly where: string;
+  readonly readers: readonly SyncedSecret[];
+  readonly consumers: readonly ConsumerProgress[];
+}
+
 export interface Usage {
   readonly properties: readonly KeyName[];
+  readonly sources: readonly Source[];
   readonly planned: readonly ReaderProgress[];
   readonly others: readonly OtherHolder[];
   readonly databaseUsers: readonly DatabaseUserProgress[];
@@ -71,7 +79,7 @@ export function visibleUsage(
   };
 }
 
-export function usesCard(secret: Pick<Secret, 'name' | 'where' | 'dynamicRoles'>, usage: VisibleUsage): Card {
+export function usesCard(secret: Pick<Secret, 'name' | 'dynamicRoles'>, usage: VisibleUsage): Card {
   const { properties, planned, startupNotes, staleCacheNotes } = usage;
   const { readers, others, databaseUsers, consumers, hidden } = usage;
   const scope = hidden === 0 ? '' : ' that you have access to';
@@ -96,18 +104,45 @@ export function usesCard(secret: Pick<Secret, 'name' | 'where' | 'dynamicRoles'>
       ...databaseUsers.map(databaseLine),
       ...startupNotes,
       ...secret.dynamicRoles.map((role) => `This secret uses dynamic credentials from ${newUserPath(role)}.`),
-      ...consumers.map(consumerLine),
+      ...treeLines(usage),
       ...otherLines(others),
       ...(hidden === 0 ? [] : [describeHidden(hidden)]),
       ...staleCacheNotes,
     ],
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),
-      `Path: ${secret.where}`,
       'This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.',
     ],
     actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
   };
+}
+
+/** Draws each path with its Secrets, and each Secret with its workloads. */
+function treeLines({ sources, readers }: VisibleUsage): readonly string[] {
+  const visible = new Set(readers.map(formatObjectName));
+  return sources.flatMap((source) => [
+    source.where,
+    ...branches(
+      source.readers
+        .filter((reader) => visible.has(formatObjectName(reader)))
+        .map((reader) => [
+          `Secret ${reader.namespace}/${reader.targetSecret}`,
+          ...branches(
+            source.consumers
+              .filter((each) => each.readers.includes(formatObjectName(reader)))
+              .map((each) => [consumerLine(each)]),
+          ),
+        ]),
+    ),
+  ]);
+}
+
+/** Draws subtrees, each given as its lines. */
+function branches(subtrees: readonly (readonly string[])[]): readonly string[] {
+  return subtrees.flatMap((lines, index) => {
+    const [first, rest] = index === subtrees.length - 1 ? ['└─ ', '   '] : ['├─ ', '│  '];
+    return lines.map((line, at) => `${at === 0 ? first : rest}${line}`);
+  });
 }
 
 function titleOf(

@@ -17,6 +17,7 @@ import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
+import { credentialsPath, newUserPath } from '../../../src/ports/vault.ts';
 import { visibilityOf } from '../status/cards.ts';
 import { startupLines, usesCard, type VisibleUsage, visibleUsage } from './cards.ts';
 
@@ -42,26 +43,45 @@ export const uses = defineCommand({
     );
     const startupNotes = changes.flatMap(({ databases }) => startupLines(databases));
     const { staticRoles, dynamicRoles, target: reader } = secret;
-    const preview = (recipients: Recipients, isOtherLogin = false) =>
-      previewDelivery(context, recipients, { mode: 'needed', isOtherLogin });
+    const { mount } = context.vault;
+    const preview = async (where: string, recipients: Recipients, isOtherLogin = false) => {
+      const plan = await previewDelivery(context, recipients, { mode: 'needed', isOtherLogin });
+      const names = new Set(plan.readers.map(formatObjectName));
+      const readers = secret.readers.filter((each) => names.has(formatObjectName(each)));
+      return { ...plan, source: { where, readers, consumers: plan.consumers } };
+    };
     const plans = await Promise.all([
-      ...changes.map(({ recipients, databases }) => preview({ ...recipients, databases })),
+      ...changes.map(({ path, recipients, databases }) =>
+        preview(`${mount}/${path}`, { ...recipients, databases }),
+      ),
       ...staticRoles.map((role) =>
         preview(
+          credentialsPath(role),
           recipientsOfCredentials(context, context.secretSync.readersOfRole(role), role),
           reader.dualLogin !== undefined,
         ),
       ),
-      ...(dynamicRoles.length === 0 ? [] : [preview(recipientsOfCredentials(context, [reader]))]),
+      ...(dynamicRoles.length === 0
+        ? []
+        : [preview(dynamicRoles.map(newUserPath).join(', '), recipientsOfCredentials(context, [reader]))]),
     ]);
     const consumers = uniqueConsumers(plans.flatMap((plan) => plan.consumers));
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
     const staleCacheNotes = staleCacheLinesBesideHolders(context.cluster);
     const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
-    const all = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
+    const sources = plans.map(({ source }) => source);
+    const all = {
+      properties,
+      sources,
+      planned,
+      others,
+      databaseUsers,
+      startupNotes,
+      consumers,
+      staleCacheNotes,
+    };
     const usage = visibleUsage(secret, all, visibilityOf(context, secret));
-    const { mount } = context.vault;
     return {
       card: usesCard(secret, usage),
       facts: () => ({

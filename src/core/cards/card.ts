@@ -100,6 +100,8 @@ export type StepState = (typeof stepStates)[number];
 export interface Table {
   readonly columns: readonly string[];
   readonly rows: Rows;
+  /** If the table is too wide, its first column keeps at least this many characters. */
+  readonly minFirstWidth?: number;
 }
 
 export type Rows = Iterable<readonly string[]> & { readonly length: number; readonly toJSON?: () => unknown };

@@ -26,6 +26,7 @@ import { deliveryInventory } from '../inventory.ts';
 import { type ConsumerProgress, hasFailure, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
+import { clusterLines } from './clusters.ts';
 import { isFailingConsumer } from './failures.ts';
 import { describeLockOut } from './logins.ts';
 import { type DeliveryProblem, findProblem, openOthers } from './problems.ts';
@@ -118,6 +119,7 @@ export function deliveryCard<State extends TargetedDelivery>(
       ...(conclusion.lines ?? []),
       ...unusedSecretLines(inventory, canSee),
       ...hiddenHolderLines(inventory, canSee),
+      ...clusterLines(state, inventory),
     ],
     steps,
     details: [...details, scopeLine(inventory), took],

@@ -30,7 +30,7 @@ export interface FormField {
   /** Left out of forms. A card asks for this argument in the rare cases that need it. */
   readonly isAskedLater: boolean;
   readonly choices: readonly string[];
-  /** Explanations of choices, one line each. */
+  /** Explanations of choices, one line each. For a flag, the answers that its form offers: `yes`, `no` or `unset`. */
   readonly meanings: Readonly<Record<string, string>>;
   readonly defaultChoice?: string;
   /** Whether other fields apply only with certain values of this field. */

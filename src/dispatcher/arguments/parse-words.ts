@@ -164,7 +164,9 @@ class WordParser {
    * key, unless it follows a comma.
    */
   #readExtraSecret(word: string, next: FormField | undefined): boolean {
-    const target = this.#fields.find(({ kind }) => kind === 'target');
+    const target = this.#fields.find(
+      ({ kind, acceptsSeveral, isList }) => kind === 'target' || (acceptsSeveral && !isList),
+    );
     const named = target && this.#values.get(target.key);
     if (target === undefined || typeof named !== 'string') return false;
     if (next !== undefined && (next.kind !== 'property' || this.#values.has(next.key))) return false;

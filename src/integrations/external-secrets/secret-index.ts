@@ -12,6 +12,7 @@ import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
 import type {
   ForeignReader,
   GeneratedValue,
+  OtherExternalSecret,
   SecretOwner,
   Store,
   SyncedSecret,
@@ -250,6 +251,24 @@ export class SecretIndex {
     this.#refresh();
     this.#all ??= [...this.#resolvedSecrets.values()].map((resolved) => resolved.secret).toSorted(byName);
     return this.#all;
+  }
+
+  /** The ExternalSecrets that don't read the bot's mount. */
+  others(): readonly OtherExternalSecret[] {
+    if (this.all().length === this.#summaries.size) return [];
+    return [...this.#summaries]
+      .filter(([key, { deleting }]) => !deleting && !this.#resolvedSecrets.has(key))
+      .map(([, summary]) => ({ ...summary.name, reason: this.#whyOther(summary) }));
+  }
+
+  #whyOther({ name, references: [first] }: SecretSummary): OtherExternalSecret['reason'] {
+    if (first === undefined) return 'no-store';
+    const store = this.#stores.get(storeKey(first.store, name.namespace));
+    if (store === undefined) return 'store-missing';
+    if (store.isOtherProvider) return 'other-provider';
+    const layout = this.layoutOf(first.store, name.namespace);
+    if (layout === undefined) return 'other-vault';
+    return layout.version === 'v1' ? 'kv-v1' : 'other-mount';
   }
 
   /** The ExternalSecrets of a namespace, including those that don't read the bot's mount. */

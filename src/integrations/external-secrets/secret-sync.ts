@@ -25,6 +25,7 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
   };
   return {
     externalSecrets: () => completeIndex().all(),
+    otherExternalSecrets: () => completeIndex().others(),
     externalSecret: (name) => completeIndex().find(name),
     secretOwners: (namespace, name) => completeIndex().ownersIn(namespace, name),
     readersOf: (path) => completeIndex().readersOf(path),

@@ -17,7 +17,7 @@ import { RefusalError } from '../../refusals/refusal-error.ts';
 import { changeInVault } from '../../refusals/refusal-text.ts';
 import { existingKeys } from '../../secrets/keys/existing.ts';
 import { findLeaves } from '../../secrets/keys/nested.ts';
-import { readLocations, type StoredLocation } from '../../secrets/metadata/locations.ts';
+import { readLocations, type StoredLocation, secretKeysAmong } from '../../secrets/metadata/locations.ts';
 import { readRecipe } from '../../secrets/metadata/recipes.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
 import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
@@ -290,7 +290,8 @@ async function planPath(
   const { vault, call } = context;
   try {
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
-    const { names: existing, unnamed } = findLeaves(tree);
+    const { names, unnamed } = findLeaves(tree);
+    const existing = secretKeysAmong(metadata.custom, names);
     const { isLeak, before: since } = request;
     const { custom } = metadata;
     const locations = readLocations(custom, existing);

@@ -52,7 +52,10 @@ export function keyRows({ paths, roles }: Pick<Catalog, 'paths' | 'roles'>): rea
 }
 
 /** Whether an ExternalSecret that reads the row's path fetches this key too. */
-export function fetchesKey({ reads }: SyncedSecret, { path, key, role }: KeyRow): boolean {
+export function fetchesKey(
+  { reads }: SyncedSecret,
+  { path, key, role }: Pick<KeyRow, 'path' | 'key' | 'role'>,
+): boolean {
   return role !== undefined || reads.some((read) => read.path === path && maySupply(read, key));
 }
 
@@ -81,6 +84,18 @@ function secretKeysOf(
   return reads
     .filter((read) => read.path === path && maySupply(read, key))
     .map((read) => read.secretKey ?? key);
+}
+
+/** The coverage of an answer about keys, for which a path whose keys couldn't be listed is unreadable too. */
+export function keyCoverage(catalog: Catalog): Coverage {
+  const unlisted = catalog.paths.filter(({ facts }) => facts.keysProblem !== undefined);
+  return {
+    ...catalog,
+    checked: catalog.checked - unlisted.length,
+    unreadable: catalog.unreadable + unlisted.length,
+    why: catalog.why ?? unlisted[0]?.facts.keysProblem,
+    unread: new Set([...catalog.unread, ...unlisted.map(({ path }) => path)]),
+  };
 }
 
 /** Says what is missing from an answer that is based on the catalog. */

@@ -12,6 +12,8 @@ import {
   type RotationPolicy,
   readRotationPolicies,
 } from '../../secrets/metadata/rotation-policy.ts';
+import { readExpiry } from '../../secrets/metadata/values/expiry.ts';
+import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 
 export interface PathFacts {
   readonly metadata: SecretMetadata;
@@ -31,6 +33,9 @@ export interface KeyFacts {
   /** The policy that is due first: the key's own, or that of the whole secret. */
   readonly policy: RotationPolicy | undefined;
   readonly location: StoredLocation | undefined;
+  /** The date on which the current value expires, if one is recorded. */
+  readonly expires?: string | undefined;
+  readonly renewUrl?: string | undefined;
 }
 
 /** Makes one request, and a second for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
@@ -64,15 +69,18 @@ function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {
 }
 
 function describePath(metadata: SecretMetadata, names: readonly KeyName[]): PathFacts {
-  const policies = readRotationPolicies(metadata);
-  const byDue = policies.toSorted((a, b) => a.due.localeCompare(b.due));
   const locations = readLocations(metadata.custom, names);
+  const isSetting = (key: KeyName): boolean => locations.get(key) === 'not-secret';
+  const policies = names.length > 0 && names.every(isSetting) ? [] : readRotationPolicies(metadata);
+  const byDue = policies.toSorted((a, b) => a.due.localeCompare(b.due));
   const keys = names.map(
     (key): KeyFacts => ({
       key,
       ...lastChangeOf(metadata, key),
-      policy: byDue.find(({ property = key }) => property === key),
+      policy: isSetting(key) ? undefined : byDue.find(({ property = key }) => property === key),
       location: locations.get(key),
+      expires: readExpiry(metadata, key),
+      renewUrl: readRenewalLink(metadata.custom, key)?.url,
     }),
   );
   return { metadata, policies, keys };

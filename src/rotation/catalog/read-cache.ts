@@ -14,6 +14,8 @@ export interface Freshness {
   readonly maxAgeMs?: number | undefined;
   /** Stop waiting for Vault after this long. The remaining paths are then `pending`, and are read in the background. */
   readonly waitMs?: number | undefined;
+  /** Send no request, because Vault is known to be down. The paths that would need one are `pending`. */
+  readonly isOffline?: boolean;
 }
 
 /** How complete and how fresh an answer about many paths is. */
@@ -123,7 +125,7 @@ export class ReadCache<Path extends string, Value> {
   async readAll(
     wanted: ReadonlyMap<Path, readonly SyncedSecret[]>,
     call: Call,
-    { maxAgeMs, waitMs }: Freshness = {},
+    { maxAgeMs, waitMs, isOffline }: Freshness = {},
   ): Promise<Coverage & { readonly found: readonly CachedValue<Path, Value>[] }> {
     const { clock } = this.#source;
     const now = clock.monotonic();
@@ -138,6 +140,7 @@ export class ReadCache<Path extends string, Value> {
     });
     const position = this.#readsBegun;
     const scan = newScan(first, call, position);
+    if (isOffline === true) return this.#collect(wanted, scan);
     const reading = this.#scan(first, scan);
     // Nobody waits for this. If it fails, the entries keep their age, which every answer reports.
     void reading.then(() => this.#scan(later, newScan(later, call, position))).catch(() => undefined);

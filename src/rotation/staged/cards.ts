@@ -6,6 +6,7 @@ import {
   formatMarkup,
   type Step,
   sentence,
+  stateMark,
   type Text,
 } from '../../core/cards/card.ts';
 import { clusterOf } from '../../core/names/cluster-prefix.ts';
@@ -68,7 +69,7 @@ function isProblem({ card }: StageResult): boolean {
 }
 
 function resultLine({ stage, card }: StageResult): Text {
-  return withCluster(stage, card.title);
+  return [`${stateMark(card.state)} `, ...[withCluster(stage, card.title)].flat()];
 }
 
 /**
@@ -95,7 +96,11 @@ function concludeIncomplete(
   return {
     state: others.length === 0 || failing !== undefined ? outcome : 'warning',
     title,
-    lines: [...lines, ...others.map(resultLine), ...waitingLines(state, waiting, status)],
+    lines: [
+      ...lines,
+      ...(others.length === 0 ? [] : results.map(resultLine)),
+      ...waitingLines(state, waiting, status),
+    ],
     actions: [...actions, ...waiting.slice(0, 1).map((stage) => continueAction(state, stage))],
   };
 }

@@ -28,7 +28,8 @@ export function findProtections(
   const suspected = findSuspectedEncryptionKeys(ports, path, existing);
   const protectionOf = (name: KeyName): Refusal | undefined => {
     const location = stored.get(name);
-    if (location === 'encryption-key') return { code: 'encryption-key', target, key: name };
+    if (location === 'encryption-key' || location === 'not-secret')
+      return { code: location, target, key: name };
     if (location === 'unreadable')
       return { code: 'location-unreadable', target, key: name, valid: locations };
     // Skip the remaining checks for a key that a third party issued. It is refused elsewhere, with more helpful

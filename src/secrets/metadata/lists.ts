@@ -88,3 +88,10 @@ export function listPatch(custom: CustomMetadata, key: string, items: readonly s
 function partKey(key: string, part: number): string {
   return part === 1 ? key : `${key}-${part}`;
 }
+
+/** Returns the metadata as it would be after the patch. */
+export function withPatch(custom: CustomMetadata, patch: MetadataPatch): CustomMetadata {
+  return Object.fromEntries(
+    Object.entries({ ...custom, ...patch }).filter((entry): entry is [string, string] => entry[1] !== null),
+  );
+}

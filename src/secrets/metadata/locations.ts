@@ -11,10 +11,11 @@ export const rotationLocations = ['vault-only', 'shared', 'external'] as const;
 export type RotationLocation = (typeof rotationLocations)[number];
 
 /**
- * From least to most restrictive. vault-only: nothing depends on the old value. shared: a database or an API has it
- * too. external: someone else issued it. encryption-key: stored data can't be read without it.
+ * vault-only: nothing depends on the old value. shared: a database or an API has it
+ * too. external: someone else issued it. encryption-key: stored data can't be read without it. not-secret: a setting,
+ * such as a user name or a host.
  */
-export const locations = [...rotationLocations, 'encryption-key'] as const;
+export const locations = [...rotationLocations, 'encryption-key', 'not-secret'] as const;
 
 export type Location = (typeof locations)[number];
 
@@ -27,19 +28,21 @@ export const locationLabels: Readonly<Record<StoredLocation, string>> = {
   shared: 'also stored in another system',
   external: 'issued by a vendor',
   'encryption-key': 'an encryption key or setup value',
+  'not-secret': 'not a secret',
   unreadable: 'the stored location is not recognised',
 };
 
 interface LocationList {
   readonly key: string;
   /** How this list spells each location. */
-  readonly spellings: Readonly<Record<Location, string>>;
+  readonly spellings: Readonly<Record<RotationLocation, string>>;
 }
 
 /**
  * The metadata entry that stores each key's location: what else, besides Vault, depends on its value. Older releases
  * don't know the location `encryption-key`. They would ignore it, and let a user rotate the key. So this entry lists
  * an encryption key as `external`, which they refuse to rotate, and the entry `encryptionKeysKey` lists it again.
+ * A key that isn't a secret is listed twice in this entry: as `not-secret`, and then as `external`.
  */
 const currentList: LocationList = {
   key: 'chatelaine-locations',
@@ -47,7 +50,6 @@ const currentList: LocationList = {
     'vault-only': 'vault-only',
     shared: 'shared',
     external: 'external',
-    'encryption-key': 'external',
   },
 };
 
@@ -58,14 +60,18 @@ const legacyList: LocationList = {
     'vault-only': 'self-contained',
     shared: 'two-sided',
     external: 'external',
-    'encryption-key': 'external',
   },
 };
 
 /** `NAME=yes` for an encryption key, `NAME=no` if someone has confirmed that a suspected one is safe to rotate. */
 const encryptionKeysKey = 'chatelaine-encryption-keys';
 
-const byRestriction: readonly StoredLocation[] = [...rotationLocations, 'unreadable', 'encryption-key'];
+const byRestriction: readonly StoredLocation[] = [
+  ...rotationLocations,
+  'not-secret',
+  'unreadable',
+  'encryption-key',
+];
 
 export function isStricter(one: StoredLocation, other: StoredLocation): boolean {
   return byRestriction.indexOf(one) > byRestriction.indexOf(other);
@@ -109,10 +115,14 @@ interface LocationEntry {
 
 /**
  * Whether an entry that doesn't name this key still applies to it. A damaged entry does, because it may be about any
- * key. So does the entry of an object that contains the key, unless it is `vault-only`.
+ * key. So does the entry of an object that contains the key, unless it is `vault-only` or `not-secret`: objects
+ * mix settings with secrets.
  */
 function mayCover({ name, location }: LocationEntry, key: string): boolean {
-  return name === undefined || (location !== 'vault-only' && key.startsWith(`${name}.`));
+  return (
+    name === undefined ||
+    (location !== 'vault-only' && location !== 'not-secret' && key.startsWith(`${name}.`))
+  );
 }
 
 function readLocationList(
@@ -121,6 +131,7 @@ function readLocationList(
 ): readonly LocationEntry[] {
   return readList(custom, key).map((item) => {
     const { name, text } = parseItem(item);
+    if (text === 'not-secret') return { name, location: text };
     return { name, location: rotationLocations.find((each) => spellings[each] === text) ?? 'unreadable' };
   });
 }
@@ -153,25 +164,37 @@ export function locationsPatch(
   changes: ReadonlyMap<KeyName, Location>,
   confirmed: readonly KeyName[] = [],
 ): MetadataPatch {
-  const replace = (key: string, textOf: (name: KeyName, location: Location) => string | undefined) => {
+  const replace = (key: string, textOf: (name: KeyName, location: Location) => readonly string[]) => {
     const kept = readList(custom, key).filter((item) => !changes.has(parseItem(item).name as KeyName));
-    const added = [...changes].flatMap(([name, location]) => {
-      const text = textOf(name, location);
-      return text === undefined ? [] : `${name}=${text}`;
-    });
+    const added = [...changes].flatMap(([name, location]) =>
+      textOf(name, location).map((text) => `${name}=${text}`),
+    );
     return listPatch(custom, key, [...kept, ...added]);
   };
   const legacyNames = new Set(readLocationList(custom, legacyList).map(({ name }) => name));
   return {
-    ...replace(currentList.key, (_name, location) => currentList.spellings[location]),
+    ...replace(currentList.key, (_name, location) => [
+      ...(location === 'not-secret' ? [location] : []),
+      spell(currentList, location),
+    ]),
     ...replace(legacyList.key, (name, location) =>
-      legacyNames.has(name) ? legacyList.spellings[location] : undefined,
+      legacyNames.has(name) ? [spell(legacyList, location)] : [],
     ),
     ...replace(encryptionKeysKey, (name, location) => {
-      if (location === 'encryption-key') return 'yes';
-      return confirmed.includes(name) || isConfirmedRotatable(custom, name) ? 'no' : undefined;
+      if (location === 'encryption-key') return ['yes'];
+      return confirmed.includes(name) || isConfirmedRotatable(custom, name) ? ['no'] : [];
     }),
   };
+}
+
+function spell({ spellings }: LocationList, location: Location): string {
+  return spellings[rotationLocations.find((each) => each === location) ?? 'external'];
+}
+
+/** Leaves out the keys that someone has marked as not secret. */
+export function secretKeysAmong(custom: CustomMetadata, keys: readonly KeyName[]): readonly KeyName[] {
+  const stored = readLocations(custom, keys);
+  return keys.filter((key) => stored.get(key) !== 'not-secret');
 }
 
 /** Explains each location in the help and in forms. */
@@ -180,6 +203,7 @@ export const locationMeanings: Readonly<Record<Location, string>> = {
   shared: 'another system, such as a database, also stores the value',
   external: 'a third party issued the value',
   'encryption-key': 'the value must never change, for example because it encrypts an app’s data',
+  'not-secret': 'the value is a setting, such as a user name, a host or an ID',
 };
 
 /** Returns the stored location of each key. A key that has none gets `fallback`, if that is given. */
@@ -191,4 +215,9 @@ export function knownLocations(
   const stored = readLocations(custom, keys);
   if (fallback === undefined) return stored;
   return new Map([...keys.map((name): [string, StoredLocation] => [name, fallback]), ...stored]);
+}
+
+/** Whether a value in this location should be replaced from time to time, by the bot or by a person. */
+export function needsRotation(location: StoredLocation | undefined): boolean {
+  return location !== 'not-secret' && location !== 'encryption-key';
 }

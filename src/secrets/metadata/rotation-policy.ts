@@ -4,6 +4,7 @@ import { KeyName } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { type CustomMetadata, entriesPatch, type MetadataPatch, readEntries } from './lists.ts';
+import { readLocations } from './locations.ts';
 import { readVersionRecords, type VersionRecord } from './versions.ts';
 
 /**
@@ -119,10 +120,14 @@ function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>)
 
 /**
  * Reads a path's rotation policies. Malformed ones are skipped, which can exist because people edit custom_metadata
- * too.
+ * too. So are those of keys that aren't secrets.
  */
 export function readRotationPolicies(metadata: SecretMetadata): readonly RotationPolicy[] {
-  return [...readEntries(metadata.custom, policyKey)].flatMap(([name, text]): readonly RotationPolicy[] => {
+  const entries = readEntries(metadata.custom, policyKey);
+  const keys = [...entries.keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
+  for (const [key, location] of readLocations(metadata.custom, keys))
+    if (location === 'not-secret') entries.delete(key);
+  return [...entries].flatMap(([name, text]): readonly RotationPolicy[] => {
     const [every = '', ...rest] = text.split('|');
     // An entry is `interval|actor`. Any further field is unknown to this release and may restrict automatic rotation.
     // Leaving it in `by` makes the actor ID invalid below, which turns automatic rotation off.
@@ -204,4 +209,13 @@ function recordedRotation(custom: CustomMetadata, key: string): LastRotation | u
 
 function rotatedBy(actor: string | undefined): { readonly by?: string } {
   return actor === undefined || actor === '?' ? {} : { by: actor };
+}
+
+/** What happens when a rotation is due. */
+export function modeOf({
+  autoBy,
+  isPaused,
+}: Pick<RotationPolicy, 'autoBy' | 'isPaused'>): 'automatic' | 'paused' | 'reminder' {
+  if (isPaused) return 'paused';
+  return autoBy === undefined ? 'reminder' : 'automatic';
 }

@@ -5,7 +5,9 @@ import { ChatelaineError } from '../../core/errors.ts';
 import { KeyName } from '../../core/names/names.ts';
 import type { Random, SecretValue } from '../../core/secret-value.ts';
 import type { SecretValues } from '../../ports/vault.ts';
+import { namesAnotherSystem } from '../keys/suggest-location.ts';
 import type { MetadataPatch } from '../metadata/lists.ts';
+import { isStricter, locationsPatch, readLocations } from '../metadata/locations.ts';
 import { keyPairsPatch, recipesPatch } from '../metadata/recipes.ts';
 import {
   type Alphabet,
@@ -25,18 +27,28 @@ import {
   keyPairNames,
 } from './key-pairs.ts';
 
+/** The locations that a generated value can have. */
+export const generatedLocations = ['vault-only', 'shared', 'encryption-key'] as const;
+
+type GeneratedLocation = (typeof generatedLocations)[number];
+
+/** Absent if it is unknown, and in a request from an earlier release. */
+const locationField = { location: z.enum(generatedLocations).optional() };
+
 /** Where the value of a requested key comes from. Journals store this, so it never contains a value. */
 export const ValueSource = z.discriminatedUnion('by', [
   z.strictObject({
     by: z.literal('recipe'),
     name: KeyName,
     recipe: z.strictObject({ kind: z.enum(valueKinds), length: z.int(), alphabet: z.enum(alphabets) }),
+    ...locationField,
   }),
   /** Two keys that belong together; see key-pairs.ts. */
   z.strictObject({
     by: z.literal('pair'),
     name: KeyName,
     recipe: z.strictObject({ kind: z.enum(keyPairKinds), comment: z.string(), user: z.string() }),
+    ...locationField,
   }),
   z.strictObject({ by: z.literal('person'), name: KeyName }),
 ]);
@@ -95,6 +107,45 @@ function valueSource(
     alphabet,
   });
   return { by: 'recipe', name, recipe };
+}
+
+/**
+ * Gives each generated value the location that will be recorded with it. A new value exists only in Vault. But one that
+ * is named like a login is made to be copied to another system, so only the requester can say where it will be stored.
+ */
+export function withLocations(
+  sources: readonly ValueSource[],
+  {
+    location,
+    database,
+  }: { readonly location?: GeneratedLocation | undefined; readonly database?: string | undefined },
+): ValueSource[] {
+  if (location !== undefined && generatedSources(sources).length === 0) {
+    throw new ChatelaineError({
+      code: 'bad-argument',
+      activity: 'choosing what to generate',
+      problem: '`--location` only applies to generated values',
+      state: 'Nothing was changed.',
+      next: 'Remove `--location`, and classify the keys once they have values.',
+      argument: 'location',
+    });
+  }
+  const known = location ?? (database === undefined ? undefined : 'shared');
+  return sources.map((each) =>
+    each.by === 'person' || (known === undefined && namesAnotherSystem(each.name))
+      ? each
+      : { ...each, location: known ?? 'vault-only' },
+  );
+}
+
+/** The location of each generated key that has one. */
+function locationsOf(sources: readonly ValueSource[]): ReadonlyMap<KeyName, GeneratedLocation> {
+  return new Map(
+    sources.flatMap((each) => {
+      const location = each.by === 'person' ? undefined : each.location;
+      return location === undefined ? [] : keyNamesOf([each]).map((key) => [key, location] as const);
+    }),
+  );
 }
 
 function isKeyPairKind(kind: ValueKind | KeyPairKind): kind is KeyPairKind {
@@ -207,7 +258,7 @@ export function describeValueSources(sources: readonly ValueSource[]): readonly 
   });
 }
 
-/** Stores the recipes, so that a rotation can use them again. */
+/** Stores the recipes and locations, so that a rotation needn't ask for them. A stricter stored location stays. */
 export function valueSourcesPatch(
   custom: Readonly<Record<string, string>>,
   sources: readonly ValueSource[],
@@ -218,7 +269,12 @@ export function valueSourcesPatch(
     if (each.by === 'recipe') recipes.set(each.name, each.recipe);
     if (each.by === 'pair') keyPairs.set(each.name, each.recipe.kind);
   }
+  const stored = readLocations(custom, keyNamesOf(sources));
+  const located = [...locationsOf(sources)].filter(
+    ([key, location]) => !isStricter(stored.get(key) ?? location, location),
+  );
   return {
+    ...(located.length === 0 ? {} : locationsPatch(custom, new Map(located))),
     ...(recipes.size === 0 ? {} : recipesPatch(custom, recipes)),
     ...(keyPairs.size === 0 ? {} : keyPairsPatch(custom, keyPairs)),
   };

@@ -20,7 +20,7 @@ import { planChange } from '../checks/plan-change.ts';
 import { existingKeys } from '../keys/existing.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from '../keys/nested.ts';
 import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } from '../keys/select.ts';
-import { readLocations } from '../metadata/locations.ts';
+import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
 import type { VersionState } from './state.ts';
 
@@ -76,7 +76,13 @@ export async function planVersion(context: VersionContext, request: VersionReque
     ...keysUsedByTemplates(readers, path).filter((name) => request.properties.includes(name)),
   ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
   const where = `${vault.mount}/${path}`;
-  const properties = chooseKeys({ ...request, existing, expected, where, actor: context.actor });
+  const properties = chooseKeys({
+    ...request,
+    existing: keysToChooseFrom(request, metadata.custom, existing),
+    expected,
+    where,
+    actor: context.actor,
+  });
   // Check again: if the request named no key, `chooseKeys` has only just selected it.
   assertPlain(properties);
   const created = properties.filter((name) => !existing.includes(name));
@@ -113,6 +119,16 @@ export async function planVersion(context: VersionContext, request: VersionReque
     lastProvenVersion: readVerifiedVersion(metadata.custom),
   };
   return { state, properties, existing, tree, custom: metadata.custom, databases };
+}
+
+/** A rotation that names no key is about the secrets in the path, not about its settings. */
+function keysToChooseFrom(
+  { action, properties }: VersionRequest,
+  custom: SecretMetadata['custom'],
+  existing: readonly KeyName[],
+): readonly KeyName[] {
+  const secrets = action === 'rotate' && properties.length === 0 ? secretKeysAmong(custom, existing) : [];
+  return secrets.length === 0 ? existing : secrets;
 }
 
 /** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */

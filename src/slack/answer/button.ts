@@ -7,6 +7,7 @@ import { containsSecret } from '../../dispatcher/arguments/raw.ts';
 import { describeSlackFailure, toSlackError } from '../api/errors.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
 import { buildForm, fieldPrefix } from '../forms/build.ts';
+import { loadFormContent } from '../forms/content.ts';
 import { parseFieldKey } from '../forms/read.ts';
 import { showModal } from '../forms/show-modal.ts';
 import { removeLinkAfterUse } from '../messages/remove-used-link.ts';
@@ -43,7 +44,7 @@ export async function answerAction(
   if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {
     // Acknowledge right away, because nothing is lost if this bot pod dies.
     await acknowledger.acknowledge();
-    await updateForm(context, payload.view, action.action_id);
+    await updateForm(context, interactionFromAction(payload, deliveryId), payload.view, action.action_id);
   } else if (action.action_id.startsWith(linkActionPrefix)) {
     await acknowledger.acknowledge();
     void removeLinkAfterUse(context, {
@@ -106,7 +107,12 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
 /**
  * Updates a form after a choice that other fields depend on. Choosing another secret clears the selected properties.
  */
-async function updateForm(context: SlackContext, view: FormView, actionId: string): Promise<void> {
+async function updateForm(
+  context: SlackContext,
+  interaction: Omit<Interaction, 'acknowledger'>,
+  view: FormView,
+  actionId: string,
+): Promise<void> {
   const found = commandFromForm(context, view);
   if (found === undefined) return;
   const { command, rawArgs, channel, thread } = found;
@@ -114,11 +120,15 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
   if (containsSecret(rawArgs)) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';
+  const content = await loadFormContent(context, interaction, found);
   await context
     .call('views.update', {
       view_id: view.id,
       hash: view.hash,
-      view: buildForm({ command, rawArgs, why, problems: {}, channel, thread }, context.commandNames),
+      view: buildForm(
+        { command, rawArgs, why, problems: {}, content, channel, thread },
+        context.commandNames,
+      ),
     })
     .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
 }

@@ -7,9 +7,10 @@ import { type CommandNames, renameCommands, renameCommandsInText } from '../../c
 import { applicabilityOf } from '../../dispatcher/arguments/check.ts';
 import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
-import type { Command } from '../../dispatcher/command.ts';
+import type { Checklist, Command, FormContent } from '../../dispatcher/command.ts';
 import { isDryRun, storedCommandName } from '../../dispatcher/plan/flags.ts';
 import { renderPlain, renderText } from '../render/mrkdwn.ts';
+import { linesUpTo } from '../render/render.ts';
 
 export interface Form {
   readonly command: Command;
@@ -17,6 +18,7 @@ export interface Form {
   /** Why the form is shown, as one line above the fields. */
   readonly why: Text;
   readonly problems: Readonly<Record<string, string>>;
+  readonly content?: FormContent | undefined;
   /** The channel in which the command was typed, and in which its card will appear. */
   readonly channel: string | undefined;
   readonly thread?: string | undefined;
@@ -38,6 +40,7 @@ const submitLabels: Readonly<Record<string, string>> = {
   'secret set': 'Continue',
   'secret leaked': 'Continue',
   'secret policy': 'Save policy',
+  'secret classify': 'Save answers',
   'secret lease': 'Request access',
   'secret get': 'Show instructions',
   'secret status': 'Show status',
@@ -56,7 +59,9 @@ const optionalHeading: KnownBlock[] = [
  */
 export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   const all = fieldsOf(form.command).map((field) => ({ ...field, hint: renameCommands(field.hint, names) }));
-  const fields = all.filter((field) => isShown(field, form, all));
+  const fields = all.filter(
+    (field) => form.content?.hidden?.includes(field.key) !== true && isShown(field, form, all),
+  );
   const required = fields.filter((field) => isNeeded(field, form));
   const optional = fields.filter((field) => !isNeeded(field, form));
   const verb = form.command.name.split(' ').at(-1) ?? '';
@@ -80,6 +85,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     blocks: [
       ...introduction(form, fields, names),
       ...required.map((field) => inputBlock(field, form, fields)),
+      ...checklistBlocks(form.content?.checklist),
       ...(optional.length === 0 ? [] : optionalHeading),
       ...optional.map((field) => inputBlock(field, form, fields)),
     ].slice(0, 100),
@@ -117,7 +123,7 @@ function plainTextElement(text: string, maxLength: number): PlainTextElement {
 }
 
 function introduction(
-  { why, problems }: Form,
+  { why, problems, content }: Form,
   fields: readonly FormField[],
   names: CommandNames,
 ): KnownBlock[] {
@@ -128,13 +134,56 @@ function introduction(
     return `✗ ${renderText(`${label}: ${renameCommands(problem, names)}`, 300)}`;
   });
   const reason = renderText(renameCommandsInText(why, names), 1_000);
-  const lines = [reason, ...faults.slice(0, 5)].filter((line) => line !== '');
-  if (lines.length === 0) return [];
-  return [{ type: 'section', text: { type: 'mrkdwn', text: lines.join('\n'), verbatim: true } }];
+  const notes = (content?.notes ?? []).map((note) => renderText(renameCommandsInText(note, names), 600));
+  return [[reason, ...faults.slice(0, 5)], notes]
+    .map((lines) => linesUpTo(lines, 2_900))
+    .filter((text) => text !== '')
+    .map((text) => ({ type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }));
 }
 
 /** Prefix of the block ids and action ids of fields. */
 export const fieldPrefix = 'field:';
+
+/** The block ID of a checklist's row is this prefix, the field's key, a colon and the row's ID. */
+export const rowPrefix = 'row:';
+
+/** The choice that leaves a row unanswered. */
+export const noAnswer = 'later';
+
+function checklistBlocks(checklist: Checklist | undefined): readonly InputBlock[] {
+  if (checklist === undefined) return [];
+  const rows = checklist.rows.map(({ id, label, suggestion }): InputBlock => {
+    const options = Object.entries({ ...checklist.choices, [noAnswer]: 'Decide later' }).flatMap(
+      ([value, text]) => toOption(value, value === suggestion ? `${text} (suggested)` : text) ?? [],
+    );
+    const initial = initialOption(options.find(({ value }) => value === (suggestion ?? noAnswer)));
+    const blockId = `${rowPrefix}${checklist.field}:${id}`;
+    return {
+      type: 'input',
+      block_id: blockId,
+      label: plainTextElement(label, 150),
+      element: { type: 'static_select', action_id: blockId, options, ...initial },
+    };
+  });
+  return checklist.rows.some(({ suggestion }) => suggestion !== undefined) ? [...rows, reviewBlock] : rows;
+}
+
+/** Slack always shows the submit button, so without this required field it would save suggestions that nobody saw. */
+const reviewBlock: InputBlock = {
+  type: 'input',
+  block_id: 'review',
+  label: { type: 'plain_text', text: 'Suggestions', emoji: false },
+  element: {
+    type: 'radio_buttons',
+    action_id: 'review',
+    options: [
+      {
+        text: { type: 'plain_text', text: 'I have checked the suggested answers', emoji: false },
+        value: 'yes',
+      },
+    ],
+  },
+};
 
 function inputBlock(field: FormField, { rawArgs }: Form, fields: readonly FormField[]): InputBlock {
   const hasKeys = field.kind === 'target' && fields.some(({ kind }) => kind === 'property');
@@ -268,13 +317,11 @@ function staticSelect(field: FormField, value: RawValue | undefined): Element {
 /** The choices of a yes-or-no field. The last one leaves it unset. */
 export const flagValues = { yes: 'Yes', no: 'No', unset: 'Automatic' } as const;
 
-function radioButtons(field: FormField, value: RawValue | undefined): Element {
-  const answers = field.required ? (['yes', 'no'] as const) : (['yes', 'no', 'unset'] as const);
+function radioButtons({ required, meanings }: FormField, value: RawValue | undefined): Element {
+  const options = Object.entries(Object.keys(meanings).length > 0 ? meanings : flagValues)
+    .filter(([answer]) => !required || answer !== 'unset')
+    .map(([answer, label]) => ({ text: plainTextElement(label, 75), value: answer }));
   const chosen = typeof value === 'boolean' ? (value ? 'yes' : 'no') : 'unset';
-  const options = answers.map((answer) => ({
-    text: plainTextElement(flagValues[answer], 75),
-    value: answer,
-  }));
   return {
     type: 'radio_buttons',
     options,

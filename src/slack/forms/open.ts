@@ -9,6 +9,7 @@ import { toSlackError } from '../api/errors.ts';
 import type { Interaction, SlackContext } from '../context.ts';
 import { replyPrivately } from '../messages/reply.ts';
 import { buildForm } from './build.ts';
+import { loadFormContent } from './content.ts';
 import { showModal } from './show-modal.ts';
 
 type FormRequest = Pick<
@@ -50,9 +51,11 @@ export async function openForm(
   interaction: Interaction,
   ask: FormRequest,
 ): Promise<void> {
-  const { command, rawArgs, why, problems } = ask;
+  const { command, why, problems } = ask;
+  const content = await loadFormContent(context, interaction, ask);
+  const rawArgs = { ...content?.defaults, ...ask.rawArgs };
   const { channel, thread } = interaction;
-  const view = buildForm({ command, rawArgs, why, problems, channel, thread }, context.commandNames);
+  const view = buildForm({ command, rawArgs, why, problems, content, channel, thread }, context.commandNames);
   try {
     const opened = OpenedView.safeParse(await showModal(context, interaction, view));
     if (opened.success && interaction.responseUrl !== undefined) {

@@ -5,7 +5,7 @@ import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
 import type { FormView } from '../payloads.ts';
-import { type FormMetadata, fieldPrefix } from './build.ts';
+import { type FormMetadata, fieldPrefix, noAnswer, rowPrefix } from './build.ts';
 
 /** The values of a yes-or-no field. Its third choice, "Automatic", leaves the argument unset. */
 const answerValues: ReadonlyMap<string, boolean> = new Map([
@@ -34,7 +34,23 @@ export function readForm(command: Command, view: FormView): RawArguments {
     if (value === undefined) delete rawArgs[field.key];
     else rawArgs[field.key] = value;
   }
-  return rawArgs;
+  return { ...rawArgs, ...readChecklists(fields, view) };
+}
+
+function readChecklists(fields: readonly FormField[], view: FormView): RawArguments {
+  const lists = fields
+    .filter(({ isList }) => isList)
+    .flatMap(({ key }) => {
+      const prefix = `${rowPrefix}${key}:`;
+      const answers = Object.entries(view.state.values).flatMap(([blockId, elements]) => {
+        if (!blockId.startsWith(prefix)) return [];
+        const choice =
+          ElementState.safeParse(Object.values(elements)[0]).data?.selected_option?.value ?? noAnswer;
+        return choice === noAnswer ? [] : `${blockId.slice(prefix.length)}=${choice}`;
+      });
+      return answers.length === 0 ? [] : [[key, answers] as const];
+    });
+  return Object.fromEntries(lists);
 }
 
 /** A block as the bot sent it. Only the preselected secret is read back. */

@@ -40,7 +40,7 @@ const maxTotalLength = 10_500;
 const maxLengths = {
   line: 600,
   header: 150,
-  fields: 2_400,
+  fields: 2_800,
   steps: 2_800,
   lines: 2_400,
   section: 2_900,
@@ -367,7 +367,8 @@ export function renderTexts(
     return {
       literal: true,
       text: linesUpTo(
-        texts.map((text) => renderPlain(text, maxLineLength)),
+        // The indentation of a tree is kept.
+        texts.map((text) => (/^ {3}(?=\S)/.exec(text)?.[0] ?? '') + renderPlain(text, maxLineLength)),
         maxLength,
       ),
     };

@@ -12,7 +12,7 @@ const frame = '```\n\n```'.length + 24;
  */
 export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: number }): readonly string[] {
   const rows = [table.columns.map(cleanCell), ...rowsThatMayFit(table, limits.maxTotal)];
-  const widths = fitColumns(rows);
+  const widths = fitColumns(rows, table.minFirstWidth);
   const blocks: string[] = [];
   let current = '';
   let total = 0;
@@ -66,16 +66,17 @@ const gap = '  ';
 const minColumnWidth = 6;
 
 /** Starts from natural widths, and narrows the widest column until a line fits. */
-function fitColumns(rows: readonly (readonly string[])[]): readonly number[] {
+function fitColumns(rows: readonly (readonly string[])[], minFirstWidth = 0): readonly number[] {
   const widths: number[] = [];
   for (const row of rows) {
     for (const [index, cell] of row.entries()) widths[index] = Math.max(widths[index] ?? 0, widthOf(cell));
   }
   const room = roomFor(widths.length);
   for (let over = sum(widths) - room; over > 0; over -= 1) {
-    const widest = Math.max(...widths);
+    const from = (widths[0] ?? 0) > minFirstWidth ? 0 : 1;
+    const widest = Math.max(...widths.slice(from));
     if (widest <= minColumnWidth) break;
-    widths[widths.indexOf(widest)] = widest - 1;
+    widths[widths.indexOf(widest, from)] = widest - 1;
   }
   return widths;
 }

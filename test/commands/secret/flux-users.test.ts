@@ -24,10 +24,11 @@ test('uses lists the objects that Flux substitutes the value into, and the effec
     "· media/sonarr is used by Kustomization media/apps and HelmRelease media/sonarr
       A rotation wouldn’t restart any workloads.
       Flux would reconcile Kustomization media/apps and HelmRelease media/sonarr.
-      Kustomization media/apps (substituteFrom): would be reconciled by Flux
-      HelmRelease media/sonarr (valuesFrom): would be reconciled automatically by Flux
+      kv/media/sonarr
+      └─ Secret media/sonarr
+         ├─ Kustomization media/apps (substituteFrom): would be reconciled by Flux
+         └─ HelmRelease media/sonarr (valuesFrom): would be reconciled automatically by Flux
       ExternalSecret media/sonarr (data): would be synced and verified
-      Path: kv/media/sonarr
       This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
       Status: /secret status media/sonarr
       Request ID

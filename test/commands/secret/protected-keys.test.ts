@@ -88,7 +88,7 @@ describe('encryption keys', () => {
     const harness = harnessWith('key');
     const question = await harness.ask('secret rotate flows/app key');
     expect(wordsOf(question)).toContain('Never rotate a value that the app uses to encrypt data');
-    await harness.ask(question.actions?.at(-1)?.command ?? '');
+    await harness.ask(question.actions?.at(-2)?.command ?? '');
     expect(harness.vault.secrets.get('flows/app')?.custom).toEqual(marked);
   });
 

@@ -131,6 +131,7 @@ describe('secret rotate', () => {
         Also stored in another system: /secret policy media/sonarr token --location shared
         Issued by a vendor: /secret policy media/sonarr token --location external
         An encryption key or setup value: /secret policy media/sonarr token --location encryption-key
+        Not a secret: /secret policy media/sonarr token --location not-secret
         Request ID
       "
     `);

@@ -80,7 +80,7 @@ describe('argument parsing', () => {
     ['secret rotate media/jellyfin --kind emoji', '--kind must be one of password, hex,'],
     ['secret rotate media/jellyfin ../x', 'KEYS can only contain letters, digits'],
     ['secret list media home', 'unexpected argument “home”'],
-    ['secret list Media', 'NAMESPACE can only contain lowercase letters'],
+    ['secret list me!dia', 'NAMESPACE is not a valid name or pattern'],
     ['secret status media/jellyfin extra', 'unexpected argument “extra”'],
     ['vault status now', 'unexpected argument “now”'],
     [`secret status ${'x '.repeat(300)}`, 'too many arguments (the limit is 200)'],

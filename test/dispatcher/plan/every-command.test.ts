@@ -56,6 +56,13 @@ const cases: readonly Case[] = [
   { line: 'secret set media/jellyfin', action: 'write', open: openHarness, waits: true },
   { line: 'secret undo media/jellyfin', action: 'restore' },
   { line: 'secret undo media/jellyfin --version 5', action: 'restore', open: openHarness, waits: true },
+  {
+    line: 'secret policy media/sonarr token --location vault-only --every 9d --auto',
+    action: 'save-metadata',
+  },
+  { line: 'secret policy home/wallabag --every 9d', action: 'save-record' },
+  { line: 'secret policy media/* --every 9d', action: 'save-metadata' },
+  { line: 'secret classify media --set kv/media/sonarr/token=shared', action: 'save-metadata' },
   { line: 'secret sync media/jellyfin', action: 'sync' },
   { line: 'secret new media/jellyseerr api-key', action: 'write-after-merge', open: withGit },
   { line: 'secret new media/jellyseerr key --category bootstrap', action: 'propose-file', open: withGit },
@@ -73,7 +80,7 @@ const cases: readonly Case[] = [
 ];
 
 /** `adopt` needs a database in Git, so test/bot/plans.test.ts has its case. */
-const withoutCase = ['secret adopt', 'secret policy'];
+const withoutCase = ['secret adopt'];
 
 test('every command that changes something has a case, and the flags in its MCP tool', () => {
   const changing = commands.filter((command) => command.writes || !isReadOnly(command));

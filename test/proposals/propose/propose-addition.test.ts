@@ -99,6 +99,18 @@ describe('a new key for an existing secret', () => {
     expect(reads).toBeGreaterThanOrEqual(3);
   });
 
+  test.each([
+    ['', 'another-key=vault-only'],
+    [' --location shared', 'another-key=shared'],
+  ])('gets a location with its value%s', async (flags, entry) => {
+    const harness = openGitHarness();
+    await harness.ask(`${ask}${flags}`);
+    harness.gitHost.merge(1);
+    applied(harness);
+    await harness.follow(() => lastOf(harness).state === 'success');
+    expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-locations']).toContain(entry);
+  });
+
   test('is generated after the merge next to the existing keys, and goes live', async () => {
     const harness = openGitHarness();
     await harness.ask(ask);
@@ -117,7 +129,7 @@ describe('a new key for an existing secret', () => {
     expect(now?.get('another-key')).toMatch(/^[A-Za-z0-9]{32}$/);
     expect(harness.vault.writes).toEqual([
       'patch media/jellyfin another-key',
-      'annotate media/jellyfin chatelaine-versions,chatelaine-rotated,chatelaine-recipes',
+      'annotate media/jellyfin chatelaine-versions,chatelaine-changes,chatelaine-rotated,chatelaine-locations,chatelaine-recipes',
     ]);
     // Other readers of the path were not checked, so the version is not marked as verified.
     expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven']).toBe('v6');

@@ -25,6 +25,10 @@ function withLocation(custom: CustomMetadata, name: string, location: Location):
 }
 
 describe('reading locations', () => {
+  test('a key inside an object that is not a secret may still be one', () => {
+    expect(locationOf(withLocation({}, 'smtp', 'not-secret'), 'smtp.password')).toBe('external');
+  });
+
   test.each<[CustomMetadata, string | undefined]>([
     [{ [legacy]: 'a=self-contained' }, 'vault-only'],
     [{ [legacy]: 'a=two-sided' }, 'shared'],

@@ -89,6 +89,28 @@ function harnessWithAgent(): Harness {
 }
 
 describe('a tool', () => {
+  test('shows the inventory and previews, but leaves classifying and bulk policies to a person', async () => {
+    const harness = harnessWithAgent();
+    const client = connect(harness);
+    const call = async (name: string, args: object) =>
+      (await client.call(name, args)).structuredContent.result;
+    expect((await call('secret_list', { namespace: 'jelly', sort: 'age' })).keys).toMatchObject([
+      { key: 'api-key', ageDays: 0 },
+    ]);
+    expect((await call('secret_classify', { target: 'media' })).unclassified).toContainEqual({
+      id: 'kv/media/gallery/user',
+      suggestion: 'not-secret',
+    });
+    expect((await call('secret_policy', { target: 'media/*', every: '90d' })).plan?.steps).toHaveLength(4);
+    for (const [name, args] of [
+      ['secret_classify', { target: 'media', set: ['kv/media/sonarr/token=not-secret'] }],
+      ['secret_policy', { target: 'media/sonarr media/jellyfin', every: '9d', confirm: true }],
+      ['secret_policy', { target: 'media/∗', every: '9d', confirm: true }],
+    ] as const)
+      expect((await call(name, args)).outcome).toBe('failed');
+    expect(harness.vault.writes).toEqual([]);
+  });
+
   test('exists for each command, and takes the same arguments', async () => {
     const { result } = await connect(openHarness()).ask('tools/list');
     const tools = z

@@ -16,6 +16,7 @@ export function federateSecretSync(members: Members): SecretSync {
 
   return {
     externalSecrets: cachedExternalSecrets(members),
+    otherExternalSecrets: () => listIn(members.all, (port) => port.otherExternalSecrets()),
     externalSecret: (name) =>
       listIn(members.candidates(name.namespace), (port) =>
         [port.externalSecret(unqualify(name)) ?? []].flat(),

@@ -1,6 +1,9 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { dayMs } from '../../../../src/core/time.ts';
+import { renderCard } from '../../../../src/slack/render/render.ts';
+import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { mediaPerson, openHarness, stranger } from '../../../support/harness.ts';
+import { admin, canary, type Harness, mediaPerson, openHarness, stranger } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
 describe('secret list', () => {
@@ -8,7 +11,14 @@ describe('secret list', () => {
     const card = await openHarness().ask('secret list');
     expect(card.title).toBe('1 of 8 secrets isn’t syncing');
     expect(card.state).toBe('info');
-    expect([...(card.table?.rows ?? [])][0]).toEqual(['security/dex', 'SecretSyncedError']);
+    expect([...(card.table?.rows ?? [])][0]).toEqual([
+      'security/dex',
+      'SecretSyncedError',
+      '~0d',
+      '–',
+      'no',
+      '0',
+    ]);
   });
 
   test('can be limited to a namespace, or to failing secrets', async () => {
@@ -50,5 +60,139 @@ describe('secret list', () => {
     expect(wordsOf(await harness.ask('secret list'))).toContain(
       'Can’t list secrets\nExternalSecrets are still being listed.',
     );
+  });
+});
+
+describe('the inventory', () => {
+  const rotated = (key: string, days: number) =>
+    `${key}=${new Date(Date.now() - days * dayMs - 60_000).toISOString()}|U0ADMIN`;
+  const rowsOf = async (harness: Harness, words: string) => [
+    ...((await harness.ask(`secret list ${words}`)).table?.rows ?? []),
+  ];
+  const factsOf = async (harness: Harness, words: string, actor = admin) =>
+    (await harness.run(harness.read(`secret list ${words}`, actor), actor)).facts();
+
+  async function withDates(): Promise<Harness> {
+    const harness = openHarness();
+    const { vault } = harness;
+    vault.put(
+      'media/jellyfin',
+      { 'api-key': canary, user: canary },
+      {
+        'chatelaine-rotated': `${rotated('api-key', 40)},${rotated('user', 900)}`,
+        'chatelaine-every': 'api-key=90d|U0ADMIN,user=1d',
+        'chatelaine-locations': 'user=not-secret',
+      },
+    );
+    vault.put(
+      'media/sonarr',
+      { token: canary },
+      { 'chatelaine-rotated': rotated('token', 100), 'chatelaine-every': 'token=30d' },
+    );
+    vault.put(
+      'security/dex',
+      { secret: canary },
+      { 'chatelaine-rotated': rotated('secret', 50), 'chatelaine-every': 'secret=30d' },
+    );
+    await harness.ask(
+      'secret policy home/paperless smtp-password --expires 10d --renew-url https://mail.example.org/keys',
+    );
+    return harness;
+  }
+
+  test('shows the age of the oldest secret key, the next date, the schedule and the workloads', async () => {
+    const harness = await withDates();
+    expect(await rowsOf(harness, 'media --sort age')).toEqual([
+      ['media/sonarr', '100d', '70d ago', 'no', '0', 'overdue'],
+      ['media/jellyfin', '40d', 'in 50d', 'yes', '1', 'Ready'],
+      ['media/gallery', '~0d', '–', 'no', '0', 'Ready'],
+    ]);
+    const home = await harness.ask('secret list home');
+    expect(home).toMatchObject({
+      state: 'warning',
+      title: 'All 4 secrets in home are Ready, but 1 value needs attention',
+    });
+    expect(wordsOf(home)).toContain('Dates were read from Vault');
+  });
+
+  test.each([
+    ['--overdue', 'security/dex media/sonarr'],
+    ['--overdue --failing', 'security/dex'],
+    ['--overdue --expiring', ''],
+    ['--expiring', 'home/paperless'],
+    ['media --unmanaged', 'media/gallery'],
+    ['media --sort due', 'media/sonarr media/jellyfin media/gallery'],
+    ['jelly', 'media/jellyfin'],
+    ['*/sonarr --sort name', 'home/sonarr media/sonarr'],
+    ['home/sonarr kv/shared/*', 'home/sonarr media/gallery'],
+  ])('list %s', async (words, names) => {
+    const { externalSecrets } = await factsOf(await withDates(), words);
+    expect(externalSecrets.map(({ name }) => name).join(' ')).toBe(names);
+  });
+
+  test('shortens the other columns in Slack before it shortens a name', async () => {
+    const harness = await withDates();
+    harness.cluster.add(externalSecret('observability/alertmanager-slack', ['media/sonarr']));
+    expect(JSON.stringify(renderCard(await harness.ask('secret list')))).toContain(
+      '\\nobservability/alertmanager-slack ',
+    );
+  });
+
+  test('exports each key once, with only the readers that the user may see', async () => {
+    const harness = await withDates();
+    const { keys } = await factsOf(harness, 'kv/media/jellyfin');
+    expect(keys).toMatchObject([
+      {
+        key: 'api-key',
+        ageDays: 40,
+        rotation: 'automatic',
+        externalSecrets: ['home/homarr', 'media/jellyfin'],
+      },
+      { key: 'user', location: 'not-secret', rotation: 'none', workloads: [] },
+    ]);
+    expect((await factsOf(harness, '--expiring')).keys).toMatchObject([
+      {
+        key: 'smtp-password',
+        expiresOn: expect.any(String),
+        renewUrl: 'https://mail.example.org/keys',
+        todo: ['expiring'],
+      },
+      { problem: 'search', externalSecrets: ['home/search'] },
+    ]);
+    expect(JSON.stringify(await factsOf(harness, '', mediaPerson))).not.toContain('home');
+  });
+
+  test.each(['metadata', 'keys'] as const)(
+    'doesn’t call a secret managed if Vault refuses %s',
+    async (method) => {
+      const harness = openHarness();
+      harness.vault.fails.set(method, fault('vault-denied', 'permission denied'));
+      expect(await rowsOf(harness, 'jelly')).toEqual([['media/jellyfin', 'Ready', '?', '?', '?', '1']]);
+      expect((await harness.ask('secret list --unmanaged')).title).toBe(
+        'Can’t tell whether any secrets are unmanaged',
+      );
+    },
+  );
+
+  test('reads Vault only once, and not at all while it is sealed', async () => {
+    const harness = openHarness();
+    const metadata = vi.spyOn(harness.vault, 'metadata');
+    await harness.ask('secret list jelly');
+    await harness.ask('secret list jelly --sort age');
+    harness.vault.seen = harness.vault.seen.map((each) => ({ ...each, state: 'sealed' }));
+    await harness.ask('secret list');
+    expect(metadata).toHaveBeenCalledOnce();
+  });
+
+  test('counts the ExternalSecrets that the bot doesn’t manage, within the user’s grants', async () => {
+    const harness = openHarness();
+    harness.cluster.otherExternalSecrets = () => [
+      { namespace: 'home', name: 'cloud', reason: 'other-provider' },
+    ];
+    expect(wordsOf(await harness.ask('secret list home'))).toContain(
+      'All 4 managed secrets in home are Ready\nChatelaine doesn’t manage 1 ExternalSecret (home/cloud), because the store’s provider',
+    );
+    expect(wordsOf(await harness.ask('secret list media'))).not.toContain('cloud');
+    expect(wordsOf(await harness.ask('secret list', mediaPerson))).not.toContain('cloud');
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type KeyName, RoleName, VaultMount } from '../../../../src/core/names/names.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
-import { type Harness, mediaPerson, openHarness } from '../../../support/harness.ts';
+import { type Harness, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
 
 describe('secret policy', () => {
@@ -29,6 +29,31 @@ describe('secret policy', () => {
     expect(wordsOf(await harness.ask('secret policy media/sonarr every 30d --auto'))).toContain(
       '“token” can’t be rotated automatically, because it is a database password, and the database wouldn’t get the new value. Nothing was changed.\nFor details, run /secret uses media/sonarr token.',
     );
+  });
+
+  test.each(['token --location external --every 9d --auto', 'tokne --every 9d --expires 9d'])(
+    'saves no part of the refused change %s',
+    async (words) => {
+      const harness = openHarness();
+      expect((await harness.ask(`secret policy media/sonarr ${words}`)).state).toBe('failure');
+      expectUntouched(harness);
+    },
+  );
+
+  test('says that a key is still rotated automatically', async () => {
+    const harness = openHarness();
+    await harness.ask('secret policy media/jellyfin --every 30d --auto');
+    expect(wordsOf(await harness.ask('secret policy media/jellyfin --every never'))).toContain(
+      'api-key keeps its own policy: automatic rotation every 30 days',
+    );
+  });
+
+  test('doesn’t promise an automatic rotation in a terminal', async () => {
+    const card = await openHarness().ask('secret policy media/jellyfin --every 30d --auto', shell);
+    expect(card).toMatchObject({
+      state: 'warning',
+      title: 'media/jellyfin should now be rotated every 30 days',
+    });
   });
 
   test('requires its own permission', async () => {

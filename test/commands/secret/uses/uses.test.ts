@@ -12,13 +12,15 @@ describe('secret uses', () => {
     expect(shownText(await harness.ask('secret uses media/jellyfin'))).toMatchInlineSnapshot(`
       "· media/jellyfin is used by 4 workloads
         A rotation would restart Deployment media/jellyfin and Deployment media/sidecar.
-        Deployment home/homarr (volume): doesn’t need a restart, because its mounted file updates within a few minutes
-        Deployment media/jellyfin (env): would be restarted
-        Deployment media/sidecar (env): would be restarted by Reloader
-        CronJob media/report (env): reads the new value on its next run
+        kv/media/jellyfin
+        ├─ Secret home/homarr
+        │  └─ Deployment home/homarr (volume): doesn’t need a restart, because its mounted file updates within a few minutes
+        └─ Secret media/jellyfin
+           ├─ Deployment media/jellyfin (env): would be restarted
+           ├─ Deployment media/sidecar (env): would be restarted by Reloader
+           └─ CronJob media/report (env): reads the new value on its next run
         ExternalSecret home/homarr (data): would be synced and verified
         ExternalSecret media/jellyfin (data): would be synced and verified
-        Path: kv/media/jellyfin
         This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID
@@ -50,7 +52,7 @@ describe('secret uses', () => {
       "· No ExternalSecret reads api-kye in media/jellyfin
         Check the key name. To list the keys, run /secret status media/jellyfin
         A rotation wouldn’t restart any workloads.
-        Path: kv/media/jellyfin
+        kv/media/jellyfin
         This list doesn’t include apps that read from Vault without External Secrets, or apps in clusters that Chatelaine doesn’t manage.
         Status: /secret status media/jellyfin
         Request ID

@@ -1,0 +1,176 @@
+/** `secret classify`: records the locations of all the keys in a namespace that have none. */
+
+import { z } from 'zod';
+import type { Answer, Text } from '../../../src/core/cards/card.ts';
+import { commandExample } from '../../../src/core/cards/message.ts';
+import { ChatelaineError } from '../../../src/core/errors.ts';
+import { quote } from '../../../src/core/sanitize.ts';
+import { count } from '../../../src/core/text.ts';
+import { typedName } from '../../../src/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/dispatcher/command.ts';
+import { locationWarnings, policyCommand } from '../../../src/secrets/location-cards.ts';
+import {
+  type Location,
+  locations,
+  locationsPatch,
+  readLocations,
+} from '../../../src/secrets/metadata/locations.ts';
+import {
+  failureLines,
+  judgeChanges,
+  readScope,
+  type Scope,
+  type ScopePath,
+  tryEach,
+} from '../policy/scope.ts';
+import { checklistOf, nextActions, questionsCard, savedLines } from './cards.ts';
+import { keysIn, questionsIn, type ScopeKey } from './keys.ts';
+
+function splitAnswer(text: string): { readonly id: string; readonly answer: Location | undefined } {
+  return {
+    id: text.slice(0, text.lastIndexOf('=')),
+    answer: locations.find((each) => text.endsWith(`=${each}`)),
+  };
+}
+
+const TypedAnswer = z
+  .string()
+  .max(1_000)
+  .refine(
+    (text) => splitAnswer(text).answer !== undefined,
+    `must be PATH/KEY=LOCATION, with one of ${locations.join(', ')}`,
+  );
+
+export const classify = defineCommand({
+  name: 'secret classify',
+  notDone: (target) => `The keys in ${target} were not classified`,
+  summary: 'Record which keys are safe to rotate',
+  details: [
+    `Lists the keys that have no location yet, with suggestions. Only the answers that you submit are saved. To change an existing location, use ${commandExample('/secret policy')}.`,
+  ],
+  guide: 'inventory.md',
+  examples: [
+    'secret classify home',
+    'secret classify observability --set kv/observability/grafana/admin-user=not-secret',
+  ],
+  permission: 'policy',
+  writes: false,
+  allowedWhileFrozen: false,
+  spansMounts: true,
+  needsPerson: ({ set }) => set !== undefined,
+  args: z.object({
+    target: typedName(1).meta({ title: 'Namespace', description: 'Namespace, or a pattern such as media/*' }),
+    set: z
+      .array(TypedAnswer)
+      .max(500)
+      .default([])
+      .meta({
+        title: 'Answers',
+        description: `Answer for one key, in the form PATH/KEY=LOCATION. Locations are ${locations.join(', ')}`,
+        isAskedLater: true,
+      }),
+  }),
+  positional: ['target'],
+  async prepareForm(context, target, { set }) {
+    // A form that is reopened after a refusal keeps its answers.
+    if (set !== undefined) return { notes: locationWarnings };
+    const scope = await readScope(context, target);
+    return checklistOf(questionsIn(scope), scope.gaps);
+  },
+  async handler(context, { target, set }) {
+    const scope = await readScope(context, target, { maxAgeMs: 0 });
+    if (set.length > 0) {
+      const answers = matchAnswers(scope, set);
+      context.reviewPlan(
+        answers
+          .filter(({ location }) => location === undefined)
+          .map(({ item, key, answer }) => ({
+            action: 'save-metadata',
+            name: item.where,
+            keys: [{ name: key }],
+            settings: { location: answer },
+          })),
+      );
+      return saveAnswers(target, scope, answers);
+    }
+    const questions = questionsIn(scope);
+    const card = questionsCard(target, questions, scope.gaps);
+    return {
+      card: questions.length + scope.gaps.length === 0 ? { ...card, ...judgeChanges(0, []) } : card,
+      facts: () => ({ unclassified: questions.map(({ id, suggestion }) => ({ id, suggestion })) }),
+    };
+  },
+});
+
+interface AnsweredKey extends ScopeKey {
+  readonly answer: Location;
+}
+
+/** Throws no-such-property or bad-argument, so that a mistake saves nothing. */
+function matchAnswers(scope: Scope, typed: readonly string[]): readonly AnsweredKey[] {
+  const keys = new Map(keysIn(scope).map((each) => [each.id, each]));
+  const answers = [...new Set(typed)].map(splitAnswer);
+  return answers.map(({ id, answer }, index) => {
+    const key = keys.get(id);
+    if (key !== undefined && answer !== undefined && answers.findIndex((each) => each.id === id) === index)
+      return { ...key, answer };
+    throw new ChatelaineError({
+      code: key === undefined ? 'no-such-property' : 'bad-argument',
+      activity: 'classifying keys',
+      problem: `${quote(id)} ${key === undefined ? 'is not among the keys that you can classify here' : 'has two different answers'}`,
+      state: 'Nothing was changed.',
+      next: 'To list the keys, and any that were skipped, run the command without answers.',
+    });
+  });
+}
+
+async function saveAnswers(target: string, scope: Scope, answers: readonly AnsweredKey[]): Promise<Answer> {
+  const byPath = Map.groupBy(answers, ({ item }) => item);
+  const conflicts = new Set<AnsweredKey>();
+  const failures = await tryEach([...byPath.keys()], async (item) => {
+    for (const each of await saveInPath(item, byPath.get(item) ?? [])) conflicts.add(each);
+  });
+  const saved = answers.filter((each) => !conflicts.has(each) && !failures.has(each.item));
+  const problems = [
+    ...failureLines('Couldn’t save the answers for', failures),
+    ...[...conflicts].map(
+      ({ id, item, key, answer }): Text => [
+        `${id} already has another location. To change it, run `,
+        { command: `/${policyCommand(item.target, [key], answer)} --path ${item.path}` },
+      ],
+    ),
+  ];
+  const { state, outcome } = judgeChanges(saved.length, problems);
+  const unanswered = keysIn(scope).filter(
+    ({ id, location }) => location === undefined && !saved.some((each) => each.id === id),
+  );
+  return {
+    outcome,
+    card: {
+      state,
+      title: `Classified ${problems.length === 0 ? '' : `${saved.length} of `}${count(answers.length, 'key')} in ${target}`,
+      lines: [...problems, ...savedLines(saved)],
+      actions: nextActions(target, unanswered.length),
+    },
+  };
+}
+
+/**
+ * Returns the answers that contradict a stored location, which aren't saved. Threat: a checklist that was opened
+ * earlier overwrites a colleague's warning that a key encrypts data.
+ */
+async function saveInPath(
+  { context: { vault, call }, path }: ScopePath,
+  answers: readonly AnsweredKey[],
+): Promise<readonly AnsweredKey[]> {
+  const { custom } = await vault.metadata(path, call);
+  const stored = readLocations(
+    custom,
+    answers.map(({ key }) => key),
+  );
+  const changes = new Map(
+    answers.filter(({ key }) => !stored.has(key)).map(({ key, answer }) => [key, answer]),
+  );
+  if (changes.size > 0) await vault.annotate(path, locationsPatch(custom, changes), call);
+  return answers.filter(({ key, answer }) => (stored.get(key) ?? answer) !== answer);
+}

@@ -1,0 +1,149 @@
+/** Joins the secrets of `secret list` with what the catalog says about their keys. */
+
+import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import { credentialsPath } from '../../../src/ports/vault.ts';
+import {
+  type Catalog,
+  fetchesKey,
+  type KeyRow,
+  keyCoverage,
+  keyRows,
+} from '../../../src/rotation/catalog/catalog.ts';
+import type { Coverage, Freshness } from '../../../src/rotation/catalog/read-cache.ts';
+import { byUrgency, findOpenWork, type WorkItem } from '../../../src/rotation/todo/items.ts';
+import type { WorkKind } from '../../../src/rotation/todo/kinds.ts';
+import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
+import type { MountSecrets } from './sources.ts';
+
+export interface MountCatalog extends MountSecrets {
+  readonly catalog: Catalog;
+  readonly coverage: Coverage;
+}
+
+/** One secret, with its keys and its open work in all mounts. */
+export interface Entry {
+  readonly name: string;
+  readonly secret: SyncedSecret;
+  readonly context: CommandContext;
+  readonly keys: KeyRow[];
+  readonly work: WorkItem[];
+  /** Set if it may have more keys: a path couldn't be read, or it searches for its paths. */
+  isIncomplete: boolean;
+}
+
+export interface KeyFilters {
+  readonly overdue?: boolean | undefined;
+  readonly expiring?: boolean | undefined;
+  readonly unmanaged?: boolean | undefined;
+}
+
+export function readCatalogs(
+  mounts: readonly MountSecrets[],
+  freshnessIn: (vault: string) => Freshness,
+): Promise<readonly MountCatalog[]> {
+  return Promise.all(
+    mounts.map(async ({ context, secrets }) => {
+      const catalog = await context.rotations.catalog(secrets, context.call, freshnessIn(context.view.vault));
+      return { context, secrets, catalog, coverage: keyCoverage(catalog) };
+    }),
+  );
+}
+
+export function entriesOf(mounts: readonly MountCatalog[], now: number): readonly Entry[] {
+  const byName = new Map<string, Entry>();
+  for (const mount of mounts) {
+    const { context, secrets, coverage } = mount;
+    const entries = new Map<SyncedSecret, Entry>();
+    for (const secret of secrets) {
+      const name = formatObjectName(secret);
+      const entry = byName.get(name) ?? { name, secret, context, keys: [], work: [], isIncomplete: false };
+      entry.isIncomplete ||= unlistedPaths(secret, coverage).length > 0;
+      byName.set(name, entry);
+      entries.set(secret, entry);
+    }
+    addCatalog(entries, mount.catalog, now);
+  }
+  return [...byName.values()];
+}
+
+/** The paths of a secret whose keys are unknown. For a search, that is the path under which it searches. */
+export function unlistedPaths(
+  { reads, staticRoles = [] }: SyncedSecret,
+  { unread }: Coverage,
+): readonly string[] {
+  return [
+    ...reads.filter(({ how, path }) => how === 'find' || unread.has(path)).map(({ path }) => path),
+    ...staticRoles.map(credentialsPath).filter((path) => unread.has(path)),
+  ];
+}
+
+function addCatalog(entries: ReadonlyMap<SyncedSecret, Entry>, catalog: Catalog, now: number): void {
+  for (const row of keyRows(catalog)) for (const reader of ownersOf(row)) entries.get(reader)?.keys.push(row);
+  for (const item of findOpenWork(catalog, now))
+    for (const reader of ownersOf(item)) entries.get(reader)?.work.push(item);
+}
+
+/** A key that no secret fetches counts for all those that read its path, so that it isn't overlooked. */
+function ownersOf({ path = '', key, role, readers }: KeyRow | WorkItem): readonly SyncedSecret[] {
+  if (readers.length < 2) return readers;
+  const name = KeyName.safeParse(key).data;
+  const fetching = readers.filter((reader) => name && fetchesKey(reader, { path, key: name, role }));
+  return fetching.length === 0 ? readers : fetching;
+}
+
+/** Whether nothing will ever remind anyone to replace the key. */
+export function isUnmanaged({ location, policy, expires }: KeyRow): boolean {
+  return needsRotation(location) && policy === undefined && expires === undefined;
+}
+
+const kindsByFilter: Readonly<Record<'overdue' | 'expiring', readonly WorkKind[]>> = {
+  overdue: ['overdue'],
+  expiring: ['expiring', 'expired'],
+};
+
+export function activeFilters(filters: KeyFilters): readonly (keyof KeyFilters)[] {
+  return (['overdue', 'expiring', 'unmanaged'] as const).filter((name) => filters[name] === true);
+}
+
+export function matches({ keys, work }: Pick<Entry, 'keys' | 'work'>, filter: keyof KeyFilters): boolean {
+  return filter === 'unmanaged'
+    ? keys.some(isUnmanaged)
+    : work.some(({ kind }) => kindsByFilter[filter].includes(kind));
+}
+
+/** The secret key that has gone unchanged the longest. */
+export function oldestKey({ keys }: Entry): KeyRow | undefined {
+  return earliest(keys, ({ changedAt }) => changedAt);
+}
+
+/** The key that is due or expires first. */
+export function nextKey({ keys }: Entry): KeyRow | undefined {
+  return earliest(keys, deadlineOf);
+}
+
+export function deadlineOf({ policy, expires }: KeyRow): string | undefined {
+  return policy === undefined || (expires !== undefined && expires <= policy.due) ? expires : policy.due;
+}
+
+function earliest(keys: readonly KeyRow[], dateOf: (key: KeyRow) => string | undefined): KeyRow | undefined {
+  const dated = keys.filter((key) => key.location !== 'not-secret' && dateOf(key) !== undefined);
+  return sortBy(dated, dateOf)[0];
+}
+
+/** Sorts by a text, such as an ISO date. Items without one come last. */
+export function sortBy<Item>(
+  items: readonly Item[],
+  textOf: (item: Item) => string | undefined,
+): readonly Item[] {
+  return items
+    .map((item) => ({ item, text: textOf(item) ?? '~' }))
+    .toSorted((a, b) => Number(a.text > b.text) - Number(a.text < b.text))
+    .map(({ item }) => item);
+}
+
+/** The open work of these secrets, most urgent first. */
+export function workOf(entries: readonly Entry[]): readonly WorkItem[] {
+  return [...new Set(entries.flatMap(({ work }) => work))].toSorted(byUrgency);
+}

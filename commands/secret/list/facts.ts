@@ -1,0 +1,144 @@
+/** The JSON result of `secret list`, which is also the source of its CSV export. */
+
+import { formatObjectName } from '../../../src/core/names/names.ts';
+import type { ResultEntry, ResultFacts } from '../../../src/core/result.ts';
+import { daysSince } from '../../../src/core/time.ts';
+import { formatWorkload } from '../../../src/delivery/state.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { externalSecretFacts } from '../../../src/dispatcher/facts/queries.ts';
+import { distinctWorkloads } from '../../../src/dispatcher/failing-workloads.ts';
+import { viewField } from '../../../src/ports/fleet.ts';
+import { credentialsPath, type StaticRole } from '../../../src/ports/vault.ts';
+import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/rotation/catalog/catalog.ts';
+import type { WorkItem } from '../../../src/rotation/todo/items.ts';
+import { workFacts } from '../../../src/rotation/todo/wording.ts';
+import { modeOf } from '../../../src/secrets/metadata/rotation-policy.ts';
+import { activeFilters, deadlineOf, type MountCatalog, matches, sortBy, unlistedPaths } from './entries.ts';
+import { type Listing, overdueIn } from './listing.ts';
+
+export function listFacts(listing: Listing): ResultFacts {
+  const {
+    request,
+    shown,
+    health: { survey },
+    work,
+    unmanaged,
+    coverage,
+    now,
+  } = listing;
+  const names = new Set(shown.map(({ name }) => name));
+  return {
+    workloads: distinctWorkloads(
+      survey.failing.filter(({ reader }) => names.has(formatObjectName(reader))),
+    ).map(({ workload }) => ({
+      kind: workload.kind,
+      name: formatObjectName(workload),
+      state: 'failing',
+    })),
+    skippedWorkloads: distinctWorkloads(survey.skipped).length,
+    externalSecrets: shown.map(({ secret }) => externalSecretFacts(secret)),
+    keys: [...keyFacts(listing), ...listing.catalogs.flatMap(unlistedFacts)],
+    keysReadAt: new Date(now - coverage.ageMs).toISOString(),
+    todo: work.map(workFacts),
+    unmanagedExternalSecrets: unmanaged.map((each) => ({
+      name: formatObjectName(each),
+      reason: each.reason,
+    })),
+    ...(request.overdue === true && {
+      overdue: overdueIn(listing).map(({ path, property, days, last, due }) => ({
+        path,
+        key: property,
+        everyDays: days,
+        lastRotatedAt: last,
+        dueAt: due,
+      })),
+    }),
+  };
+}
+
+/** Lists the keys of the shown secrets. With filters, only the keys because of which a secret is shown. */
+function keyFacts({ request, shown, catalogs, now }: Listing): readonly ResultEntry<'keys'>[] {
+  const filters = activeFilters(request);
+  // Two mounts can have the same path, but each has its own list of the path's readers.
+  const contexts = new Map(
+    catalogs.flatMap(({ context, catalog }) =>
+      [...catalog.paths, ...catalog.roles].map(({ readers }) => [readers, context] as const),
+    ),
+  );
+  const rows = new Map(shown.flatMap((entry) => entry.keys.map((row) => [row, entry] as const)));
+  const order = { age: ({ changedAt }: KeyRow) => changedAt, due: deadlineOf, name: () => '' }[
+    request.sort ?? 'name'
+  ];
+  const all = sortBy([...rows], ([row]) => order(row)).flatMap(([row, entry]) => {
+    const work = entry.work.filter((item) => isAbout(item, row));
+    if (filters.length > 0 && !filters.some((filter) => matches({ keys: [row], work }, filter))) return [];
+    return {
+      ...describeKey(contexts.get(row.readers) ?? entry.context, row, now),
+      todo: work.map(({ kind }) => kind),
+    };
+  });
+  // Several mounts of a Vault can list the same role.
+  return [
+    ...Map.groupBy(all, ({ vault, mount, path, key }) => `${vault} ${mount} ${path} ${key}`).values(),
+  ].map((same) =>
+    same.reduce((one, other) => ({
+      ...one,
+      externalSecrets: [...new Set([...one.externalSecrets, ...other.externalSecrets])],
+      workloads: [...new Set([...(one.workloads ?? []), ...(other.workloads ?? [])])],
+    })),
+  );
+}
+
+function isAbout({ readers, key }: WorkItem, row: KeyRow): boolean {
+  return (
+    readers === row.readers &&
+    row.location !== 'not-secret' &&
+    (row.role !== undefined || (key ?? row.key) === row.key)
+  );
+}
+
+function placeOf(
+  context: CommandContext,
+  path: string,
+  role: StaticRole | undefined,
+): Pick<ResultEntry<'keys'>, 'vault' | 'mount' | 'path'> {
+  const vault = viewField(context).view?.vault;
+  return role === undefined
+    ? { vault, mount: context.vault.mount, path }
+    : { vault, mount: role.mount, path: path.slice(role.mount.length + 1) };
+}
+
+function describeKey(context: CommandContext, row: KeyRow, now: number): ResultEntry<'keys'> {
+  const { path, role, key, readers, changedAt, policy } = row;
+  return {
+    ...placeOf(context, path, role),
+    key,
+    location: row.location,
+    changedAt,
+    ageDays: changedAt === undefined ? undefined : daysSince(changedAt, now),
+    estimated: row.isEstimate,
+    rotation: policy === undefined ? 'none' : modeOf(policy),
+    everyDays: policy?.days,
+    dueAt: policy?.due,
+    expiresOn: row.expires,
+    renewUrl: row.renewUrl,
+    externalSecrets: readers.filter((each) => fetchesKey(each, row)).map(formatObjectName),
+    workloads: workloadsOfKey(row, context.workloads).map(formatWorkload),
+  };
+}
+
+/** An audit must show what it doesn't cover, so each path with unknown keys gets a row too. */
+function unlistedFacts({ context, secrets, coverage }: MountCatalog): readonly ResultEntry<'keys'>[] {
+  const all = secrets.flatMap((secret) =>
+    [...new Set(unlistedPaths(secret, coverage))].map((path) => ({ path, secret })),
+  );
+  return [...Map.groupBy(all, ({ path }) => path)].map(([path, readers]) => ({
+    ...placeOf(
+      context,
+      path,
+      readers[0]?.secret.staticRoles?.find((role) => credentialsPath(role) === path),
+    ),
+    externalSecrets: readers.map(({ secret }) => formatObjectName(secret)),
+    problem: coverage.unread.has(path) ? 'unreadable' : 'search',
+  }));
+}

@@ -1,0 +1,65 @@
+/** Finds out which secrets of `secret list` don't sync, or have a failing workload. */
+
+import { formatObjectName } from '../../../src/core/names/names.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import {
+  joinSurveys,
+  surveyWorkloads,
+  type WorkloadSurvey,
+} from '../../../src/dispatcher/failing-workloads.ts';
+import { describeOutage } from '../../../src/incidents/seal/wording.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
+import type { ListSources, MountSecrets } from './sources.ts';
+
+export interface Health {
+  /** By the name of the Vault. */
+  readonly outages: ReadonlyMap<string, string>;
+  readonly survey: WorkloadSurvey;
+  /** The names of the secrets that don't sync, although they aren't waiting for a first value. */
+  readonly notSyncing: ReadonlySet<string>;
+  readonly waiting: ReadonlySet<string>;
+  /** The names of the secrets that a failing workload uses. */
+  readonly failing: ReadonlySet<string>;
+}
+
+export async function readHealth(
+  { gitops, call }: CommandContext,
+  { all, mounts }: Pick<ListSources, 'all' | 'mounts'>,
+): Promise<Health> {
+  const notReady = all.filter(({ ready }) => ready.status !== 'True').map(formatObjectName);
+  const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
+  // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
+  // notices only at their next refresh, up to an hour later.
+  const [outages, survey] = await Promise.all([findOutages(mounts), surveyMounts(mounts)]);
+  return {
+    outages,
+    survey,
+    notSyncing: new Set(notReady.filter((name) => !awaiting.has(name))),
+    waiting: new Set(notReady.filter((name) => awaiting.has(name))),
+    failing: new Set(survey.failing.map(({ reader }) => formatObjectName(reader))),
+  };
+}
+
+export function isFailing(secret: SyncedSecret, { failing }: Health): boolean {
+  return secret.ready.status !== 'True' || failing.has(formatObjectName(secret));
+}
+
+/** Describes each Vault that is sealed or unreachable. Names it if there are several. */
+async function findOutages(mounts: readonly MountSecrets[]): Promise<Health['outages']> {
+  const vaults = new Map(mounts.map(({ context }) => [context.view.vault, context]));
+  const outages = await Promise.all(
+    [...vaults].map(async ([name, { vault, call, fleet }]) => {
+      const outage = describeOutage(await vault.replicas(call));
+      const hasOthers = fleet.mounts.some((each) => each.vault !== name);
+      return outage === undefined ? [] : [[name, hasOthers ? `${name}: ${outage}` : outage] as const];
+    }),
+  );
+  return new Map(outages.flat());
+}
+
+async function surveyMounts(mounts: readonly MountSecrets[]): Promise<WorkloadSurvey> {
+  return joinSurveys(
+    await Promise.all(mounts.map(({ context, secrets }) => surveyWorkloads(context, secrets))),
+  );
+}

@@ -1,0 +1,93 @@
+/** The table of `secret list`. */
+
+import { lazyRows, type Table } from '../../../src/core/cards/card.ts';
+import { daysUntil } from '../../../src/core/expiry-date.ts';
+import { daysSince } from '../../../src/core/time.ts';
+import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
+import { workLabel } from '../../../src/rotation/todo/wording.ts';
+import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
+import { modeOf } from '../../../src/secrets/metadata/rotation-policy.ts';
+import { activeFilters, deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
+import type { Health } from './health.ts';
+import type { Listing } from './listing.ts';
+
+const cells = {
+  Secret: ({ name }) => name,
+  State: stateCell,
+  Age: ageCell,
+  Due: dueCell,
+  Auto: autoCell,
+  Apps: ({ context, secret }) =>
+    String(context.workloads.workloadsUsing(secret.namespace, secret.targetSecret).length),
+} satisfies Record<string, (entry: Entry, listing: Listing) => string>;
+
+export const legend: readonly string[] = [
+  'Age: days since the oldest key changed. ~ marks an estimate, because Vault dates versions, not keys. ? means unknown.',
+  'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret.',
+];
+
+export function tableOf(listing: Listing): Table {
+  const { request, shown } = listing;
+  // A phone shows only the first columns, so those answer the user's question.
+  const isAboutDates = request.sort === 'age' || request.sort === 'due' || activeFilters(request).length > 0;
+  const facts = ['Age', 'Due', 'Auto', 'Apps'] as const;
+  const columns = isAboutDates
+    ? (['Secret', ...facts, 'State'] as const)
+    : (['Secret', 'State', ...facts] as const);
+  return {
+    columns,
+    minFirstWidth: 32,
+    rows: lazyRows(shown, (entry) => columns.map((column) => cells[column](entry, listing))),
+  };
+}
+
+/** The table of JSON output, which keeps the columns of earlier releases. */
+export function tableWithPaths({ shown, health, mounts }: Listing): Table {
+  const mount = [...new Set(mounts.map((each) => each.context.vault.mount))].join(' or ');
+  return {
+    columns: ['Secret', 'State', `Path in ${mount}`],
+    rows: shown.map((each) => [
+      each.name,
+      problemOf(each, health) ?? 'Ready',
+      pathsOf(each.secret).join(', ') || 'by search',
+    ]),
+  };
+}
+
+function problemOf({ name, secret: { ready } }: Entry, { waiting, failing }: Health): string | undefined {
+  if (ready.status === 'True') return failing.has(name) ? 'workload failing' : undefined;
+  return waiting.has(name) ? 'waiting for a value' : ready.reason;
+}
+
+function stateCell(entry: Entry, { health }: Listing): string {
+  const [item] = workOf([entry]);
+  const label = item && workLabel(item);
+  return (item?.kind === 'leaked' ? label : problemOf(entry, health)) ?? label ?? 'Ready';
+}
+
+function ageCell(entry: Entry, { now }: Listing): string {
+  if (entry.isIncomplete) return '?';
+  const { changedAt, isEstimate } = oldestKey(entry) ?? {};
+  return changedAt === undefined ? '–' : `${isEstimate ? '~' : ''}${daysSince(changedAt, now)}d`;
+}
+
+function dueCell(entry: Entry, { now }: Listing): string {
+  if (entry.isIncomplete) return '?';
+  const key = nextKey(entry);
+  const date = key && deadlineOf(key);
+  if (date === undefined) return '–';
+  const days = daysUntil(date, now);
+  if (date === key?.expires) return days > 0 ? `expires ${days}d` : 'expired';
+  if (days === 0) return 'today';
+  return days > 0 ? `in ${days}d` : `${-days}d ago`;
+}
+
+function autoCell({ keys, isIncomplete }: Entry): string {
+  if (isIncomplete) return '?';
+  const modes = keys
+    .filter(({ location }) => needsRotation(location))
+    .map(({ policy }) => policy && modeOf(policy));
+  if (modes.includes('paused')) return 'paused';
+  if (!modes.includes('automatic')) return 'no';
+  return modes.every((mode) => mode === 'automatic') ? 'yes' : 'some';
+}

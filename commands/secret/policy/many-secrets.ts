@@ -1,0 +1,122 @@
+/** Sets one rotation interval for all the keys and roles that a pattern selects. */
+
+import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
+import type { Answer } from '../../../src/core/cards/card.ts';
+import type { KeyName } from '../../../src/core/names/names.ts';
+import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { type KeyRow, keyRows } from '../../../src/rotation/catalog/catalog.ts';
+import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
+import { existingKeys } from '../../../src/secrets/keys/existing.ts';
+import { withPatch } from '../../../src/secrets/metadata/lists.ts';
+import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
+import type { PolicyRequest } from './one-secret.ts';
+import { type Decision, isChange, type PlannedKey, previewCard, savedCard } from './preview-cards.ts';
+import {
+  failureLines,
+  isAllowed,
+  judgeChanges,
+  readScope,
+  type ScopePath,
+  type ScopeRole,
+  tryEach,
+} from './scope.ts';
+
+/**
+ * Each key gets a policy of its own. A policy for the whole path would count the rotation of one key for all the
+ * others.
+ */
+export async function changeManySecrets(context: CommandContext, request: PolicyRequest): Promise<Answer> {
+  const { target, every = 'never', auto = false } = request;
+  const days = parseDays(every);
+  const scope = await readScope(context, target, { maxAgeMs: 0 });
+  const planned = await mapConcurrently([...scope.paths, ...scope.roles], 8, (item) =>
+    planItem(item, days, auto),
+  );
+  const plan = { request, keys: planned.flat(), gaps: scope.gaps, days };
+  const changes = plan.keys.filter(isChange);
+  const steps = changes.map((each) => stepOf(each, every));
+  if (request.confirm !== true || changes.length === 0)
+    return { card: previewCard(plan, context.clock.now()), plan: steps };
+  context.reviewPlan(steps);
+  const byItem = Map.groupBy(changes, ({ item }) => item);
+  const failures = await tryEach([...byItem.keys()], (item) => saveItem(item, byItem.get(item) ?? [], days));
+  const problems = [...failureLines('Couldn’t save the policy for', failures), ...scope.gaps];
+  const { state, outcome } = judgeChanges(byItem.size - failures.size, problems);
+  const saved = { ...plan, keys: plan.keys.filter(({ item }) => !failures.has(item)), gaps: problems };
+  return { outcome, card: { state, ...savedCard(saved, context.clock.now()) } };
+}
+
+async function planItem(
+  item: ScopePath | ScopeRole,
+  days: number | undefined,
+  isAuto: boolean,
+): Promise<readonly PlannedKey[]> {
+  const rows = keyRows('role' in item ? { paths: [], roles: [item] } : { paths: [item], roles: [] });
+  if (days === undefined)
+    return rows.flatMap((row) => (row.policy === undefined ? [] : { item, row, decision: 'remove' }));
+  const mayRotate = isAuto && isAllowed(item, 'rotate');
+  const automatic = mayRotate
+    ? await findAutomatic(
+        item,
+        rows.map(({ key }) => key),
+      )
+    : [];
+  const decide = ({ key, location, policy }: KeyRow): Decision => {
+    if (location === 'not-secret' || location === 'encryption-key') return location;
+    // The last new value broke an app, so only a command that names the key resumes its rotation.
+    if (policy?.isPaused) return 'paused';
+    if (!isAuto) return 'reminder';
+    if (!mayRotate) return 'not-permitted';
+    if (automatic.includes(key)) return 'automatic';
+    return location === undefined ? 'unclassified' : 'manual';
+  };
+  return rows.map((row) => ({ item, row, decision: decide(row) }));
+}
+
+async function findAutomatic(
+  item: ScopePath | ScopeRole,
+  properties: readonly KeyName[],
+): Promise<readonly KeyName[]> {
+  if ('role' in item || properties.length === 0) return properties;
+  const { context, target, path, facts } = item;
+  const tree = await existingKeys(context.vault, path, context.call);
+  return (await findReplaceable(context, { target, path, custom: facts.metadata.custom, tree, properties }))
+    .replaceable;
+}
+
+function stepOf({ item, row, decision }: PlannedKey, every: string): PlanStep {
+  return {
+    action: 'role' in item ? 'save-record' : 'save-metadata',
+    name: item.where,
+    keys: [{ name: row.key }],
+    settings: planSettings({
+      every,
+      auto: decision === 'automatic' || undefined,
+      replaces: row.policy && `${row.policy.days}d ${modeOf(row.policy)}`,
+    }),
+  };
+}
+
+async function saveItem(
+  item: ScopePath | ScopeRole,
+  keys: readonly PlannedKey[],
+  days: number | undefined,
+): Promise<void> {
+  const { vault, rotations, actor, call } = item.context;
+  const namesOf = (isAuto: boolean): readonly KeyName[] =>
+    keys.filter(({ decision }) => (decision === 'automatic') === isAuto).map(({ row }) => row.key);
+  if ('role' in item)
+    return rotations.saveRolePolicy(
+      { role: item.role, target: item.target, days, isAuto: namesOf(true).length > 0, by: actor },
+      call,
+    );
+  const metadata = await vault.metadata(item.path, call);
+  // The keys' policies replace that of the whole secret.
+  const patch = rotationPolicyPatch(metadata, [], undefined);
+  for (const isAuto of [true, false].filter((each) => namesOf(each).length > 0)) {
+    const patched = { ...metadata, custom: withPatch(metadata.custom, patch) };
+    Object.assign(patch, rotationPolicyPatch(patched, namesOf(isAuto), days, isAuto ? actor.id : undefined));
+  }
+  await vault.annotate(item.path, patch, call);
+}

@@ -1,0 +1,132 @@
+/** Changes the policy of one secret, in a single write. */
+
+import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
+import type { VaultPath } from '../../../src/core/names/names.ts';
+import { planSettings } from '../../../src/core/plan.ts';
+import { listKeys } from '../../../src/core/text.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { singlePath } from '../../../src/permissions/visible-secrets.ts';
+import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
+import { findLeaves, hasKey, readKeyTree } from '../../../src/secrets/keys/nested.ts';
+import { withPatch } from '../../../src/secrets/metadata/lists.ts';
+import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
+import {
+  expiryLines,
+  intervalLines,
+  keptPolicyLines,
+  locationLines,
+  policyTitle,
+  sharedDatabaseLines,
+  undoLines,
+} from './cards.ts';
+import {
+  type PathChange,
+  planExpiry,
+  planInterval,
+  planLocation,
+  saveRolePolicy,
+  selectedRoles,
+} from './changes.ts';
+
+export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
+  readonly target: string;
+  readonly path?: VaultPath | undefined;
+}
+
+export async function changeOneSecret(context: CommandContext, request: PolicyRequest): Promise<Answer> {
+  const { vault, call } = context;
+  const { target, properties, location, every, auto, expires, renewUrl, sharedDatabase } = request;
+  const secret = await findSecretToChange(context, {
+    target,
+    permission: 'policy',
+    properties,
+    path: request.path,
+  });
+  const roles = selectedRoles(secret, properties);
+  if (roles.length > 0) return { card: await saveRolePolicy(context, secret, roles, request) };
+  const path = singlePath(secret, vault.mount);
+  const tree = await readKeyTree(vault, path, call);
+  const metadata = await vault.metadata(path, call);
+  const {
+    question,
+    shared,
+    patch: located = {},
+  } = await planLocation(context, secret, { ...request, path, tree, metadata });
+  if (question !== undefined) return { card: question };
+  const change = {
+    ...request,
+    path,
+    tree,
+    metadata: { ...metadata, custom: withPatch(metadata.custom, located) },
+  };
+  const patch = {
+    ...located,
+    ...(await planInterval(context, secret, change)),
+    ...planExpiry(context, secret, change),
+  };
+  const settings = planSettings({
+    location,
+    every,
+    auto,
+    expires,
+    'renew-url': renewUrl,
+    'shared-database': sharedDatabase,
+  });
+  context.reviewPlan([
+    {
+      action: 'save-metadata',
+      name: `${vault.mount}/${path}`,
+      keys: properties.map((name) => ({ name })),
+      settings,
+    },
+  ]);
+  await vault.annotate(path, patch, call);
+  const { outcome, ...card } = describeChange(context, secret.name, change, shared);
+  const rotate = `secret rotate ${secret.name} ${properties.join(' ')}${request.path === undefined ? '' : ` --path ${path}`}`;
+  return {
+    outcome,
+    card: { ...card, actions: location === 'vault-only' ? [{ label: 'Rotate', command: rotate }] : [] },
+  };
+}
+
+function describeChange(
+  { vault, clock }: CommandContext,
+  name: string,
+  change: PathChange,
+  shared: SharedDatabases | undefined,
+): Card & Pick<Answer, 'outcome'> {
+  const { path, tree, metadata, properties, location, every, auto } = change;
+  const unknown = properties.filter((key) => !hasKey(tree, key));
+  const isWhole = properties.length === 0;
+  const warnings = [
+    ...(unknown.length === 0
+      ? []
+      : [
+          `The current version doesn’t contain ${unknown.join(', ')}. Its keys are: ${findLeaves(tree).names.join(', ')}.`,
+          ...undoLines(name, unknown, every),
+        ]),
+    ...(isWhole && every !== undefined && auto !== true ? keptPolicyLines(name, metadata, every) : []),
+  ];
+  return {
+    ...judgePolicy(warnings, shared),
+    title: policyTitle(isWhole ? name : `${listKeys(properties)} in ${name}`, change),
+    lines: [
+      ...warnings,
+      ...sharedDatabaseLines(shared),
+      ...locationLines(location),
+      ...intervalLines(every, auto),
+      ...expiryLines(change, clock.now()),
+    ],
+    details: [`Saved in the metadata of ${vault.mount}/${path}.`],
+  };
+}
+
+/** The change is incomplete if `--shared-database` found no cluster to confirm for a key. */
+function judgePolicy(
+  warnings: readonly Text[],
+  shared: SharedDatabases | undefined,
+): Pick<Answer, 'outcome'> & Pick<Card, 'state'> {
+  const areAllConfirmed = [...(shared?.values() ?? [])].every((clusters) => clusters.length > 0);
+  if (!areAllConfirmed) return { state: 'warning', outcome: 'partial' };
+  return warnings.length === 0 ? { state: 'success' } : { state: 'warning', outcome: 'warning' };
+}

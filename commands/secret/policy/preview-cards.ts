@@ -1,0 +1,143 @@
+/** The preview and the result of a policy for several secrets. */
+
+import type { Card, Text } from '../../../src/core/cards/card.ts';
+import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
+import { daysSince } from '../../../src/core/time.ts';
+import type { KeyRow } from '../../../src/rotation/catalog/catalog.ts';
+import { unknownFormatWarning } from '../../../src/secrets/location-cards.ts';
+import { readRecipe } from '../../../src/secrets/metadata/recipes.ts';
+import { describeSchedule } from './cards.ts';
+import type { PolicyRequest } from './one-secret.ts';
+import type { ScopePath, ScopeRole } from './scope.ts';
+
+const skips = {
+  'not-secret': 'Skipped, not a secret',
+  'encryption-key': 'Skipped, an encryption key',
+  paused: 'Skipped, paused after a rollback',
+} as const;
+
+/** What can happen to a key. Automatic rotations come last, directly above the button. */
+const headings = {
+  ...skips,
+  remove: 'No longer scheduled',
+  reminder: 'Reminder',
+  'not-permitted': 'Reminder only, you don’t have permission to rotate',
+  unclassified: 'Reminder only, not classified yet',
+  manual: 'Reminder only, needs manual steps',
+  automatic: 'Rotate automatically',
+} as const;
+
+export type Decision = keyof typeof headings;
+
+export interface PlannedKey {
+  readonly item: ScopePath | ScopeRole;
+  readonly row: KeyRow;
+  readonly decision: Decision;
+}
+
+interface PolicyPlan {
+  readonly request: PolicyRequest;
+  readonly days: number | undefined;
+  readonly keys: readonly PlannedKey[];
+  readonly gaps: readonly Text[];
+}
+
+export function isChange({ decision }: PlannedKey): boolean {
+  return !(decision in skips);
+}
+
+export function previewCard(plan: PolicyPlan, now: number): Card {
+  const { request, keys, days, gaps } = plan;
+  const lines = [
+    ...gaps,
+    ...dueLines(plan, now),
+    ...formatLines(keys),
+    ...groupsOf(keys).flatMap(([heading, group]) => [`${heading} (${group.length}):`, ...keyLines(group)]),
+  ];
+  if (!keys.some(isChange))
+    return { state: 'info', title: `Found no policies to change in ${request.target}`, lines };
+  return {
+    state: 'info',
+    title:
+      days === undefined
+        ? `Remove the rotation policy of ${subjectOf(plan)}?`
+        : `Schedule ${subjectOf(plan)} every ${count(days, 'day')}?`,
+    lines: ['Nothing has changed yet.', ...lines],
+    actions: [
+      {
+        label: days === undefined ? 'Remove policy' : 'Save policy',
+        command: request.confirmCommand,
+        style: 'danger',
+      },
+      ...(keys.some(({ row }) => (row.location ?? row.role) === undefined)
+        ? [{ label: 'Classify keys first', command: `secret classify ${request.target}`, opensForm: true }]
+        : []),
+    ],
+  };
+}
+
+export function savedCard(plan: PolicyPlan, now: number): Omit<Card, 'state'> {
+  const { request, keys, days, gaps } = plan;
+  return {
+    title:
+      days === undefined
+        ? `Removed the rotation policy of ${subjectOf(plan)}`
+        : `Scheduled ${subjectOf(plan)} every ${count(days, 'day')}`,
+    lines: [
+      ...gaps,
+      ...dueLines(plan, now),
+      ...groupsOf(keys)
+        .toReversed()
+        .map(([heading, group]) => `${heading}: ${count(group.length, 'key')}`),
+    ],
+    details: ['Keys that are added later don’t get this policy.'],
+    actions: [{ label: 'Show due dates', command: `secret list ${request.target} --sort due` }],
+  };
+}
+
+function subjectOf({ keys, request }: PolicyPlan): string {
+  return `${count(keys.filter(isChange).length, 'key')} in ${request.target.replace(/^([^,]+)\/\*$/, '$1')}`;
+}
+
+function groupsOf(keys: readonly PlannedKey[]): readonly (readonly [string, readonly PlannedKey[]])[] {
+  return Object.entries(headings)
+    .map(([decision, heading]) => [heading, keys.filter((each) => each.decision === decision)] as const)
+    .filter(([, group]) => group.length > 0);
+}
+
+/** Limits each group, so that a long one can't push the others out of the message. */
+const maxKeysPerGroup = 20;
+
+function keyLines(keys: readonly PlannedKey[]): readonly string[] {
+  const lines = keys
+    .slice(0, maxKeysPerGroup)
+    .map(
+      ({ item, row: { key, policy } }) =>
+        `• ${quoteIfWord(key)} in ${item.where}${policy === undefined ? '' : ` (now ${describeSchedule(policy)})`}`,
+    );
+  return keys.length > lines.length ? [...lines, `• and ${keys.length - lines.length} more`] : lines;
+}
+
+/** An old key is due at once, which someone who asks for "every 90 days" may not expect. */
+function dueLines({ keys, days = Number.POSITIVE_INFINITY }: PolicyPlan, now: number): readonly string[] {
+  const due = keys.filter(isChange).filter(({ row }) => daysSince(row.changedAt ?? '', now) >= days);
+  if (due.length === 0) return [];
+  const automatic = due.filter(({ decision }) => decision === 'automatic').length;
+  const tonight =
+    automatic === 0
+      ? ''
+      : ` With this policy, Chatelaine rotates ${count(automatic, 'key')} in the next nightly window.`;
+  return [
+    `${count(due.length, 'key')} ${plural(due.length, 'is', 'are')} already older than ${count(days, 'day')}.${tonight}`,
+  ];
+}
+
+function formatLines(keys: readonly PlannedKey[]): readonly string[] {
+  const unknown = keys.filter(
+    ({ item, row, decision }) =>
+      decision === 'automatic' &&
+      'facts' in item &&
+      readRecipe(item.facts.metadata.custom, row.key) === undefined,
+  );
+  return unknown.length === 0 ? [] : [unknownFormatWarning(count(unknown.length, 'key'))];
+}

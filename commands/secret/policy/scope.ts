@@ -1,0 +1,201 @@
+/** Reads and changes the policies of all the paths and roles in a namespace or pattern. */
+
+import { isRecoverableOrFrozen } from '../../../src/core/async/interruption.ts';
+import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
+import { type Answer, type Card, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
+import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
+import { otherHolder } from '../../../src/delivery/inventory.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { frozenError } from '../../../src/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../src/freeze/state.ts';
+import { touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
+import { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
+import type { Permission, Permissions } from '../../../src/permissions/permissions.ts';
+import { shownVaultName } from '../../../src/ports/fleet.ts';
+import { credentialsPath } from '../../../src/ports/vault.ts';
+import { stepsForFindQueries } from '../../../src/rotation/batch/manual-steps.ts';
+import { mountsToSearch, shortestName } from '../../../src/rotation/batch/mounts.ts';
+import {
+  emptyScopeError,
+  selectSecrets,
+  targetsByPath,
+  targetsByRole,
+} from '../../../src/rotation/batch/selection.ts';
+import {
+  type CatalogPath,
+  type CatalogRole,
+  gapLines,
+  keyCoverage,
+} from '../../../src/rotation/catalog/catalog.ts';
+import type { Freshness } from '../../../src/rotation/catalog/read-cache.ts';
+import { describeHolder } from '../../../src/verdict/inventory-cards.ts';
+
+interface InScope {
+  /** The request's context in the mount that has the path or role. */
+  readonly context: CommandContext;
+  /** The name of a secret that reads it, for messages and commands. */
+  readonly target: string;
+  /** Identifies it among all Vaults and mounts: `kv/media/jellyfin`. */
+  readonly where: string;
+}
+
+export type ScopePath = InScope & CatalogPath;
+
+export type ScopeRole = InScope & CatalogRole;
+
+export interface Scope {
+  /** Those that the actor may change. */
+  readonly paths: readonly ScopePath[];
+  readonly roles: readonly ScopeRole[];
+  /** Says what was left out, because it couldn't be read or may not be changed. */
+  readonly gaps: readonly Text[];
+}
+
+const maxPaths = 500;
+
+/** Splits a list of names or patterns, as `secret rotate` accepts them. Undefined if one is invalid. */
+export function parseScopes(target: string): readonly FreezeScope[] | undefined {
+  return FreezeScope.array().max(20).safeParse(target.split(',')).data;
+}
+
+/** Throws bad-argument, no-such-secret, limit-reached, and the refusal if nothing in the scope may be changed. */
+export async function readScope(
+  request: CommandContext,
+  target: string,
+  freshness?: Freshness,
+): Promise<Scope> {
+  const scopes = parseScopes(target);
+  if (scopes === undefined)
+    throw scopeError('bad-argument', 'the argument is not a valid pattern or list of secrets');
+  const { contexts, unseen } = mountsToSearch(request, scopes);
+  const empty = scopes.find((scope) => contexts.every((each) => selectSecrets(each, scope).length === 0));
+  if (empty !== undefined && unseen.length === 0) throw emptyScopeError(empty);
+  const mounts = await Promise.all(
+    contexts.map(({ view }) => readMount(request.inView(view), scopes, freshness)),
+  );
+  const paths = mounts.flatMap((each) => each.paths);
+  // Every mount of a Vault lists that Vault's roles.
+  const roles = [...new Map(mounts.flatMap((each) => each.roles).map((each) => [each.where, each])).values()];
+  const all = [...paths, ...roles];
+  const refused = await tryEach(all, async () => undefined);
+  const [refusal] = refused.values();
+  if (refusal !== undefined && refused.size === all.length) throw refusal;
+  return {
+    paths: paths.filter((each) => !refused.has(each)),
+    roles: roles.filter((each) => !refused.has(each)),
+    gaps: [
+      ...unseen.map((each) => describeHolder(otherHolder(each))),
+      ...mounts.flatMap(({ gaps }) => gaps),
+      ...failureLines('Skipped', refused),
+    ],
+  };
+}
+
+async function readMount(
+  context: CommandContext,
+  scopes: readonly FreezeScope[],
+  freshness?: Freshness,
+): Promise<Scope> {
+  const selected = scopes.flatMap((scope) => selectSecrets(context, scope));
+  const targets = new Map<string, string>([
+    ...targetsByPath(selected),
+    ...targetsByRole(selected).map(({ role, target }) => [credentialsPath(role), target] as const),
+  ]);
+  if (targets.size > maxPaths)
+    throw scopeError(
+      'limit-reached',
+      `this scope contains ${targets.size} Vault paths, but you can only change ${maxPaths} at a time`,
+    );
+  const secrets = [...new Set(selected.map(({ secret }) => secret))];
+  const catalog = await context.rotations.catalog(secrets, context.call, freshness);
+  const vault = shownVaultName(context.fleet, context.view.vault);
+  const inScope = <Item extends CatalogPath | CatalogRole>(
+    item: Item,
+    location: string,
+  ): readonly (Item & InScope)[] => {
+    const reader = item.readers.find((each) => formatObjectName(each) === targets.get(item.path));
+    const where = vault === undefined ? location : `${vault}:${location}`;
+    return reader === undefined ? [] : [{ ...item, context, where, target: shortestName(context, reader) }];
+  };
+  return {
+    paths: catalog.paths.flatMap((each) => inScope(each, `${context.vault.mount}/${each.path}`)),
+    roles: catalog.roles.flatMap((each) => inScope(each, each.path)),
+    gaps: [
+      ...gapLines(keyCoverage(catalog)),
+      ...stepsForFindQueries(selected).map(({ next }) => formatMarkup(next)),
+    ],
+  };
+}
+
+function scopeError(code: ErrorCode, problem: string): ChatelaineError {
+  return new ChatelaineError({
+    code,
+    activity: 'selecting the secrets',
+    problem,
+    state: 'Nothing was changed.',
+    next: 'Specify one namespace with a pattern such as `media/*`.',
+  });
+}
+
+/** Whether the actor has the permission for the path or role, through one of the selected secrets that read it. */
+export function isAllowed(item: ScopePath | ScopeRole, permission: Permission): boolean {
+  const { permissions, actor } = item.context;
+  return subjectsOf(item).some((subject) => permissions.allows(actor, permission, subject));
+}
+
+function subjectsOf(item: ScopePath | ScopeRole): readonly Parameters<Permissions['allows']>[2][] {
+  const value = 'role' in item ? { role: item.role } : { path: item.path };
+  return item.readers.map(({ namespace }) => ({ namespace, ...value }));
+}
+
+/** The dispatcher can check neither the permission nor the freezes for a pattern. */
+async function assertChangeable(item: ScopePath | ScopeRole): Promise<void> {
+  const { context, path, readers } = item;
+  const { permissions, actor, freezes, fleet } = context;
+  if (!isAllowed(item, 'policy'))
+    for (const subject of subjectsOf(item)) permissions.require(actor, 'policy', subject);
+  const names = [path, ...readers.flatMap((each) => [each.namespace, formatObjectName(each)])];
+  const freeze = findBlockingFreeze(
+    await freezes.readRecent(),
+    () => touchedInClusters(names, context),
+    fleet.clusters,
+  );
+  if (freeze !== undefined) throw frozenError(freeze, { permissions });
+}
+
+/** Runs `change` for each item that may be changed now. Returns the errors, none of which stops the other items. */
+export async function tryEach<Item extends ScopePath | ScopeRole>(
+  items: readonly Item[],
+  change: (item: Item) => Promise<void>,
+): Promise<ReadonlyMap<Item, ChatelaineError>> {
+  const failures = await mapConcurrently(items, 8, async (item) => {
+    try {
+      await assertChangeable(item);
+      await change(item);
+      return [];
+    } catch (error) {
+      if (!isRecoverableOrFrozen(error, item.context.call)) throw error;
+      return [[item, error] as const];
+    }
+  });
+  return new Map(failures.flat());
+}
+
+/** Returns one line for each kind of error. */
+export function failureLines(verb: string, failures: ReadonlyMap<InScope, ChatelaineError>): readonly Text[] {
+  return [...Map.groupBy(failures, ([, { code }]) => code).values()].map((group) => {
+    const names = [...new Set(group.map(([{ target }]) => target))];
+    const more = names.length > 5 ? ` and ${names.length - 5} more` : '';
+    return formatMarkup(`${verb} ${names.slice(0, 5).join(', ')}${more}: ${group[0]?.[1].problem}.`);
+  });
+}
+
+/** The state of a change to many items. It is green only if nothing was left out. */
+export function judgeChanges(
+  saved: number,
+  problems: readonly Text[],
+): Pick<Card, 'state'> & Pick<Answer, 'outcome'> {
+  if (problems.length === 0) return { state: 'success' };
+  return saved === 0 ? { state: 'failure' } : { state: 'warning', outcome: 'partial' };
+}

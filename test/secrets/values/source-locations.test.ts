@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { KeyName } from '../../../src/core/names/names.ts';
+import { withPatch } from '../../../src/secrets/metadata/lists.ts';
+import { readLocations } from '../../../src/secrets/metadata/locations.ts';
+import { valueSources, valueSourcesPatch, withLocations } from '../../../src/secrets/values/sources.ts';
+
+test('a generated value is vault-only, unless its name or its stored location says otherwise', () => {
+  const keys = KeyName.array().parse(['api-key', 'db-password', 'password', 'marked', 'entered']);
+  const sources = withLocations(valueSources(keys.slice(0, -1), { kind: 'hex', typed: keys.slice(-1) }), {});
+  const custom = { 'chatelaine-locations': 'marked=external' };
+  const stored = readLocations(withPatch(custom, valueSourcesPatch(custom, sources)), keys);
+  expect(keys.map((key) => stored.get(key))).toEqual([
+    'vault-only',
+    undefined,
+    'vault-only',
+    'external',
+    undefined,
+  ]);
+});
+
+test('a location is refused if no value is generated', () => {
+  expect(() =>
+    withLocations([{ by: 'person', name: KeyName.parse('token') }], { location: 'shared' }),
+  ).toThrow('only applies to generated values');
+});

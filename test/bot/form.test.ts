@@ -3,7 +3,7 @@ import { people } from '../../playground/slack/seed.ts';
 import type { OpenView } from '../../playground/slack/shapes.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { withApps } from './apps.ts';
-import { ask, askForForm, formText, nextCard } from './ask.ts';
+import { ask, askForForm, formText, nextCard, press } from './ask.ts';
 
 let world: BotWorld;
 
@@ -191,4 +191,23 @@ test('prompts for missing arguments in other commands, and replies privately', a
   }
   const { entry } = await ask(world, '/secret status media/formed', { as: people.requester });
   expect(entry.ephemeral).toBe(true);
+});
+
+test('opens the checklist before a slow Vault answers, and saves no suggestion that wasn’t checked', async () => {
+  const user = people.admin;
+  const locations = () => world.vault.custom('observability/grafana')['chatelaine-locations'];
+  const { entry } = await ask(world, '/secret classify observability');
+  // This write makes the form read the path again.
+  await ask(world, '/secret policy observability/grafana --every 90d');
+  world.vault.faults.slow = 1_200;
+  await press(world, entry, 'Open checklist');
+  const { id: viewId } = await world.slack.until(() => {
+    const view = world.slack.modal(user);
+    return view !== undefined && formText(world, view).includes('admin-user in') && view;
+  }, 'the checklist');
+  world.vault.faults.slow = 0;
+  await world.slack.submit({ user, viewId, values: {} });
+  expect(world.slack.modal(user)?.errors).toHaveProperty('review');
+  await world.slack.submit({ user, viewId, values: { review: 'yes' } });
+  await expect.poll(locations).toContain('admin-user=not-secret');
 });

@@ -1,7 +1,6 @@
-/** Loads what a form shows about its target, in time to open the form. */
+/** Loads what a form shows about its target. */
 
 import { withDeadline } from '../../core/async/call.ts';
-import { untilAborted } from '../../core/async/promises.ts';
 import { formatMarkup } from '../../core/cards/card.ts';
 import { internalError } from '../../core/cards/error-card.ts';
 import { describeUnknown, isKnownError } from '../../core/errors.ts';
@@ -10,8 +9,7 @@ import { requestIdOf } from '../../dispatcher/dispatcher.ts';
 import type { Interaction, SlackContext } from '../context.ts';
 import type { Form } from './build.ts';
 
-/** A form must be opened within three seconds of the user's action. */
-const timeoutMs = 1_800;
+const timeoutMs = 30_000;
 
 /** Never throws: if the content can't be loaded, it says why. */
 export async function loadFormContent(
@@ -22,10 +20,9 @@ export async function loadFormContent(
   if (command.prepareForm === undefined) return undefined;
   const { signal, clear } = withDeadline(context.signal, timeoutMs, 'loading the form');
   try {
-    const actor = await untilAborted(context.members.check(claimedUser), signal);
-    // The reads go on after the deadline, so that a second attempt finds them in the cache.
-    const call = { signal: context.signal, requestId: requestIdOf(deliveryId), actor };
-    return await untilAborted(context.dispatcher.prepareForm({ command, rawArgs, actor, call }), signal);
+    const actor = await context.members.check(claimedUser);
+    const call = { signal, requestId: requestIdOf(deliveryId), actor };
+    return await context.dispatcher.prepareForm({ command, rawArgs, actor, call });
   } catch (error) {
     context.log.info({ reason: describeUnknown(error), command: command.name }, 'form content not loaded');
     const { problem } = isKnownError(error) ? error : internalError('loading the form');

@@ -1,7 +1,10 @@
 /** Opens the form that asks for a command's missing arguments. */
 
+import type { ModalView } from '@slack/types';
 import { z } from 'zod';
+import { untilAborted } from '../../core/async/promises.ts';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
+import type { FormContent } from '../../dispatcher/command.ts';
 import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../dispatcher/help.ts';
 import { planFlags } from '../../dispatcher/plan/flags.ts';
@@ -39,6 +42,9 @@ function formCommand({ command, rawArgs, problems }: FormRequest): string {
   return typedCommand(command, Object.fromEntries(entries)).slice(1);
 }
 
+/** If its content takes longer, the form opens empty before the trigger ID expires, and is filled in later. */
+const contentWaitMs = 1_000;
+
 const OpenedView = z.object({ view: z.object({ id: z.string() }) });
 
 /**
@@ -52,15 +58,21 @@ export async function openForm(
   ask: FormRequest,
 ): Promise<void> {
   const { command, why, problems } = ask;
-  const content = await loadFormContent(context, interaction, ask);
-  const rawArgs = { ...content?.defaults, ...ask.rawArgs };
   const { channel, thread } = interaction;
-  const view = buildForm({ command, rawArgs, why, problems, content, channel, thread }, context.commandNames);
+  const viewOf = (content: FormContent | undefined): ModalView => {
+    const rawArgs = { ...content?.defaults, ...ask.rawArgs };
+    return buildForm({ command, rawArgs, why, problems, content, channel, thread }, context.commandNames);
+  };
+  const loading = loadFormContent(context, interaction, ask);
+  const placeholder = { notes: ['Loading…'], hidden: fieldsOf(command).map(({ key }) => key) };
+  const content = await untilAborted(loading, AbortSignal.timeout(contentWaitMs)).catch(() => placeholder);
   try {
-    const opened = OpenedView.safeParse(await showModal(context, interaction, view));
-    if (opened.success && interaction.responseUrl !== undefined) {
-      context.responseUrls.set(opened.data.view.id, interaction.responseUrl);
-    }
+    const id = OpenedView.safeParse(await showModal(context, interaction, viewOf(content))).data?.view.id;
+    if (id === undefined) return;
+    if (interaction.responseUrl !== undefined) context.responseUrls.set(id, interaction.responseUrl);
+    if (content !== placeholder) return;
+    await interaction.acknowledger.acknowledge();
+    await context.call('views.update', { view_id: id, view: viewOf(await loading) });
   } catch (error) {
     context.log.info({ code: toSlackError(error).code, command: command.name }, 'form not opened');
     const actions = [{ label: 'Fill in the form', command: formCommand(ask), opensForm: true }];

@@ -3,7 +3,7 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { Configuration } from '../src/config/schema/schema.ts';
-import { permissionNames, renamedPermissions } from '../src/permissions/permissions.ts';
+import { renamedPermissions } from '../src/permissions/permissions.ts';
 
 /** The subset of JSON Schema that the configuration's schema converts to. */
 interface Schema {
@@ -166,11 +166,11 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
     value: [
       {
         to: ['platform-admins'],
-        may: [...permissionNames],
+        may: ['admin'],
         namespaces: ['*'],
       },
-      { to: ['media'], may: ['read', 'rotate', 'sync'], namespaces: ['media'], paths: ['media/**'] },
-      { to: ['*'], may: ['read'], namespaces: ['media', 'home'] },
+      { to: ['media'], may: ['developer'], namespaces: ['media'], paths: ['media/**'] },
+      { to: ['*'], may: ['viewer'], namespaces: ['media', 'home'] },
     ],
   },
   'alerts.channel': { value: 'C0000000001' },

@@ -48,6 +48,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     threads: surfaceWithVaultCli(slack.surface, parts.connections.productOf),
     checkMember: (user) => slack.checkMember(user),
     cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.connections.productOf),
+    isConnected: () => slack.health().connections > 0,
     refreshHomes: (call) => slack.refreshHomes(call),
   });
   const problems = (): readonly string[] => [

@@ -365,7 +365,7 @@ function checkReplicas([section, vault]: KeyedVault): readonly Finding[] {
  * Reports an error if pull requests need a second person's approval but `git.people` lists fewer than two people. A
  * single admin would wait forever for an approval.
  */
-function checkApprovers({ git }: Configuration): readonly Finding[] {
+export function checkApprovers({ git }: Configuration): readonly Finding[] {
   if (git === undefined || git.approval === 'anybody') return [];
   const known = Object.keys(git.people).length;
   if (known >= 2) return [];

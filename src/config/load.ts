@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { ChatelaineError } from '../core/errors.ts';
 import { decodeText } from '../core/formats/yaml.ts';
-import type { Grant } from '../permissions/permissions.ts';
+import type { Grant, Permission } from '../permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
 import { fleetProblems, grantClusterProblems } from './problems/fleet.ts';
 import type { Problem } from './problems/schema.ts';
@@ -210,6 +210,14 @@ export function checkConfigurationFile(
 /** The IDs of the users to mention in an emergency. */
 export function mentionedUsers({ alerts, groups }: Configuration): readonly string[] {
   return resolveUserIds(alerts?.mention ?? [], groups);
+}
+
+/** The Slack users who are given a permission by name or through a group. */
+export function usersWith(permission: Permission, { grants, groups }: Configuration): readonly string[] {
+  return resolveUserIds(
+    grants.filter(({ may }) => may.includes(permission)).flatMap(({ to }) => to),
+    groups,
+  );
 }
 
 function resolveUserIds(names: readonly string[], groups: Configuration['groups']): readonly string[] {

@@ -1,5 +1,6 @@
 /** Describes where the Helm chart comes from, and the values that it is installed with. */
 
+import { isOlder } from '../core/versions.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
 import { compactStyle } from './compact-yaml.ts';
 import { releaseName } from './release.ts';
@@ -12,6 +13,8 @@ export interface Chart {
   readonly image?: string | undefined;
   /** For a chart from Git, the commit or tag that the image was built from. Absent if the user didn't name one. */
   readonly revision?: string | undefined;
+  /** The version of the source-controller that fetches the chart, if Flux installs it and the version is known. */
+  readonly sourceController?: string | undefined;
 }
 
 /** The chart's directory in Chatelaine's own repository. */
@@ -25,6 +28,16 @@ export function isCommit(revision: string): boolean {
   return /^[0-9a-f]{40}$/.test(revision);
 }
 
+/** Whether Flux is known to be older than 2.MINOR. */
+export function isFluxBefore(minor: number, { sourceController }: Chart): boolean {
+  return sourceController !== undefined && isOlder(sourceController, `1.${minor}.0`);
+}
+
+/** Whether the chart has a signature that this Flux would reject, because it doesn't know the format of cosign 3. */
+export function skipsVerification(chart: Chart): boolean {
+  return isFluxBefore(8, chart) && 'verify' in signatureVerification(chart);
+}
+
 function gitReference({ revision }: Chart): object {
   if (revision === undefined) return { branch: 'main' };
   return isCommit(revision) ? { commit: revision } : { tag: revision };
@@ -35,7 +48,7 @@ export function chartSource(chart: Chart, interval: unknown) {
   const { url, version } = chart;
   const kind = isPublished(chart) ? 'OCIRepository' : 'GitRepository';
   const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
-  const verification = signatureVerification(chart);
+  const verification = skipsVerification(chart) ? {} : signatureVerification(chart);
   const spec = isPublished(chart)
     ? {
         layerSelector: { mediaType, operation: 'copy' },
@@ -56,7 +69,7 @@ export function chartSource(chart: Chart, interval: unknown) {
         ? 'the chart source (verifying its signature requires Flux 2.8 or later)'
         : 'the chart source',
     manifest: {
-      apiVersion: 'source.toolkit.fluxcd.io/v1',
+      apiVersion: `source.toolkit.fluxcd.io/${isPublished(chart) && isFluxBefore(6, chart) ? 'v1beta2' : 'v1'}`,
       kind,
       metadata: { name: releaseName },
       spec: { interval, ...spec },

@@ -1,15 +1,15 @@
 /** Builds the bot's configuration from what `init` has discovered and asked. */
 
-import { basename, join } from 'node:path/posix';
+import { join } from 'node:path/posix';
 import { Configuration } from '../config/schema/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/names/git.ts';
 import { PathTemplate } from '../core/names/path-templates.ts';
 import { isGithubCloud, webHostname } from '../core/names/repository-url.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
-import { permissionNames } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
-import { mostCommon } from './flux/layout.ts';
+import { defaultSecretPath, inferKeyFormat, inferSecretPath } from './stores/conventions.ts';
+import { findOtherMounts } from './stores/mounts.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
 export interface GitRemote {
@@ -50,8 +50,10 @@ export interface Facts {
   readonly replicas: readonly VaultPod[];
   /** The directory pattern for an app's manifests, if it could be inferred. */
   readonly appDirectory?: string | undefined;
-  /** The paths of the existing files that define ExternalSecrets. */
-  readonly secretFiles: readonly string[];
+  /** The usual name of a file with an ExternalSecret. It may contain `{app}`. */
+  readonly secretFile: string;
+  /** The configuration that the repository already has. Absent for a new installation. */
+  readonly existing?: Readonly<Record<string, unknown>> | undefined;
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
   readonly hasWorker?: boolean;
@@ -63,33 +65,53 @@ export interface Facts {
     | undefined;
 }
 
-const adminGroup = 'platform-admins';
+export const adminGroup = 'platform-admins';
 
 /** Returns only the settings that differ from the chart's defaults. */
 export function buildConfiguration(facts: Facts): Readonly<Record<string, unknown>> {
   const { administrators, alerts, survey, replicas } = facts;
-  const hasPeople = administrators.length > 0;
+  const admins = adminNames(facts);
   const isShamir = replicas.some(
     ({ unsealKey, state }) => unsealKey === undefined && state !== 'unreachable',
   );
   const sections = withoutEmpty({
     vault: vaultSection(facts),
-    groups: hasPeople ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
-    // A grant without `paths` covers every path, including those of future namespaces.
-    grants: hasPeople ? [{ to: [adminGroup], may: [...permissionNames], namespaces: ['*'] }] : undefined,
+    ...(admins.length > 0 && {
+      groups: admins.includes(adminGroup) ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
+      grants: grantsSection(facts),
+    }),
     git: gitSection(facts),
     gitops: gitopsSection(facts),
-    alerts:
-      alerts === undefined ? undefined : { channel: alerts, ...(hasPeople && { mention: [adminGroup] }) },
+    alerts: alerts === undefined ? undefined : withoutEmpty({ channel: alerts, mention: admins }),
     recovery:
       survey.snapshots === undefined
         ? undefined
         : {
             snapshots: { namespace: survey.snapshots.namespace, cronJob: survey.snapshots.name },
-            ...(hasPeople && isShamir && { shareHolders: [adminGroup] }),
+            ...(isShamir && withoutEmpty({ shareHolders: admins })),
           },
+    welcome: facts.existing === undefined ? true : undefined,
   });
   return withWorker(sections, facts.hasWorker === true);
+}
+
+/** Refers to the admins by their group, unless an existing configuration organises them in another way. */
+function adminNames({ administrators, existing }: Facts): readonly string[] {
+  const { groups = { [adminGroup]: [] }, grants } = existing ?? {};
+  const hasGroup =
+    Object.hasOwn(groups ?? {}, adminGroup) && (grants === undefined || existing?.['groups'] !== undefined);
+  return hasGroup && administrators.length > 0 ? [adminGroup] : administrators.map(({ id }) => id);
+}
+
+function grantsSection(facts: Facts) {
+  // A grant without `paths` covers every path, but one without `clusters` covers only the main mount.
+  const scope = () => ({ namespaces: ['*'], ...(otherMountsOf(facts).length > 0 && { clusters: ['*'] }) });
+  // The CLI's grant gives nothing away: anyone who can run it in a bot pod can also read the bot's own keys there.
+  return [adminNames(facts), ['terminal']].map((to) => ({ to, may: ['admin'], ...scope() }));
+}
+
+function otherMountsOf({ store, survey }: Facts): readonly string[] {
+  return store === undefined ? [] : findOtherMounts(store, survey.stores);
 }
 
 /** Adds the section that the chart adds for `worker.enabled`. */
@@ -117,7 +139,7 @@ const defaultStore = {
   mount: 'kv',
   vaultNamespace: '',
   login: { mountPath: 'kubernetes' },
-  paths: [],
+  reads: [],
 } as const;
 
 function storeOf({ store }: Facts) {
@@ -140,12 +162,16 @@ function vaultSection(facts: Facts) {
     knownAs: [...new Set(knownAs)],
     namespace: unlessDefault(store.vaultNamespace, ''),
     mount: unlessDefault(trimSlashes(store.mount), defaultStore.mount),
+    otherMounts: otherMountsOf(facts),
     auth: login === defaultStore.login.mountPath ? undefined : { kubernetes: { mount: login } },
-    replicas: replicas.map(({ name, address }) => ({ name, address })),
+    replicas:
+      replicas.length === 0
+        ? [{ name: 'vault', address: vaultAddress }]
+        : replicas.map(({ name, address }) => ({ name, address })),
   });
 }
 
-function unlessDefault(value: string, usual: string): string | undefined {
+function unlessDefault(value: string | undefined, usual: string): string | undefined {
   return value === usual ? undefined : value;
 }
 
@@ -153,19 +179,6 @@ function unlessDefault(value: string, usual: string): string | undefined {
 function normaliseServiceUrl(address: string): string {
   const { protocol, hostname, port } = new URL(address);
   return `${protocol}//${hostname.replace(/^([^.]+\.[^.]+)(?:\.svc(?:\.cluster\.local)?)?$/, '$1')}:${port}`;
-}
-
-const defaultSecretPath = '{namespace}/{app}';
-
-/** Returns the Vault path template for new secrets, following the most common pattern among existing paths. */
-function inferSecretPath(paths: readonly string[], namespaces: readonly string[]): string {
-  const templates = paths.map((path) => {
-    const [first = '', second, ...rest] = path.split('/');
-    if (second === undefined) return '{app}';
-    if (namespaces.includes(first) && rest.length === 0) return defaultSecretPath;
-    return namespaces.includes(second) && rest.length === 1 ? `${first}/${defaultSecretPath}` : '';
-  });
-  return mostCommon(templates.filter((template) => template !== '')) ?? defaultSecretPath;
 }
 
 function gitSection({ git, administrators }: Facts) {
@@ -190,18 +203,18 @@ function gitSection({ git, administrators }: Facts) {
 }
 
 function gitopsSection(facts: Facts) {
-  const { appDirectory, secretFiles, survey } = facts;
+  const { appDirectory, secretFile, survey } = facts;
   const store = storeOf(facts);
-  const paths = appDirectory === undefined ? undefined : newFilePaths(appDirectory, secretFiles);
+  const paths = appDirectory === undefined ? undefined : newFilePaths(appDirectory, secretFile);
   const issuer = productionIssuer(survey.issuers);
   return withoutEmpty({
     paths: paths?.application === defaultFiles.application ? undefined : paths,
-    secretPath: unlessDefault(inferSecretPath(store.paths, survey.namespaces), defaultSecretPath),
+    secretPath: unlessDefault(inferSecretPath(store.reads), defaultSecretPath),
     store:
       store.name === defaultStore.name && store.kind === defaultStore.kind
         ? undefined
         : { kind: store.kind, name: store.name },
-    key: facts.store?.isOpenBao && 'path',
+    key: unlessDefault(facts.store && inferKeyFormat(facts.store), 'mount/data/path'),
     issuer: issuer && { name: issuer },
   });
 }
@@ -209,17 +222,10 @@ function gitopsSection(facts: Facts) {
 const defaultFiles = { application: 'kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml' };
 
 /** Returns the path templates for new ExternalSecrets, encrypted Secrets and Certificates. */
-function newFilePaths(folder: string, secretFiles: readonly string[]) {
-  const hasAppFolders = folder.includes('{app}');
-  const usual =
-    mostCommon(
-      secretFiles
-        .map((path) => basename(path))
-        .filter((name) => /^(?:es|(?:external-?)?secrets?)\.ya?ml$/i.test(name)),
-    ) ?? 'externalsecret.yaml';
+function newFilePaths(folder: string, secretFile: string) {
   const pathFor = (name: string): string =>
-    hasAppFolders ? join(folder, name) : join(folder, `{app}-${name}`);
-  const externalSecret = pathFor(hasAppFolders ? usual : 'externalsecret.yaml');
+    join(folder, join(folder, name).includes('{app}') ? name : `{app}-${name}`);
+  const externalSecret = pathFor(secretFile);
   // A directory name can have characters that a path template doesn't allow.
   if (!PathTemplate.safeParse(externalSecret).success) return undefined;
   return {
@@ -251,7 +257,8 @@ const chartDefaults = {
  */
 export function completeConfiguration(configuration: Readonly<Record<string, unknown>>): Configuration {
   const vault = { ...chartDefaults.vault, ...(configuration['vault'] as object) };
-  const checked = Configuration.safeParse({ ...chartDefaults, ...configuration, vault });
+  const slack = { ...chartDefaults.slack, ...(configuration['slack'] as object) };
+  const checked = Configuration.safeParse({ ...configuration, slack, vault });
   if (checked.success) return checked.data;
   const keys = checked.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`);
   throw new ChatelaineError({

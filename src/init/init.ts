@@ -8,9 +8,11 @@ import { trimEndSlashes } from '../core/text.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { ClusterSurvey, SecretCreator, VaultPod } from '../ports/survey.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
+import type { Chart } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
 import { buildConfiguration, completeConfiguration } from './configuration.ts';
 import { confirmAndWrite } from './confirm-files.ts';
+import { withRequirements } from './flux/requirements.ts';
 import { chooseStore } from './interview/choose-store.ts';
 import { askForChart, askUser, type KnownChart } from './interview/interview.ts';
 import type { Prompt } from './interview/prompt.ts';
@@ -18,8 +20,10 @@ import { askVaultAddress, type CredentialChecks } from './interview/questions.ts
 import { reportOutcome } from './next-steps.ts';
 import { namespaceLabels, releaseName } from './release.ts';
 import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
+import { secretFilePattern } from './site/path-patterns.ts';
 import type { Site, SiteContext, SitePlan } from './site/site.ts';
 import { findSiteProblem } from './site/verify.ts';
+import { describeOmittedStores } from './stores/mounts.ts';
 import {
   describeCluster,
   describeStore,
@@ -29,13 +33,18 @@ import {
   isClusterReachable,
 } from './survey-report.ts';
 import { encryptTokens } from './tokens/file.ts';
-import { chooseStorage, type Tokens, tokensSecretOf } from './tokens/storage.ts';
+import { chooseStorage, tokensSecretOf } from './tokens/storage.ts';
+import { offerVaultSetup, type VaultLogin } from './vault/offer.ts';
 
-/** The external systems that `chatelaine init` uses. Only `secrets` can change anything. */
+/** The external systems that `chatelaine init` uses. Only `secrets` and `vault` can change anything. */
 export interface InitPorts {
   /** Throws if the cluster can't be reached at all. */
   survey(call: Call): Promise<ClusterSurvey>;
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
+  /** Returns the URL of the Service for the active node, if it can replace this one. */
+  activeService(address: string, call: Call): Promise<string | undefined>;
+  /** Absent unless the user is logged in to Vault. */
+  readonly vault: VaultLogin | undefined;
   /** Whether a Deployment has a running pod. False if that can't be determined. */
   isRunning(deployment: PlainObjectName, call: Call): Promise<boolean>;
   readonly secrets: SecretCreator;
@@ -57,8 +66,8 @@ export interface InitOptions {
 
 /**
  * Inspects the cluster and its repository, asks for the remaining settings, and writes the manifests that install
- * Chatelaine. Nothing is written before the last answer. Outside the clone, only the bot's Secret and its namespace
- * are created, and only if the user agrees. Returns whether the installation is complete.
+ * Chatelaine. Nothing is written until the user confirms. Outside the clone, only the bot's Secret, its namespace and
+ * its Vault settings are changed, and only if the user agrees. Returns whether the installation is complete.
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
   const { prompt, checkout, command } = options;
@@ -69,33 +78,48 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const chosen = await chooseSite(prompt, context);
   const { site, installation } = chosen;
   prompt.say('', ...describeChoice(context, chosen));
-  const { answers, tokens, storage, isRunning, secret } = await collectAnswers(options, context, chosen);
-  const { appDirectory } = site;
-  const secretFiles = [...checkout.files]
-    .filter(([, text]) => /^kind: ExternalSecret$/m.test(text))
-    .map(([path]) => path);
-  const configuration = buildConfiguration({ survey, ...vault, ...answers, appDirectory, secretFiles });
-  const complete = completeConfiguration({ ...configuration, ...installation?.configuration });
-  const chart =
-    installation === undefined
-      ? await askForChart(prompt, site.deployer, options.chart)
-      : { version: options.chart.version, url: '' };
-  const plan = site.plan({ chart, configuration, secret });
+  // The chart comes first, so that a user without an image finds out before creating any tokens.
+  const chart = await chooseChart(options, survey, chosen);
+  const collected = await collectAnswers(options, context, chosen);
+  const { answers, tokens, additions, storage, isRunning, secret } = collected;
+  const existing = installation?.configuration;
+  const layout = { appDirectory: site.appDirectory, secretFile: secretFilePattern(checkout.files) };
+  const configuration = buildConfiguration({ survey, ...vault, ...answers, ...layout, existing });
+  const complete = completeConfiguration({ ...configuration, ...existing });
+  const known = isReadable(chosen) ? complete : undefined;
+  const plan = await withRequirements(context, site, site.plan({ chart, configuration, secret }));
   const unverified = await verifyPlan(context, site, plan);
+  if (known !== undefined) prompt.say(...describeOmittedStores(known, survey.stores));
   if (!(await confirmAndWrite(prompt, checkout, plan.changes))) return false;
-  const notCreated = storage.kind === 'cluster' ? await createSecret(options, site, tokens) : [];
+  const notStored = await storeTokens(options, site, collected);
   return reportOutcome(prompt, {
     plan,
     chart,
     command,
     isRunning,
-    configuration: isReadable(chosen) ? complete : undefined,
-    blockers: [...notCreated, ...unverified, ...findClusterBlockers(survey, vault.store)],
-    hasTokens: storage.kind === 'existing' || tokens !== undefined,
-    lacksGitToken: tokens !== undefined && complete.git !== undefined && answers.git === undefined,
+    storage,
+    configuration: known,
+    blockers: [...notStored, ...unverified, ...findClusterBlockers(survey, vault.store)],
+    entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
     lacksPaths: lacksPaths(chosen),
     hasOwnAuthority: vault.store?.hasOwnAuthority === true,
+    // For a running bot, `/vault doctor` reports anything that is missing in Vault.
+    vaultSetup: isRunning
+      ? 'done'
+      : await offerVaultSetup({ ...options, login: options.ports.vault }, known, site.namespace),
   });
+}
+
+async function chooseChart(
+  { prompt, chart }: InitOptions,
+  { sourceController }: ClusterSurvey,
+  { installation, site }: ChosenSite,
+): Promise<Chart> {
+  if (installation !== undefined) return { version: chart.version, url: '' };
+  return {
+    ...(await askForChart(prompt, site.deployer, chart)),
+    ...(site.deployer === 'Flux' && { sourceController }),
+  };
 }
 
 function lacksPaths({ installation, site }: ChosenSite): boolean {
@@ -123,10 +147,18 @@ async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<Clus
 async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSurvey) {
   const store = await chooseStore(prompt, survey.stores);
   const vaultAddress = trimEndSlashes(store?.server ?? (await askVaultAddress(prompt)));
-  const replicas = isClusterReachable(survey) ? await ports.vaultPods(vaultAddress, call) : [];
-  prompt.say(...(store === undefined ? [] : describeStore(store)));
-  if (isClusterReachable(survey)) prompt.say(...describeVault(replicas, vaultAddress));
-  return { store, vaultAddress, replicas };
+  if (!isClusterReachable(survey)) return { store, vaultAddress, replicas: [] };
+  const replicas = await ports.vaultPods(vaultAddress, call);
+  const active = await ports.activeService(vaultAddress, call);
+  prompt.say(
+    ...(store === undefined ? [] : describeStore(store, survey.stores)),
+    ...describeVault(replicas, vaultAddress),
+  );
+  if (active !== undefined)
+    prompt.say(
+      `  ▲ ${vaultAddress} may also route to sealed nodes. A new installation uses ${active}, and so should your stores`,
+    );
+  return { store, vaultAddress: active ?? vaultAddress, replicas };
 }
 
 function describeChoice({ source }: SiteContext, { site, installation }: ChosenSite): readonly string[] {
@@ -159,14 +191,17 @@ async function collectAnswers(options: InitOptions, { survey, source }: SiteCont
     { prompt, checkout, encrypter, secrets, appliedSecrets, isRunning, call },
     chosen,
   );
-  const needsTokens = storage.kind === 'sops' || storage.kind === 'cluster';
   const { installation } = chosen;
-  const { tokens: entered, ...answers } = await askUser({
+  const {
+    tokens: entered,
+    additions,
+    ...answers
+  } = await askUser({
     prompt,
     checks,
     source,
     installation,
-    needsTokens,
+    storage: storage.kind,
     call,
   });
   const keys = ['signing-keys', 'terminal-keys'].map(
@@ -177,7 +212,7 @@ async function collectAnswers(options: InitOptions, { survey, source }: SiteCont
     storage.kind === 'sops' && tokens !== undefined
       ? await encryptTokens(encrypter, storage.file, { namespace, values: tokens })
       : undefined;
-  return { answers, tokens, storage, isRunning, secret };
+  return { answers, tokens, additions, storage, isRunning, secret };
 }
 
 /**
@@ -196,22 +231,30 @@ async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Pro
 }
 
 /**
- * Creates the Secret with the tokens directly in the cluster. If that fails, returns the error as a remaining step
- * for the user.
+ * Stores the tokens that belong directly in the cluster. If that fails, returns the error as a remaining step for the
+ * user.
  */
-async function createSecret(
+async function storeTokens(
   { prompt, ports, call }: InitOptions,
   site: Site,
-  values: Tokens | undefined,
+  { storage, tokens, additions }: Awaited<ReturnType<typeof collectAnswers>>,
 ): Promise<readonly string[]> {
-  if (values === undefined) return [];
   const secret = tokensSecretOf(site);
+  const name = formatObjectName(secret);
+  const added = [...(additions?.keys() ?? [])].join(', ');
   try {
-    await ports.secrets.create({ ...secret, values, namespaceLabels }, call);
-    prompt.say(`✓ Created the Secret ${formatObjectName(secret)} in the cluster.`);
+    if (storage.kind === 'cluster' && tokens !== undefined) {
+      await ports.secrets.create({ ...secret, values: tokens, namespaceLabels }, call);
+      prompt.say(`✓ Created the Secret ${name} in the cluster.`);
+    } else if (storage.kind === 'existing' && additions !== undefined) {
+      await ports.secrets.extend({ ...secret, values: additions }, call);
+      prompt.say(`✓ Set ${added} in the Secret ${name}.`);
+    }
     return [];
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return [`Couldn’t create the Secret ${formatObjectName(secret)}: ${error.problem}. ${error.next}`];
+    return additions === undefined
+      ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
+      : [`Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`];
   }
 }

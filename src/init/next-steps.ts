@@ -1,10 +1,14 @@
 /** Tells the user what is left to do after `init`. */
 
+import { checkApprovers } from '../config/doctor.ts';
 import type { Configuration } from '../config/schema/schema.ts';
-import type { Chart } from './chart-source.ts';
+import { plainText } from '../core/cards/card.ts';
+import { type Chart, isFluxBefore, skipsVerification } from './chart-source.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { tokensSecretName } from './release.ts';
 import type { SitePlan } from './site/site.ts';
+import type { TokensStorage } from './tokens/storage.ts';
+import type { VaultSetupState } from './vault/offer.ts';
 
 export interface Outcome {
   readonly plan: SitePlan;
@@ -13,9 +17,10 @@ export interface Outcome {
   readonly chart: Chart;
   /** The problems that were found along the way, each with its fix. */
   readonly blockers: readonly string[];
-  readonly hasTokens: boolean;
-  /** Whether a new Secret was stored without the Git credentials that the configuration refers to. */
-  readonly lacksGitToken: boolean;
+  readonly storage: TokensStorage;
+  /** The keys of the Secret that got a value in this run. */
+  readonly entered: readonly string[];
+  readonly vaultSetup: VaultSetupState;
   readonly hasOwnAuthority: boolean;
   /** Whether a new installation got the default `gitops.paths`, because no directory pattern could be inferred. */
   readonly lacksPaths: boolean;
@@ -30,8 +35,14 @@ export interface Outcome {
  */
 export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   const { values } = outcome.plan;
-  const blockers = [...outcome.blockers, ...(outcome.plan.blockers ?? []), ...missingSettings(outcome)];
-  const steps = [...blockers, ...missingReplicas(outcome), ...usualSteps(outcome), ...missingPaths(outcome)];
+  const blockers = [
+    ...outcome.blockers,
+    ...(outcome.plan.blockers ?? []),
+    ...missingTokens(outcome),
+    ...missingSettings(outcome),
+    ...missingApprovers(outcome),
+  ];
+  const steps = [...blockers, ...usualSteps(outcome), ...optionalSteps(outcome)];
   prompt.say(
     '',
     blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Remaining steps:',
@@ -42,14 +53,49 @@ export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   return blockers.length === 0;
 }
 
+function missingTokens(outcome: Outcome): readonly string[] {
+  const { storage, entered } = outcome;
+  if (storage.kind === 'existing') return [];
+  const gitKeys = gitKeysOf(outcome);
+  if (storage.kind === 'git') {
+    const { keys, path } = storage;
+    return (keys === undefined ? entered : gitKeys.filter((key) => !keys.includes(key))).map(
+      (key) =>
+        `Add the key ${key} to the Secret in ${path}, which init can’t edit. The bot can’t start without it. If you use SOPS, run:\nsops edit ${path}`,
+    );
+  }
+  if (entered.length === 0)
+    return [
+      `Run init again and provide the tokens for the Secret ${tokensSecretName}. The bot can’t start without it. If you don’t use SOPS, let init create the Secret in the cluster (createSecret: true in an answers file).`,
+    ];
+  return gitKeys.every((key) => entered.includes(key))
+    ? []
+    : [
+        `Add the Git credentials to the Secret ${tokensSecretName}, or remove \`git\` from the configuration.`,
+      ];
+}
+
+/** Returns the key of the Secret that `git.auth` refers to, if there is one. */
+function gitKeysOf({ configuration }: Outcome): readonly string[] {
+  const auth = configuration?.git?.auth;
+  if (auth === undefined) return [];
+  const [key, source] =
+    'token' in auth ? (['git-token', auth.token] as const) : (['git-app-key', auth.app.privateKey] as const);
+  return 'file' in source && source.file.startsWith('/var/run/secrets/git/') ? [key] : [];
+}
+
+function missingApprovers({ configuration }: Outcome): readonly string[] {
+  return (configuration === undefined ? [] : checkApprovers(configuration)).map(
+    ({ what, fix = '' }) => `With this configuration, ${what}. ${plainText(fix)}`,
+  );
+}
+
 function missingSettings(outcome: Outcome): readonly string[] {
-  const { configuration, chart, hasTokens, lacksGitToken, hasOwnAuthority, plan } = outcome;
+  const { configuration, chart, hasOwnAuthority, plan, vaultSetup, command } = outcome;
   const isUnpinned = chart.image !== undefined && chart.revision === undefined;
   const missing = [
-    !hasTokens &&
-      `Run init again and provide the tokens for the Secret ${tokensSecretName}. The bot can’t start without it. If you don’t use SOPS, let init create the Secret in the cluster (createSecret: true in an answers file).`,
-    lacksGitToken &&
-      `Add the Git credentials to the Secret ${tokensSecretName}, or remove \`git\` from the configuration.`,
+    vaultSetup === 'unfinished' && `Finish setting up Vault, as described above. Then run:\n${command} vault`,
+    isFluxBefore(3, chart) && 'Upgrade Flux to 2.3 or later, which the HelmRelease requires.',
     configuration?.grants.length === 0 &&
       'Run init again and enter at least one admin. Until then, no one can use the bot.',
     hasOwnAuthority &&
@@ -62,47 +108,36 @@ function missingSettings(outcome: Outcome): readonly string[] {
   return missing.filter((each) => each !== false);
 }
 
-/**
- * Returns a step that asks the user to list the Vault nodes, if the configuration has none. The bot needs each node's
- * own URL to detect a sealed one, because a Service sends each request to only one of them.
- */
-function missingReplicas({ configuration, plan: { values } }: Outcome): readonly string[] {
-  if (configuration === undefined || configuration.vault.replicas.length > 0) return [];
-  return [
-    [
-      `List your Vault nodes, so that the bot can detect a sealed one. In ${values.path}, under ${values.keys.join('.')}.vault, add:`,
-      'replicas:',
-      `  - { name: vault, address: ${configuration.vault.address} }`,
-      'This example is for a single node. If you have several, list each with its own URL, such as http://vault-0.vault-internal.security.svc:8200.',
-    ].join('\n'),
-  ];
-}
-
-function missingPaths({ lacksPaths, configuration }: Outcome): readonly string[] {
-  return lacksPaths && configuration?.git !== undefined
-    ? [
-        'Optional: set gitops.paths to choose where the files for new secrets go. Use a directory that is deployed to the cluster. No common directory was found for your apps. See docs/repository-layout.md.',
-      ]
-    : [];
-}
-
-/**
- * Returns the steps that end every installation. The Vault setup is left out if the bot is already running, because
- * `/vault doctor` then reports anything that is missing.
- */
-function usualSteps({ command, isRunning, plan, configuration }: Outcome): readonly string[] {
-  return [
-    ...(isRunning
-      ? []
-      : [
-          `Create the bot’s Vault policy and role. This command shows the changes, and applies them if you confirm:\n${command} vault`,
-        ]),
+function usualSteps({
+  command,
+  isRunning,
+  plan,
+  configuration,
+  vaultSetup,
+  chart,
+}: Outcome): readonly string[] {
+  const isWelcomed = configuration?.welcome === true && !isRunning;
+  const steps = [
+    vaultSetup === 'skipped' &&
+      `Create the bot’s Vault policy and role. This command shows the changes, and applies them if you confirm:\n${command} vault`,
+    skipsVerification(chart) &&
+      'Verify the chart’s signature yourself, because that requires Flux 2.8 or later. See docs/init.md.',
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
-    `In Slack, run /invite @chatelaine in ${configuration?.alerts === undefined ? 'a' : 'the alerts'} channel, then run /vault doctor.`,
-    ...(configuration === undefined || configuration.git !== undefined
-      ? []
-      : [
-          'Optional: to let the bot open pull requests, add `git` to its configuration. See docs/git-host.md.',
-        ]),
+    `In Slack, run /invite @chatelaine in ${configuration?.alerts === undefined ? 'a' : 'the alerts'} channel${isWelcomed ? '. Once the bot runs, it checks the installation and sends you the result.' : ', then run /vault doctor.'}`,
   ];
+  return steps.filter((each) => each !== false);
+}
+
+function optionalSteps({ lacksPaths, configuration }: Outcome): readonly string[] {
+  if (configuration === undefined) return [];
+  const { git, web } = configuration;
+  const steps = [
+    git === undefined && 'Optional: to let the bot open pull requests, run init again. See docs/git-host.md.',
+    git !== undefined &&
+      lacksPaths &&
+      'Optional: set gitops.paths to choose where the files for new secrets go. Use a directory that is deployed to the cluster. No common directory was found for your apps. See docs/repository-layout.md.',
+    web?.page === undefined &&
+      'Optional: to enter your own values in a browser, enable the one-time page. See docs/entering-values.md.',
+  ];
+  return steps.filter((each) => each !== false);
 }

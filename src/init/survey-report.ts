@@ -2,6 +2,8 @@
 
 import { count, plural } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
+import { inferSecretPath } from './stores/conventions.ts';
+import { countPaths, findOtherMounts } from './stores/mounts.ts';
 
 /** The survey used when the cluster is unreachable. */
 export const emptySurvey: ClusterSurvey = {
@@ -55,18 +57,13 @@ export function describeCluster(survey: ClusterSurvey): readonly string[] {
   ];
 }
 
-export function describeStore({
-  kind,
-  name,
-  paths,
-  server,
-  mount = 'kv',
-  version,
-  login,
-  hasOwnAuthority,
-}: VaultStore): readonly string[] {
+export function describeStore(store: VaultStore, stores: readonly VaultStore[]): readonly string[] {
+  const { kind, name, server, mount = 'kv', version, login, hasOwnAuthority } = store;
+  const others = findOtherMounts(store, stores);
   return [
-    `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} from ${server}, mount ${mount}`,
+    `  ✓ ${kind} ${name} reads ${count(countPaths(store), 'path')} from ${server}, mount ${mount}`,
+    ...(others.length === 0 ? [] : [`  ✓ other mounts in that Vault: ${others.join(', ')}`]),
+    `  ✓ Vault path for new secrets: ${inferSecretPath(store.reads)}`,
     ...(login === undefined
       ? [
           '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable Kubernetes auth without changing the store',
@@ -88,7 +85,7 @@ export function describeStore({
 export function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
   if (replicas.length === 0)
     return [
-      `  ▲ no Vault pods were found behind ${address}. See the next steps for how to list them in the configuration`,
+      `  ▲ no Vault pods were found behind ${address}, so the bot checks the seal status at that URL. If Vault has several nodes, list them in vault.replicas to detect a single sealed one`,
     ];
   const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
   return [

@@ -17,10 +17,12 @@ import type { ClusterSurvey, VaultPod } from '../ports/survey.ts';
 import { surveyArgoCd } from './argo-cd/survey.ts';
 import { findUnsupportedSync, hasVaultSecretsOperator } from './external-secrets/api-support.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
-import { listStores, withPaths } from './external-secrets/survey.ts';
+import { listStores, withReads } from './external-secrets/survey.ts';
 import { fluxDeployments } from './flux/deployments.ts';
 import { readFluxStatus } from './flux/status.ts';
+import { findSourceControllerVersion } from './flux/survey.ts';
 import { readSnapshotJob } from './snapshots/survey.ts';
+import { findActiveService } from './vault/active-service.ts';
 import { findVaultPods } from './vault/pods.ts';
 import { isRunning } from './workloads/availability.ts';
 
@@ -42,6 +44,7 @@ export interface Surveyor {
    * a URL outside the cluster, or if pods can't be listed.
    */
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
+  activeService(address: string, call: Call): Promise<string | undefined>;
   /** Whether a Deployment has an available pod. False if the Deployment can't be read. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
   close(): Promise<void>;
@@ -58,6 +61,7 @@ export function openSurveyor({ access, version, clock, log }: SurveyOptions): Su
     send,
     survey: (call) => survey({ api, send, server: connection.server }, call),
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
+    activeService: (address, call) => findActiveService(send, address, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),
     close: () => connection.close(),
   };
@@ -119,9 +123,8 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
     argoCd,
     isDeployerUnknown: unseen.length > unseenBefore,
     namespaces: namespaces ?? [],
-    stores: stores
-      .map((store) => withPaths(store, secrets ?? []))
-      .toSorted((one, other) => other.paths.length - one.paths.length),
+    stores: stores.flatMap((store) => withReads(store, secrets ?? [])),
+    sourceController: await findSourceControllerVersion(api, call),
     deployments: flux?.state === 'installed' ? fluxDeployments(flux) : undefined,
     issuers: issuers ?? [],
     hasAdmissionPolicies: (Served.safeParse(admission).data?.resources ?? []).some(

@@ -88,6 +88,30 @@ export const permissionNames = [
   'lease',
 ] as const;
 
+/**
+ * Names that a grant can use for several permissions. Never add to a released preset, not even to `admin`: an upgrade
+ * would then give people a permission that nobody granted.
+ */
+export const permissionPresets = {
+  viewer: ['read'],
+  developer: ['read', 'rotate', 'set', 'sync', 'policy', 'freeze', 'propose'],
+  admin: [
+    'read',
+    'rotate',
+    'set',
+    'sync',
+    'policy',
+    'inspect',
+    'freeze',
+    'thaw',
+    'snapshot',
+    'confirm',
+    'propose',
+    'remove',
+    'lease',
+  ],
+} as const satisfies Readonly<Record<string, readonly Permission[]>>;
+
 /** Names from earlier releases that a configuration may still use. */
 export const renamedPermissions = { attest: 'confirm' } as const satisfies Readonly<
   Record<string, Permission>

@@ -1,7 +1,7 @@
 /** The port through which `init` reaches a cluster with the user's own kubeconfig. */
 
 import type { Call } from '../core/async/call.ts';
-import type { KeyName, Namespace, PlainObjectName, VaultPath } from '../core/names/names.ts';
+import type { KeyName, Namespace, ObjectName, PlainObjectName, VaultPath } from '../core/names/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import type { UnsupportedSync } from './cluster.ts';
 import type { Deployments } from './deployer.ts';
@@ -12,13 +12,15 @@ export interface ClusterSurvey {
   /** The API server's URL. */
   readonly server: string;
   readonly namespaces: readonly string[];
-  /** The External Secrets stores that read from Vault or OpenBao, most used first. */
+  /** The External Secrets stores that read from Vault or OpenBao. */
   readonly stores: readonly VaultStore[];
   /** Set if the cluster has no External Secrets that the bot can use. */
   readonly unsupportedSync?: UnsupportedSync | undefined;
   readonly hasVaultSecretsOperator?: boolean;
   /** The directories and objects that Flux deploys. Absent if Flux is not installed. */
   readonly deployments?: Deployments;
+  /** The version of Flux's source-controller, if its image has one. Flux 2.N comes with version 1.N. */
+  readonly sourceController?: string | undefined;
   /** Absent if Argo CD is not installed. */
   readonly argoCd?: ArgoCdSurvey | undefined;
   /**
@@ -49,8 +51,8 @@ export interface VaultStore {
   /** The OpenBao or Vault Enterprise namespace; empty if there is none. */
   readonly vaultNamespace: string;
   /**
-   * The KV mount in the store's `path`. Absent if the store names none, in which case each ExternalSecret's remote
-   * keys start with the mount.
+   * The KV mount in the store's `path`. A store that names none is listed once for each mount that its remote keys
+   * start with. Absent if there are no such keys.
    */
   readonly mount?: string;
   readonly version: 'v1' | 'v2';
@@ -60,8 +62,15 @@ export interface VaultStore {
   readonly login?: { readonly mountPath: string; readonly role: string };
   /** Whether the store configures its own CA for Vault's certificate. */
   readonly hasOwnAuthority: boolean;
-  /** The paths under the mount that ExternalSecrets read through this store, sorted. */
-  readonly paths: readonly VaultPath[];
+  readonly reads: readonly StoreRead[];
+}
+
+/** An ExternalSecret that reads a path under a store's mount. */
+export interface StoreRead {
+  readonly reader: ObjectName;
+  readonly path: VaultPath;
+  /** The `remoteRef.key`, as written. */
+  readonly key: string;
 }
 
 /** A Vault node that runs as a pod in the cluster. */
@@ -109,12 +118,14 @@ export interface ArgoProject {
   readonly clusterKinds: readonly string[];
 }
 
-/** Creates the bot's own Secret. It never reads or replaces one. */
+/** Creates or extends the bot's own Secret. It never reads or replaces one. */
 export interface SecretCreator {
   /** Uses a dry run to find out whether the Secret could be created. Throws only if the call was aborted. */
   probe(secret: PlainObjectName, call: Call): Promise<'free' | 'exists' | 'denied' | 'unknown'>;
   /** Also creates the namespace if it is missing. Throws kubernetes-conflict if the Secret exists. */
   create(secret: SecretToCreate, call: Call): Promise<void>;
+  /** Sets these keys in the existing Secret, and keeps its other keys. */
+  extend(secret: Omit<SecretToCreate, 'namespaceLabels'>, call: Call): Promise<void>;
 }
 
 export interface SecretToCreate extends PlainObjectName {

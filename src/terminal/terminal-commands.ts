@@ -90,7 +90,7 @@ export const initSpec: CommandSpec = {
   summary: 'Generate the manifests that install the bot',
   details: [
     'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm.',
-    'Run this command in a clone of the repository that Flux or Argo CD deploys from. The exit code is 1 if a problem would prevent the bot from working. As a next step, run `chatelaine init vault` to set up Vault.',
+    'Run this command in a clone of the repository that Flux or Argo CD deploys from. The exit code is 1 if a problem would prevent the bot from working. If you are logged in to Vault, it also offers to run `chatelaine init vault`.',
   ],
   flags: initFlags,
   examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
@@ -100,7 +100,7 @@ export const initVaultSpec: CommandSpec = {
   name: 'init vault',
   summary: 'Create the bot’s Vault policy and role',
   details: [
-    'Prints the commands that set up Vault for the bot. If you export VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN), Chatelaine can also run the commands for you. It shows the planned changes and applies them after you confirm.',
+    'Prints the commands that set up Vault for the bot. If you export VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN), Chatelaine can also run the commands for you. It shows the planned changes and applies them after you confirm. For a private CA, also export VAULT_CACERT (or BAO_CACERT).',
   ],
   flags: [
     {

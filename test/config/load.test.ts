@@ -166,7 +166,7 @@ surprise: 1
       'line 11: groups.Admins is not a valid name. It must start with a lowercase letter and contain only lowercase letters, digits, - and _, such as platform-admins',
       'line 12: groups.media[0] must be a Slack user ID (U…), “*”, “terminal” or “agent”',
       'line 14: grants[0].to must have at least 1 item',
-      `line 15: grants[0].may[0] must be one of ${permissionNames.join(', ')}`,
+      `line 15: grants[0].may[0] must be one of ${permissionNames.join(', ')}, or a preset: viewer, developer, admin`,
       'line 16: limits.rotationsPerDay must be at least 1',
       expect.stringContaining('line 17: surprise is not a known key'),
     ]);

@@ -26,6 +26,7 @@ test('the error for an unknown permission lists only the current names', () => {
 
 test.each([
   ['attest', true],
+  ['admin', true],
   ['everything', false],
 ])('the schemas for editors and for Helm accept %s: %s', (may, isValid) => {
   const options = { strict: false, validateFormats: false };
@@ -36,4 +37,13 @@ test.each([
 
 test('the schema for editors keeps the default of grants', () => {
   expect(configurationSchema().properties?.['grants']?.default).toEqual([]);
+});
+
+// These lists must never grow: an upgrade would give people a permission that nobody granted.
+test.each([
+  ['viewer', 'read'],
+  ['developer', 'read rotate set sync policy freeze propose'],
+  ['admin', 'read rotate set sync policy inspect freeze thaw snapshot confirm propose remove lease'],
+])('the preset %s keeps its meaning', (preset, permissions) => {
+  expect(load(preset).grants[0]?.may).toEqual(new Set(permissions.split(' ')));
 });

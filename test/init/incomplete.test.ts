@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { homelabFiles } from '../../playground/git-host/seed.ts';
-import { app } from '../../playground/slack/seed.ts';
+import { app, people } from '../../playground/slack/seed.ts';
 import { startWorld, type World } from '../../playground/world.ts';
 import { addVaultPods, openLaptop } from './run-init.ts';
 
@@ -83,6 +83,41 @@ describe('without SOPS', () => {
     expect(storedTokens()).toBeUndefined();
   });
 
+  test.each([
+    ['the Secret', { createSecret: false, administrators: people.admin }, {}],
+    ['the Secret and the admins', { createSecret: false, administrators: '' }, {}],
+    ['the Git token', { gitToken: undefined }, {}],
+    ['the alerts channel', { alerts: '' }, {}],
+    [
+      'the Git token of a team',
+      { gitToken: undefined },
+      { administrators: 'ada, robin', gitAccounts: 'ada, robin' },
+    ],
+  ])('leaving %s to a second run gives the same result as one run', async (_what, postponed, own) => {
+    const resultOf = async (runs: readonly object[]) => {
+      const { laptop, run } = await withoutSops();
+      let code: number | undefined;
+      for (const answers of runs) ({ code } = await run({ alerts: 'C0PLATFORM', ...own, ...answers }));
+      const tokens = storedTokens() ?? {};
+      world.kubernetes.remove('Secret', 'keys', 'chatelaine-tokens');
+      return {
+        code,
+        release: (await laptop.files()).get(release),
+        keys: Object.keys(tokens).toSorted(),
+        git: tokens['git-token'],
+      };
+    };
+    expect(await resultOf([postponed, {}])).toEqual({ ...(await resultOf([{}])), code: 0 });
+  });
+
+  test('an installation in which nobody could approve is incomplete', async () => {
+    const { run } = await withoutSops();
+    expect(await run({ administrators: 'ada, robin' })).toMatchObject({
+      code: 1,
+      text: expect.stringContaining('no one can approve pull requests'),
+    });
+  });
+
   test('a Secret that appears while the user answers isn’t overwritten', async () => {
     const { laptop } = await withoutSops();
     const metadata = { namespace: 'keys', name: 'chatelaine-tokens' };
@@ -90,7 +125,6 @@ describe('without SOPS', () => {
     let questions = 0;
     const { code, text } = await laptop.init({
       'Which namespace': 'keys',
-      'directly in the cluster': 'yes',
       'bot token': app.botToken,
       'app-level token': app.appToken,
       'the admins': 'ada',

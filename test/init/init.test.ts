@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -48,6 +48,7 @@ function replies(): Readonly<Record<string, string>> {
     'app-level token': app.appToken,
     'the admins': 'ada',
     'Slack channel': 'https://homelab.slack.com/archives/C0PLATFORM',
+    'pull requests now': 'yes',
     'token of the bot account': world.gitHost.botToken,
     'Where should Flux get': 'Somebody',
   };
@@ -84,6 +85,7 @@ describe('in a repository with a directory per app', () => {
     const { code, text } = await laptop.init(replies());
     expect(text).toContain('✓ Vault runs as vault-0 on node-0 (active, unsealed with unseal keys)');
     expect(text).toContain('     npm --prefix ~/chatelaine start -- init vault\n');
+    expect(text).toContain('copy the Secret sops-age with your age key');
     expect(code).toBe(0);
     const files = await laptop.files();
     const changed = [...files.keys()].filter((path) => files.get(path) !== before.get(path));
@@ -124,12 +126,12 @@ describe('in a repository with a directory per app', () => {
     // YAML linters in such repositories require this.
     const written = files.get(`${folder}/app/helmrelease.yaml`);
     expect(written).toMatch(/^ +- \{ name: vault-0, address: \S+ \}$/m);
-    expect(written).toMatch(/^ +may: \[read, .*\w\]$/m);
+    expect(written).toMatch(/^ +may: \[admin\]$/m);
     const configuration = configurationIn(written);
     expect(configuration).toMatchObject({
       vault: { address: 'http://vault-active.security.svc:8200', mount: 'kv' },
       groups: { 'platform-admins': [people.admin] },
-      grants: [{ to: ['platform-admins'], namespaces: ['*'] }],
+      grants: [{ to: ['platform-admins'], namespaces: ['*'] }, { to: ['terminal'] }],
       git: { repository: 'homelab/cluster', base: 'main', approval: 'anybody' },
       gitops: { issuer: { name: 'letsencrypt-production' } },
       alerts: { channel: 'C0PLATFORM' },
@@ -137,7 +139,7 @@ describe('in a repository with a directory per app', () => {
     expect(configuration.vault.replicas.map(({ address }) => address)).toEqual(
       [0, 1, 2].map((index) => `http://vault-${index}.vault-internal.security.svc:8200`),
     );
-    expect(configuration.grants.map(reachesEveryPath)).toEqual([true]);
+    expect(configuration.grants.map(reachesEveryPath)).toEqual([true, true]);
   });
 
   test('encrypts the tokens according to .sops.yaml, and never shows them', async () => {
@@ -226,6 +228,20 @@ describe('a second run', () => {
     expect(text).not.toMatch(steps);
   });
 
+  test('adds Git later, and is incomplete until the encrypted file has the token', async () => {
+    const laptop = await open();
+    expect((await laptop.init({ ...replies(), 'pull requests now': '' })).code).toBe(0);
+    const path = `${folder}/app/secret.sops.yaml`;
+    const incomplete = { code: 1, text: expect.stringContaining(`sops edit ${path}`) };
+    expect(await laptop.init(replies())).toMatchObject(incomplete);
+    expect(await laptop.init({})).toMatchObject(incomplete);
+    await laptop.write(
+      path,
+      ((await laptop.files()).get(path) ?? '').replace(/( +)bot-token(.*\n)/, '$&$1git-token$2'),
+    );
+    expect((await laptop.init({})).code).toBe(0);
+  });
+
   test('previews and then adds missing files', async () => {
     const laptop = await open();
     await laptop.init({ ...replies(), 'Slack channel': '' });
@@ -238,7 +254,7 @@ describe('a second run', () => {
     ]);
     expect(again.text).toContain('+         channel: C0PLATFORM');
     const after = (await laptop.files()).get(release) ?? '';
-    expect(after.startsWith(before.trimEnd())).toBe(true);
+    expect(after.replace(/ +alerts:\n.*\n.*\n/, '')).toBe(before);
     expect(configurationIn(after).alerts?.channel).toBe('C0PLATFORM');
   });
 });
@@ -313,7 +329,10 @@ describe('non-interactive mode', () => {
   ])('reports %s', async (_what, answers, key) => {
     const laptop = await open();
     const before = await laptop.files();
-    const { code, text } = await laptop.answer(answers, { env: { BOT: app.botToken, APP: app.appToken } });
+    const { code, text } = await laptop.answer(
+      { chart: 'somebody', ...answers },
+      { env: { BOT: app.botToken, APP: app.appToken } },
+    );
     expect(code).toBeUndefined();
     expect(text).toContain(`: ${key}`);
     expect(text).toContain('Nothing was written.');
@@ -361,14 +380,14 @@ describe('reports a failed detection in one line, and continues', () => {
     expect(code).toBe(1);
   });
 
-  test('no Vault pod: explains what to configure and where', async () => {
+  test('no Vault pod: the Vault URL is the only node', async () => {
     const laptop = await open();
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig('ended'));
     const { text } = await laptop.init({ ...replies(), 'URL of Vault': 'http://vault.example.org:8200' });
-    expect(text).toContain(`In ${folder}/app/helmrelease.yaml, under spec.values.config.vault, add:
-     replicas:
-       - { name: vault, address: http://vault.example.org:8200 }
-`);
+    expect(text).not.toContain('replicas:');
+    expect(
+      configurationIn((await laptop.files()).get(`${folder}/app/helmrelease.yaml`)).vault.replicas,
+    ).toEqual([{ name: 'vault', address: 'http://vault.example.org:8200' }]);
   });
 
   test('expired credentials', async () => {
@@ -450,5 +469,32 @@ test('detects a store of the openBao provider', async () => {
   expect(configurationIn((await laptop.files()).get(`${folder}/app/helmrelease.yaml`))).toMatchObject({
     vault: { address: 'https://bao.example.org', auth: { kubernetes: { mount: 'home' } } },
     gitops: { store: { name: 'bao' }, key: 'path' },
+  });
+});
+
+test('prints a link that creates the Slack app from its manifest', async () => {
+  const { text } = await (await open()).init({ ...replies(), 'bot token': 'Ctrl-D' });
+  const link = new URL(/^https:\S+new_app=1\S+$/m.exec(text)?.[0] ?? '');
+  const manifest = await readFile(
+    new URL('../../manifests/slack/app-manifest.yaml', import.meta.url),
+    'utf8',
+  );
+  expect(JSON.parse(link.searchParams.get('manifest_json') ?? '')).toEqual(parse(manifest));
+});
+
+test('offers to set up Vault at the end, but not with --yes alone', async () => {
+  const laptop = await open();
+  const as = (token: string) => ({ env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: token } });
+  const agreeing = { ...replies(), 'Apply the changes': 'yes' };
+  const denied = await laptop.init(agreeing, as(world.vault.tokenFor(['default'])));
+  expect(denied).toMatchObject({
+    code: 1,
+    text: expect.stringMatching(/Finish setting up Vault[^]*Commit and push/),
+  });
+  expect((await laptop.answer({}, as(world.vault.rootToken))).text).not.toContain('role chatelaine');
+  const done = await laptop.init(agreeing, as(world.vault.rootToken));
+  expect(done).toMatchObject({
+    code: 0,
+    text: expect.stringMatching(/✓ role chatelaine[^]*1\. Commit and push/),
   });
 });

@@ -19,7 +19,7 @@ export interface NewUser {
 export interface NewUserOptions {
   /** The user's own directory, which is removed with the cluster. */
   readonly home: string;
-  readonly repository: ForgeRepository;
+  readonly repository: Pick<ForgeRepository, 'url'>;
   /** The credentials, as a credential helper would pass them to git. */
   readonly gitEnv: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string>>;
@@ -73,6 +73,9 @@ export async function readInstallPage() {
   return {
     commands: {
       withAnswers: find(/^(chatelaine init --yes --answers answers\.yaml)$/m),
+      init: find(/^ +(chatelaine init)$/m),
+      uses: find(/^ +(\/secret uses .*)$/m),
+      rotate: find(/^ +(\/secret rotate .*)$/m),
       vault: find(/`(chatelaine init vault)`/),
     },
     answers: find(/```yaml\n(botToken:[^`]+)```/),

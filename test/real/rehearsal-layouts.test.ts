@@ -1,12 +1,12 @@
 /** The installation rehearsal without SOPS: two layouts under Flux, three under Argo CD, and a cluster with no deployer. */
 
-import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { symlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import { applicationManifest, createApplication } from '../servers/argo-cd-application.ts';
-import { chart } from '../servers/chart.ts';
+import { chart, readChartFiles } from '../servers/chart.ts';
 import { crdFile } from '../servers/crds.ts';
 import { applyFolder, isReady } from '../servers/flux-folder.ts';
 import { startKubelet } from '../servers/kubelet.ts';
@@ -24,6 +24,7 @@ import {
 } from './rehearsal-repositories.ts';
 import {
   awaitDeployment,
+  awaitGreeting,
   commitAndPush,
   followThePage,
   forgetChatelaine,
@@ -112,6 +113,7 @@ async function startBot({ cluster, slack, botNamespace: namespace }: Omit<Prepar
   const bot = await startPod({ cluster, bundle, of, slackApiUrl: slack.apiUrl });
   onTestFinished(() => bot.stop());
   await bot.ready;
+  await awaitGreeting(slack);
   return bot;
 }
 
@@ -144,17 +146,7 @@ async function useBot(prepared: Prepared, { namespace, secretFolder }: Miniature
 
 /** Hosts the chart as a Git repository, and returns the answers that select it. */
 async function hostChart(cluster: HostedCluster) {
-  const entries = await readdir(chart, { recursive: true, withFileTypes: true });
-  const paths = entries.filter((each) => each.isFile()).map((each) => join(each.parentPath, each.name));
-  const files = paths.map(async (path) => [
-    `manifests/chart/${relative(chart, path)}`,
-    await readFile(path, 'utf8'),
-  ]);
-  const { repository, commit } = await hostRepository(
-    cluster,
-    'chatelaine',
-    Object.fromEntries(await Promise.all(files)),
-  );
+  const { repository, commit } = await hostRepository(cluster, 'chatelaine', await readChartFiles());
   return { chart: repository.url, image: 'registry.example.org/chatelaine:test', chartRevision: commit };
 }
 
@@ -262,16 +254,21 @@ describe('without a deployer, and without Kubernetes auth for the bot', () => {
     const fromGit = await hostChart(cluster());
     const answers = { namespace: 'keys', createSecret: true, ...fromGit };
 
-    const first = await generateManifests(person, answers);
+    const first = await generateManifests(person, { ...answers, pullRequests: false });
     await typeShown(first, 'git clone');
     expect(await person.type('cd ../chatelaine-chart && git rev-parse HEAD')).toContain(
       fromGit.chartRevision,
     );
     await typeShown(first, 'helm install');
 
-    // With no running pod, a second run shows how to deploy the existing values.
+    // With no running pod, a second run shows how to deploy the existing values. It also adds the Git token.
     await person.type('helm uninstall chatelaine --namespace keys');
     const second = await generateManifests(person, answers);
+    const { data } = await adminApi.need('GET', '/api/v1/namespaces/keys/secrets/chatelaine-tokens');
+    expect([data['bot-token'], data['git-token']].map(atob)).toEqual([
+      app.botToken,
+      cluster().gitea.bot.token,
+    ]);
     await typeShown(second, 'helm upgrade', (line) => line.replace('CHART', chart));
     await typeShown(second, 'kubectl delete secret');
     expect(await generateManifests(person, answers)).toContain('✓ Created the Secret keys/chatelaine-tokens');
@@ -297,5 +294,29 @@ describe('without a deployer, and without Kubernetes auth for the bot', () => {
     expect(
       (await vaultCall(cluster().vault.address, '')('POST', 'auth/kubernetes/login', login)).status,
     ).toBe(200);
+  });
+
+  test('init prefers the active Vault Service, once that leads to a pod', async () => {
+    const { adminApi } = cluster();
+    const { repository } = await hostRepository(cluster(), 'active', { 'README.md': 'A cluster.\n' });
+    const person = await personAt({ cluster: cluster(), repository }, await openSlack(), bundle);
+    // No operator has this controller class, so nothing connects to the URL.
+    const vault = { server: 'http://safe.security.svc:8200', path: 'kv' };
+    await adminApi.need('POST', '/apis/external-secrets.io/v1/clustersecretstores', {
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'ClusterSecretStore',
+      metadata: { name: 'safe' },
+      spec: { controller: 'none', provider: { vault } },
+    });
+    const endpoints = '/api/v1/namespaces/security/endpoints';
+    await adminApi.need('POST', endpoints, { metadata: { name: 'safe-active' } });
+    const run = (namespace: string) =>
+      generateManifests(person, { store: 'safe', namespace, createSecret: true });
+    expect(await run('first')).not.toContain('safe-active');
+    await person.type('rm chatelaine-values.yaml');
+    await adminApi.patch('merge', `${endpoints}/safe-active`, {
+      subsets: [{ addresses: [{ ip: '192.0.2.1' }], ports: [{ port: 8200 }] }],
+    });
+    expect(await run('second')).toContain('address: http://safe-active.security.svc:8200');
   });
 });

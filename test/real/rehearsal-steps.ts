@@ -94,19 +94,18 @@ export async function followThePage(person: NewUser, own: object): Promise<strin
   const { commands } = await readInstallPage();
   const written = await generateManifests(person, own);
   expect(await person.type(commands.vault, 'yes\n')).toContain('✓ role chatelaine');
-  await listVaultNode(person, written);
+  await pollOften(person, written);
   await commitAndPush(person, 'Add Chatelaine');
   return written;
 }
 
-/** Adds the Vault node that `init` printed. Also shortens the polling interval, so that a merge is noticed at once. */
-async function listVaultNode(person: NewUser, output: string): Promise<void> {
-  const step = /In (\S+), under (\S+)\.vault, add:\n( +replicas:\n.*)/.exec(output);
-  const [, path, under, snippet] = step ?? expect.fail(`no step that lists the Vault nodes in:\n${output}`);
+/** Shortens the polling interval, so that a merge is noticed at once. */
+async function pollOften(person: NewUser, output: string): Promise<void> {
+  const [, path] = /under `config` in (\S+)\. /.exec(output) ?? expect.fail(`no values file in:\n${output}`);
   const manifest = parseDocument(await readFile(join(person.clone, path), 'utf8'));
-  const keys = under.split('.');
-  manifest.setIn([...keys, 'vault', 'replicas'], parse(snippet).replicas);
-  manifest.setIn([...keys, 'git', 'pollSeconds'], 0.5);
+  const places = [['spec', 'values'], ['spec', 'source', 'helm', 'valuesObject'], ['chatelaine']];
+  const keys = places.find((each) => manifest.hasIn(each)) ?? [];
+  manifest.setIn([...keys, 'config', 'git', 'pollSeconds'], 0.5);
   await person.write(path, manifest.toString());
 }
 
@@ -152,4 +151,14 @@ export async function mergeProposal({ cluster, repository }: Hosted, message: st
   const owner = personOn(`repos/${repository.path}`, cluster.gitea.admin);
   const merged = (): Promise<boolean> => owner.merge(numberIn(message), 'squash').then(() => true);
   await until(merged, { what: 'the pull request to be merged', deadlineMs: 60_000, pollMs: 200 });
+}
+
+/** Waits for the direct message with which a new bot greets its admin. */
+export async function awaitGreeting(slack: SlackStandIn): Promise<void> {
+  const isGreeted = (): boolean =>
+    slack
+      .channelsOf(people.requester)
+      .flatMap(({ id }) => slack.conversation(people.requester, id))
+      .some(({ text }) => text.includes('Chatelaine is running'));
+  await slack.until(isGreeted, 'the greeting', 150_000);
 }

@@ -15,6 +15,7 @@ import { type ClusterRepository, clusterRepositories } from './cluster-repositor
 import { askIn } from './follow-cards.ts';
 import {
   awaitDeployment,
+  awaitGreeting,
   followThePage,
   forgetChatelaine,
   hostRepository,
@@ -106,6 +107,7 @@ describe.each([
     const bot = await startPod({ cluster: homelab.cluster, bundle, of, slackApiUrl: slack.apiUrl });
     onTestFinished(() => bot.stop());
     await bot.ready;
+    await awaitGreeting(slack);
 
     // The guide requires this step. Until then, the channel gets no messages.
     slack.setMember(channels.random, app.botUser, true);

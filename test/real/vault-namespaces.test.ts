@@ -1,14 +1,17 @@
 /** Two teams have `kv/billing/api` on one OpenBao server: one in the root namespace, and one in the namespace `team-b`. */
 
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signing, signingKeys } from '../../playground/configuration.ts';
 import { app, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import { ask } from '../bot/ask.ts';
+import { makeBareRepository } from '../servers/bare-repository.ts';
 import { bot, type RealCluster } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { startBotProcess } from '../support/start-bot.ts';
+import { startNewUser } from './new-user.ts';
 import { type BotFiles, policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
 
 const inTeam = { 'x-vault-namespace': 'team-b' };
@@ -177,4 +180,25 @@ test('each namespace can be configured as a Vault, and a store that reaches into
   });
   expect((await rotate('team-b')).text).toMatch(/^🟠.*audit\/api/s);
   expect((await rotate('team-a')).text).toMatch(/^✅/);
+});
+
+test('`init vault` sets up a Vault namespace, which has no audit settings', async () => {
+  const { folder, vault } = cluster();
+  const repository = await makeBareRepository(join(folder, 'team.git'));
+  const config = {
+    vault: { address: vault.address, namespace: 'team-b', auth: { kubernetes: { role: 'new' } } },
+  };
+  await repository.commit('main', 'Begin', { 'chatelaine-values.yaml': JSON.stringify({ config }) });
+  const person = await startNewUser({
+    home: join(folder, 'home'),
+    repository: { url: repository.folder },
+    gitEnv: {},
+    program: bundle.program,
+    env: { ...bundle.env, BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken },
+  });
+  expect(await person.type('chatelaine init vault', 'yes\n')).toContain('an admin of the root namespace');
+  expect(
+    (await asRoot(cluster(), 'GET', 'auth/kubernetes/role/new', undefined, inTeam)).data.token_policies,
+  ).toEqual(['chatelaine']);
+  expect(await person.type('chatelaine init vault')).toContain('✓ Vault is already set up');
 });

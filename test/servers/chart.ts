@@ -1,7 +1,8 @@
 /** Renders the Helm chart with the real Helm CLI. */
 
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
+import { readdir, readFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { z } from 'zod';
 import { programPath } from './locate.ts';
@@ -36,4 +37,15 @@ export async function runHelm(args: readonly string[], values: unknown): Promise
 export async function sampleValues(): Promise<unknown> {
   const [release] = await readManifests(join(manifests, 'flux', 'app', 'helmrelease.yaml'));
   return z.looseObject({ spec: z.looseObject({ values: z.unknown() }) }).parse(release).spec.values;
+}
+
+/** Returns the chart's files, by their path in this repository. */
+export async function readChartFiles(): Promise<Readonly<Record<string, string>>> {
+  const entries = await readdir(chart, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((each) => each.isFile()).map((each) => join(each.parentPath, each.name));
+  const files = paths.map(async (path) => [
+    `manifests/chart/${relative(chart, path)}`,
+    await readFile(path, 'utf8'),
+  ]);
+  return Object.fromEntries(await Promise.all(files));
 }

@@ -57,11 +57,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/integrations/workloads/database-images.ts',
     'src/integrations/workloads/workload-index.ts',
   ],
-  'src/integrations/external-secrets': [
-    ...integration,
-    'src/integrations/flux/ownership.ts',
-    'src/clients/vault/address.ts',
-  ],
+  'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
   'src/integrations/fleet': ['src/core', 'src/ports'],
   'src/integrations/flux': integration,
   'src/integrations/other-holders': [...integration, 'src/integrations/workloads'],
@@ -92,7 +88,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/permissions',
     'src/secrets',
     'src/rotation',
-    'src/clients/vault/address.ts',
     'src/clients/kubernetes/kubeconfig.ts',
   ],
   // `init` uses the manifest planner, and the schema of the configuration that it writes.

@@ -23,9 +23,9 @@ spec:
         platform-admins: [U0000000001]
       # Anything that isn't granted is denied.
       grants:
-        - { to: [platform-admins], may: [read, rotate, set, sync, policy, inspect, freeze, thaw, snapshot, confirm, propose, lease], namespaces: ['*'] }
+        - { to: [platform-admins], may: [admin], namespaces: ['*'] }
         # A grant for one team. Without `paths`, it can't change values that other namespaces read.
-        # - { to: [media-team], may: [read, rotate, set, sync, propose], namespaces: [media] }
+        # - { to: [media-team], may: [developer], namespaces: [media] }
       # The channel for alerts, and the people to mention in them. Invite the bot to the channel.
       alerts:
         channel: C0000000001

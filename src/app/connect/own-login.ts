@@ -3,10 +3,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { isSameVault } from '../../clients/vault/address.ts';
+import { describeReadError } from '../../config/checked-file.ts';
 import { addressesOf, allVaults } from '../../config/fleet-layout.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
+import { ChatelaineError } from '../../core/errors.ts';
 import { VaultMount } from '../../core/names/names.ts';
+import { isSameVault } from '../../core/names/vault-address.ts';
 import type { OwnLoginRestore } from '../../secrets/restore/write.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -14,6 +16,23 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** The address that the Vault CLI would use. */
 export function readOwnAddress(env: Environment): string | undefined {
   return env['BAO_ADDR'] ?? env['VAULT_ADDR'];
+}
+
+/** The CA certificates that the Vault CLI would trust. Throws config-invalid if their file can't be read. */
+export function readOwnCa(env: Environment): string | undefined {
+  const variable = env['BAO_CACERT'] ? 'BAO_CACERT' : 'VAULT_CACERT';
+  const file = env[variable];
+  try {
+    return file ? readFileSync(file, 'utf8') : undefined;
+  } catch (error) {
+    throw new ChatelaineError({
+      code: 'config-invalid',
+      activity: 'reading the CA certificate of Vault',
+      problem: `can’t read the file in ${variable}: ${describeReadError(error)}`,
+      state: 'Nothing was changed in Vault.',
+      next: `Correct or unset ${variable}.`,
+    });
+  }
 }
 
 /** The token that the Vault CLI would use. */

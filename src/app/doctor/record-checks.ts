@@ -17,6 +17,7 @@ import { lastReminder } from '../../rotation/schedule/reminder.ts';
 import { rolePolicies } from '../../rotation/schedule/role-policies.ts';
 import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
 import { valueRequests } from '../../web/one-time-links.ts';
+import { welcomedUsers } from '../watchers/welcome.ts';
 
 /** Every kind of record that this release stores. The doctor reports a signed record of any other kind. */
 export function recordChecks(operations: readonly Operation[] | undefined): readonly RecordCheck[] {
@@ -37,5 +38,6 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(sealRecord),
     checkOf(snapshotRecord),
     checkOf(valueRequests),
+    checkOf(welcomedUsers),
   ];
 }

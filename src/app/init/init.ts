@@ -21,13 +21,13 @@ import { parseGitRemote } from '../../init/configuration.ts';
 import { type InitPorts, initialise } from '../../init/init.ts';
 import { noAnswers, readAnswers } from '../../init/interview/answers.ts';
 import { openPrompt, type Prompt, type PromptOptions } from '../../init/interview/prompt.ts';
-import { announceVault, findVaultTarget } from '../../init/vault/target.ts';
+import { announceVault, type ConfiguredVault, findVaultTarget } from '../../init/vault/target.ts';
 import { setUpVault } from '../../init/vault/vault.ts';
 import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
 import { exitCodes } from '../../terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../terminal/terminal-commands.ts';
-import { readOwnAddress, readOwnToken } from '../connect/own-login.ts';
+import { readOwnAddress, readOwnCa, readOwnToken } from '../connect/own-login.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 
 export interface InstallOptions extends CheckOptions {
@@ -61,6 +61,8 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   const ports: InitPorts = {
     survey: async (call) => (await cluster()).survey(call),
     vaultPods: async (address, call) => (await cluster()).vaultPods(address, call),
+    activeService: async (address, call) => (await cluster()).activeService(address, call),
+    vault: findVaultLogin(options, prompt),
     isRunning: async (deployment, call) => (await cluster()).isRunning(deployment, call),
     secrets: openSecretCreator(async (request, call) => (await cluster()).send(request, call)),
     checks: createChecks(options),
@@ -136,15 +138,31 @@ async function runClusterSetup({ checkout, prompt }: Session, cluster: ClusterSe
 
 async function runVaultSetup(options: InstallOptions, session: Session, name?: string): Promise<number> {
   const { checkout, prompt, call } = session;
-  let settings: ReturnType<typeof openVaultSettings>;
   try {
     const target = await findVaultTarget(prompt, checkout, name);
-    announceVault(prompt, target, readOwnAddress(options.env));
-    settings = openVaultSettings(options, target.vaultNamespace);
-    const isDone = await setUpVault({ prompt, settings, target, call });
-    return isDone ? exitCodes.done : exitCodes.failed;
+    return (await setUpTarget(options, prompt, target, call)) ? exitCodes.done : exitCodes.failed;
   } finally {
     prompt.close();
+  }
+}
+
+function findVaultLogin(options: InstallOptions, prompt: Prompt): InitPorts['vault'] {
+  const address = URL.parse(readOwnAddress(options.env) ?? '')?.origin;
+  if (address === undefined || readOwnToken(options.env) === undefined) return undefined;
+  return { address, setUp: (target, call) => setUpTarget(options, prompt, target, call) };
+}
+
+async function setUpTarget(
+  options: InstallOptions,
+  prompt: Prompt,
+  target: ConfiguredVault,
+  call: Call,
+): Promise<boolean> {
+  announceVault(prompt, target, readOwnAddress(options.env));
+  const settings = openVaultSettings(options, target.vaultNamespace);
+  try {
+    return await setUpVault({ prompt, settings, target, call });
+  } finally {
     await settings?.close();
   }
 }
@@ -154,7 +172,7 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
   const address = readOwnAddress(env);
   const token = readOwnToken(env);
   if (address === undefined || token === undefined) return undefined;
-  return openSettings({ address, namespace, token: () => token, clock });
+  return openSettings({ address, namespace, token: () => token, ca: readOwnCa(env), clock });
 }
 
 interface InitArguments {

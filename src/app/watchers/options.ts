@@ -1,7 +1,7 @@
 /** Builds the options of the background watchers from the configuration. */
 
 import type { VaultAdapter } from '../../clients/vault/connect.ts';
-import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers } from '../../config/load.ts';
+import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers, usersWith } from '../../config/load.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { Card } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
@@ -9,6 +9,7 @@ import { isKnownError } from '../../core/errors.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { requestIdOf } from '../../dispatcher/dispatcher.ts';
+import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { operationsInView } from '../../engine/views.ts';
@@ -31,6 +32,7 @@ import type { MountOptions } from './alerts.ts';
 import { startWatch, type Watch, type WatchOptions } from './run.ts';
 
 interface WatchParts {
+  readonly dispatcher: Dispatcher;
   readonly operations: Operations;
   readonly gitops?: ProposalServices;
   readonly gitHost?: GitHost;
@@ -43,6 +45,7 @@ interface WatchParts {
 }
 
 interface Surfaces {
+  readonly isConnected: () => boolean;
   /** Returns the actor if the user is currently a full member of the workspace. */
   readonly checkMember: (user: string) => Promise<Actor>;
   /** Posts alerts to Slack. */
@@ -71,9 +74,29 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
     log,
     alerts,
     proposals,
+    welcome: welcomeOptions(options, parts, surfaces),
     quietHours: loaded.configuration.slack?.quietHours,
     refreshHomes: surfaces.refreshHomes,
   });
+}
+
+function welcomeOptions(
+  { loaded: { configuration }, clock, log }: StartOptions,
+  { dispatcher, records, kubernetes }: WatchParts,
+  { cards: surface, checkMember, isConnected }: Surfaces,
+): WatchOptions['welcome'] {
+  if (!configuration.welcome) return undefined;
+  const isReady = (): boolean => isConnected() && kubernetes.cluster.health().ready;
+  return {
+    users: usersWith('inspect', configuration),
+    checkMember,
+    isReady,
+    dispatcher,
+    surface,
+    records,
+    clock,
+    log,
+  };
 }
 
 function alertOptions(

@@ -12,6 +12,7 @@ import type { ProposalWatchOptions } from '../../proposals/watch/options.ts';
 import { ProposalWatch } from '../../proposals/watch/watch.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
+import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
 
 export interface Watch {
   /** Descriptions of the current problems. Empty if healthy. */
@@ -34,6 +35,7 @@ export interface WatchOptions extends LeadershipOptions {
   };
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
+  readonly welcome?: WelcomeOptions | undefined;
   readonly refreshHomes?: (call: Call) => Promise<void>;
 }
 
@@ -44,7 +46,7 @@ const closeTimeoutMs = 2_000;
  * `problems`.
  */
 export function startWatch(options: WatchOptions): Watch {
-  const { records, alerts, proposals, quietHours, refreshHomes, clock } = options;
+  const { records, alerts, proposals, quietHours, refreshHomes, welcome, clock } = options;
   const leadership = new Leadership(options);
   const role = () => leadership.role();
   const isQuiet = () => quietHours !== undefined && isWithin(clock.now(), quietHours);
@@ -56,6 +58,7 @@ export function startWatch(options: WatchOptions): Watch {
           new ProposalWatch({ ...proposals, role, isQuiet }),
           deletedPathReminders(proposals, unlessQuiet(role, isQuiet)),
         ]),
+    ...(welcome === undefined ? [] : [watcherOf(welcomeAdmins(welcome, () => role() === 'leader'))]),
     ...(refreshHomes === undefined ? [] : [watcherOf(homeRefresh(options, refreshHomes, role))]),
   ];
   const election = { name: 'leader election', run: (signal: AbortSignal) => leadership.run(signal) };

@@ -1,5 +1,5 @@
 /**
- * Creates the bot's own Secret with the user's kubeconfig, for `chatelaine init`.
+ * Creates or extends the bot's own Secret with the user's kubeconfig, for `chatelaine init`.
  *
  * This is the only file in the Kubernetes client that opens secret values, and only `init` may import it. It can't
  * read or replace a Secret. The API server's response repeats the values, so it is discarded.
@@ -9,7 +9,7 @@ import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Namespace, PlainObjectName } from '../../core/names/names.ts';
-import type { SecretCreator } from '../../ports/survey.ts';
+import type { SecretCreator, SecretToCreate } from '../../ports/survey.ts';
 import type { Send } from './request.ts';
 import { pathOf } from './resources.ts';
 
@@ -31,8 +31,7 @@ export function openSecretCreator(send: Send): SecretCreator {
       }
     },
     async create({ namespace, name, values, namespaceLabels: labels }, call) {
-      const entries = [...values].map(([key, value]) => [key, Buffer.from(value.open()).toString('base64')]);
-      const post = () => postSecret(send, { namespace, name, data: Object.fromEntries(entries) }, call);
+      const post = () => postSecret(send, { namespace, name, data: encode(values) }, call);
       try {
         await post().catch(async (error: unknown) => {
           if (!isKnownError(error, 'kubernetes-missing')) throw error;
@@ -43,7 +42,29 @@ export function openSecretCreator(send: Send): SecretCreator {
         throw isRecoverable(error, call) ? rewordForUser(error) : error;
       }
     },
+    async extend({ namespace, name, values }, call) {
+      const where = { kind: 'Namespace', name: namespace } as const;
+      const request = {
+        method: 'PATCH',
+        verb: 'patch',
+        where,
+        path: `${pathOf(where)}/secrets/${name}`,
+        query: { fieldManager: 'chatelaine' },
+        contentType: 'application/merge-patch+json',
+        body: { data: encode(values) },
+        activity: `updating the Secret ${name}`,
+      } as const;
+      await send(request, call).catch((error: unknown) => {
+        throw isRecoverable(error, call) ? rewordForUser(error) : error;
+      });
+    },
   };
+}
+
+function encode(values: SecretToCreate['values']): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    [...values].map(([key, value]) => [key, Buffer.from(value.open()).toString('base64')]),
+  );
 }
 
 interface SecretRequest extends PlainObjectName {

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { amendError, ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { Transport } from '../http.ts';
 import { type RequestInfo, responseError } from './errors.ts';
@@ -16,6 +16,8 @@ export interface SettingsOptions {
   readonly namespace?: string | undefined;
   /** Returns the user's own token. It is read for every request. */
   readonly token: () => string;
+  /** The CA certificates (PEM) to trust instead of the system's. */
+  readonly ca?: string | undefined;
   readonly clock?: Clock;
 }
 
@@ -25,8 +27,8 @@ const SettingResponse = z.object({ data: z.record(z.string(), z.unknown()) });
  * Opens a client for policies, roles and other settings, using the user's own token. The caller chooses the paths,
  * and must not use it for secrets.
  */
-export function openSettings({ address, namespace, token, clock = systemClock }: SettingsOptions) {
-  const transport = new Transport();
+export function openSettings({ address, namespace, token, ca, clock = systemClock }: SettingsOptions) {
+  const transport = new Transport(ca);
   const connection = {
     send: openClient(trimEndSlashes(address), namespace, transport),
     transport,
@@ -40,7 +42,12 @@ export function openSettings({ address, namespace, token, clock = systemClock }:
       info,
       { ...request, path: apiPath(info.path), headers },
       call.signal,
-    );
+    ).catch((error: unknown) => {
+      // The usual advice is about the bot's configuration, which this client doesn't use.
+      const next =
+        'Check VAULT_ADDR (or BAO_ADDR). If Vault uses a private CA, set VAULT_CACERT (or BAO_CACERT) to the file with its certificate.';
+      throw isKnownError(error, 'vault-unreachable') ? amendError(error, { next }) : error;
+    });
     if (response.status === 403) throw userDeniedError(info);
     return response;
   };

@@ -1,7 +1,7 @@
 /** Finds entries of `clusters`, `vaults` and `grants` that contradict each other. */
 
 import { isPlaintextOverNetwork } from '../../clients/kubernetes/kubeconfig.ts';
-import { isSameVault } from '../../clients/vault/address.ts';
+import { isSameVault } from '../../core/names/vault-address.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import { matchesPattern } from '../../permissions/patterns.ts';
 import { addressesOf, allVaults, mountsOf, vaultNamesOf } from '../fleet-layout.ts';

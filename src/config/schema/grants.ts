@@ -1,7 +1,12 @@
 /** The `grants` section of the configuration. */
 
 import { z } from 'zod';
-import { type Permission, permissionNames, renamedPermissions } from '../../permissions/permissions.ts';
+import {
+  type Permission,
+  permissionNames,
+  permissionPresets,
+  renamedPermissions,
+} from '../../permissions/permissions.ts';
 import { pattern } from './fields.ts';
 
 /**
@@ -18,29 +23,34 @@ const clusterPattern = pattern.regex(
   'is not a valid cluster pattern. Use lowercase letters, digits, - and *, with one cluster per item: [staging, production]',
 );
 
-const oldPermissions = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
+const presets = Object.entries(permissionPresets);
 
-/**
- * The name of a permission. Former names are accepted and converted to the current ones, but the error message lists
- * only current names.
- */
-const GrantedPermission = z
-  .enum([...permissionNames, ...oldPermissions], {
-    error: `must be one of ${permissionNames.join(', ')}`,
-  })
+const aliases = new Map<string, string | readonly string[]>([
+  ...presets,
+  ...Object.entries(renamedPermissions),
+]);
+
+/** Presets and former names are converted to the current permissions. The error message omits the former names. */
+const GrantedPermissions = z
+  .array(
+    z.enum([...permissionNames, ...aliases.keys()], {
+      error: `must be one of ${permissionNames.join(', ')}, or a preset: ${Object.keys(permissionPresets).join(', ')}`,
+    }),
+  )
+  .min(1)
   // Not `transform`, which would remove the default of `grants` from the JSON schema.
-  .overwrite((name) => (isOldPermission(name) ? renamedPermissions[name] : name)) as z.ZodType<Permission>;
-
-function isOldPermission(name: string): name is keyof typeof renamedPermissions {
-  return Object.hasOwn(renamedPermissions, name);
-}
+  .overwrite((names) => [...new Set(names.flatMap((name) => aliases.get(name) ?? name))]) as z.ZodType<
+  Permission[]
+>;
 
 export const GrantSection = z.strictObject({
   to: z.array(z.string().min(1)).min(1).meta({
     description:
       'Who gets the permissions. Each item is a name from `groups`, a Slack user ID, `*` (all full members of the Slack workspace), `terminal` (the CLI) or `agent` (coding agents).',
   }),
-  may: z.array(GrantedPermission).min(1).meta({ description: 'Permissions to grant' }),
+  may: GrantedPermissions.meta({
+    description: `Permissions or presets to grant. ${presets.map(([name, granted]) => `\`${name}\` stands for ${granted.join(', ')}.`).join(' ')}`,
+  }),
   namespaces: z
     .array(namespacePattern)
     .default([])

@@ -101,6 +101,10 @@ export const Configuration = z.strictObject({
       'Git repository in which the bot opens pull requests. If unset, commands that open pull requests are unavailable.',
   }),
   gitops: Gitops,
+  welcome: z.boolean().default(false).meta({
+    description:
+      'Whether the bot sends the result of `/vault doctor` once to each user who has the `inspect` permission, as a direct message. `chatelaine init` turns this on.',
+  }),
   alerts: AlertsSection.optional().meta({
     description:
       'Alerts for sealed Vault nodes and failing ExternalSecrets. If unset, the bot doesn’t monitor Vault nodes or ExternalSecrets.',

@@ -16,6 +16,8 @@ const vaultUrl = url
 /** Vault names follow the same rules as cluster names. */
 export const VaultName: z.ZodType<string, string> = ClusterName;
 
+export const maxOtherMounts = 20;
+
 export const VaultSection = z.strictObject({
   name: VaultName.default('vault').meta({
     description:
@@ -37,7 +39,7 @@ export const VaultSection = z.strictObject({
   mount: VaultMount.default('kv' as VaultMount).meta({
     description: 'Mount path of the KV v2 secrets engine',
   }),
-  otherMounts: z.array(VaultMount).max(20).default([]).meta({
+  otherMounts: z.array(VaultMount).max(maxOtherMounts).default([]).meta({
     description: 'Mount paths of additional KV v2 secrets engines in this Vault',
   }),
   people: z.record(slackUserId, RoleName).default({}).meta({

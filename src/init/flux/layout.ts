@@ -6,7 +6,7 @@ import type { DeployUnit } from '../../ports/deployer.ts';
 import { kustomizationNames, localEntries, type TextFile } from '../../proposals/manifests/kustomization.ts';
 import { isRecord, type PlainMap, plainDocuments, textOf } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
-import { isUnder } from '../site/applied.ts';
+import { isUnder, mayDefine, valueAt } from '../site/applied.ts';
 
 /**
  * How a cluster's apps are organised in its repository. There are two styles:
@@ -16,7 +16,7 @@ import { isUnder } from '../site/applied.ts';
 export interface AppLayout {
   /** The directory with one subdirectory per namespace: `kubernetes/apps`. */
   readonly root: string;
-  /** Set if each app has its own Flux Kustomization: its file name, and the sibling directory that it builds. */
+  /** Set if each app has its own Flux Kustomization: its file name (see `unitFileOf`), and the sibling directory that it builds. */
   readonly each?: { readonly file: string; readonly folder: string };
   /** Whether each app has its own directory under its namespace's directory. */
   readonly hasAppFolders: boolean;
@@ -53,7 +53,7 @@ const defaultRoot = 'kubernetes/apps';
 export function readAppFiles(files: Checkout['files'], applied: readonly DeployUnit[]): readonly AppFile[] {
   const isOwn = (path: string): boolean =>
     applied.length === 0 || applied.some((each) => isUnder(path, each.path));
-  const bases = findBases(files, isOwn);
+  const bases = findBases(files, applied, isOwn);
   return [...files].flatMap(([path, text]) => {
     const base = isOwn(path)
       ? { folder: '', equivalentFolder: '' }
@@ -73,20 +73,35 @@ interface Base {
  * Finds the bases shared with other clusters: directories that this cluster's kustomization files reference outside
  * its own paths.
  */
-function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): readonly Base[] {
+function findBases(
+  files: Checkout['files'],
+  applied: readonly DeployUnit[],
+  isOwn: (path: string) => boolean,
+): readonly Base[] {
   const lists = [...files].filter(([path]) => kustomizationNames.includes(basename(path)) && isOwn(path));
   return lists.flatMap(([path, text]) =>
-    localEntries({ path, text }, 'resources')
+    (['resources', 'bases'] as const)
+      .flatMap((key) => localEntries({ path, text }, key))
       .map((entry) => trimSlashes(join(dirname(path), entry)))
       .filter((folder) => !isOwn(folder) && !files.has(folder))
-      .map((folder) => {
+      .map((folder, _, all) => {
+        const overlay = dirname(path);
+        const isOnlyBase = all.length === 1 && !applied.some((unit) => unit.path === overlay);
+        if (isOverlayOf(overlay, folder, isOnlyBase)) return { folder, equivalentFolder: overlay };
         // If a base directory has manifests besides its kustomization file, it represents one namespace or app.
         // Otherwise each of its subdirectories represents one.
         const isSingleUnit = [...files.keys()].some(
           (each) => dirname(each) === folder && !kustomizationNames.includes(basename(each)),
         );
-        return { folder, equivalentFolder: join(dirname(path), isSingleUnit ? basename(folder) : '') };
+        return { folder, equivalentFolder: join(overlay, isSingleUnit ? basename(folder) : '') };
       }),
+  );
+}
+
+/** Whether a directory stands for the base itself, as `home/wiki` does for `base/wiki`, and not for its parent. */
+function isOverlayOf(overlay: string, base: string, isOnlyBase: boolean): boolean {
+  return (
+    basename(overlay) === basename(base) || (isOnlyBase && basename(overlay) !== basename(dirname(base)))
   );
 }
 
@@ -135,8 +150,20 @@ export function sharedLayout(manifests: readonly AppFile[], covering: DeployUnit
 }
 
 /** Returns the directory pattern for an app's manifests: `kubernetes/apps/{namespace}/{app}/app`. */
-export function appDirectoryOf({ root, each, hasAppFolders }: AppLayout): string {
+export function appDirectoryOf({ root, each, hasAppFolders, files }: AppLayout): string {
+  if (!hasAppFolders && hasOneAppPerFolder(files)) return join(root, '{app}');
   return join(root, '{namespace}', hasAppFolders ? '{app}' : '', each?.folder ?? '');
+}
+
+/** Whether most workloads are named after their directory under the root, which is then not that of a namespace. */
+function hasOneAppPerFolder(files: readonly AppFile[]): boolean {
+  const workloads = files.filter(
+    ({ kind, namespace }) => namespace !== undefined && workloadKinds.includes(kind),
+  );
+  const named = workloads.filter(({ manifest, namespace: folder }) =>
+    `${textOf(valueAt(manifest, 'metadata', 'name'))}-`.startsWith(`${folder}-`),
+  );
+  return named.length > 1 && named.length > workloads.length / 2;
 }
 
 function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
@@ -144,23 +171,32 @@ function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
   return isRecord(decryption) && decryption['provider'] === 'sops' ? [decryption] : [];
 }
 
-const appKinds = new Set(['HelmRelease', 'ExternalSecret', 'Deployment', 'StatefulSet']);
+const workloadKinds = ['HelmRelease', 'Deployment', 'StatefulSet', 'DaemonSet'];
+
+const appKinds = new Set([...workloadKinds, 'ExternalSecret']);
 
 function depthBelow(path: string, folder: string): number {
   return path.slice(folder.length).split('/').filter(Boolean).length;
 }
 
-/** Reads only the first document of a file. Skips invalid YAML and files that aren't Kubernetes objects. */
+/** Skips invalid YAML and documents that aren't Kubernetes objects. */
 function readManifests(file: TextFile, place: string): readonly AppFile[] {
-  const kind = /^kind:[ \t]*["']?([A-Za-z]{1,63})/m.exec(file.text)?.[1];
-  if (kind === undefined || !parsedKinds.has(kind)) return [];
-  const manifest = plainDocuments(file.text)?.[0];
-  if (typeof manifest !== 'object' || manifest === null) return [];
-  return [{ ...file, place, kind: textOf((manifest as PlainMap)['kind']), manifest: manifest as PlainMap }];
+  // Kustomize doesn't require a kind in its own files.
+  const isList = kustomizationNames.includes(basename(file.path));
+  if (!isList && !mayDefine(file.text, parsedKinds)) return [];
+  return (plainDocuments(file.text) ?? [])
+    .filter(isRecord)
+    .map((manifest) => ({
+      ...file,
+      place,
+      manifest,
+      kind: textOf(manifest['kind']) || (isList ? 'Kustomization' : ''),
+    }))
+    .filter(({ kind }) => parsedKinds.includes(kind));
 }
 
 /** Only these kinds are parsed, because a repository can have thousands of other files. */
-const parsedKinds = new Set([...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component']);
+const parsedKinds = [...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component'];
 
 /**
  * For a Flux Kustomization that builds a directory next to its own file, returns the pattern as root, file name and
@@ -173,7 +209,12 @@ function perAppPattern({ path, place, manifest }: AppFile): readonly string[] {
   const folder = dirname(path);
   const root = dirname(dirname(dirname(place)));
   if (!built.startsWith(`${folder}/`) || root === '.') return [];
-  return [[root, basename(path), built.slice(folder.length + 1)].join('|')];
+  return [[root, unitFileOf(path), built.slice(folder.length + 1)].join('|')];
+}
+
+/** Returns the name of a file in an app's directory, with `{app}` in place of the app's name. */
+export function unitFileOf(path: string): string {
+  return basename(path).replace(basename(dirname(path)), '{app}');
 }
 
 function withNamesFromPath(file: AppFile, root: string): AppFile {
@@ -246,7 +287,8 @@ function majorityValue(values: readonly unknown[]): unknown {
   if (maps.length <= values.length / 2) {
     const most = mostCommon(values.map((each) => JSON.stringify(each)));
     const alike = values.filter((each) => JSON.stringify(each) === most);
-    return alike.length > values.length / 2 ? alike[0] : undefined;
+    // A variable may not be defined for the bot.
+    return alike.length > values.length / 2 && most?.includes('${') !== true ? alike[0] : undefined;
   }
   const keys = [...new Set(maps.flatMap((each) => Object.keys(each)))];
   const entries = keys.flatMap((key) => {

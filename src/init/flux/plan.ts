@@ -3,14 +3,20 @@
 import { basename, dirname, join, relative } from 'node:path/posix';
 import type { Namespace } from '../../core/names/names.ts';
 import { type Formatting, inferFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
-import { addResource, kustomizationNames, type TextFile } from '../../proposals/manifests/kustomization.ts';
+import { addResource, type TextFile } from '../../proposals/manifests/kustomization.ts';
 import { isRecord, type PlainMap, textOf } from '../../proposals/manifests/yaml.ts';
 import { chartSource, chartValues } from '../chart-source.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 import { namespaceLabels, releaseName } from '../release.ts';
-import { isUnder, kustomizationAt, kustomizationsAbove, valueAt } from '../site/applied.ts';
+import { isUnder, kustomizationAt, kustomizationsAbove, objectsOfKind, valueAt } from '../site/applied.ts';
 import type { PlannedChange, Release } from '../site/site.ts';
-import { type AppFile, type AppLayout, commonManifest } from './layout.ts';
+import { type AppFile, type AppLayout, commonManifest, unitFileOf } from './layout.ts';
+import {
+  namespaceKustomizations,
+  sharedFields,
+  sharedPaths,
+  sharedResources,
+} from './namespace-kustomization.ts';
 
 export interface PlanOptions extends Release {
   readonly checkout: Checkout;
@@ -135,7 +141,10 @@ function fluxChanges(options: PlanOptions): readonly PlannedChange[] {
   const { each } = layout;
   if (each === undefined) return listAbove(checkout, location.folder, top);
   const list = kustomizationAt(checkout.files, namespaceFolder);
-  const own = fluxKustomization(options, join(namespaceFolder, releaseName, each.file));
+  const own = fluxKustomization(
+    options,
+    join(namespaceFolder, releaseName, each.file.replace('{app}', releaseName)),
+  );
   if (list !== undefined) return [own, addToKustomization(list, own.path)];
   // The namespace's directory has no kustomization file, so Flux builds every file in it. If the directory already
   // exists, don't add one, because Flux would then stop applying the files that it doesn't list.
@@ -171,11 +180,13 @@ const appSpecificFields = [
   'components',
   'patches',
   'images',
+  'postBuild',
+  'suspend',
 ];
 
 function fluxKustomization({ layout, location }: PlanOptions, path: string): PlannedChange {
   const neighbours = layout.files.filter(
-    (file) => isFluxKustomization(file) && basename(file.path) === layout.each?.file,
+    (file) => isFluxKustomization(file) && unitFileOf(file.path) === layout.each?.file,
   );
   const common = commonManifest(neighbours, { namespace: location.namespace, app: releaseName });
   const spec = valueAt(common, 'spec');
@@ -204,38 +215,22 @@ function fluxKustomization({ layout, location }: PlanOptions, path: string): Pla
   };
 }
 
-/**
- * Creates the kustomization file for a new namespace. It copies the components of other namespaces, because one of
- * them may supply the age key.
- */
 function namespaceKustomization(options: PlanOptions, entry: string): PlannedChange {
   const { layout, location } = options;
   const folder = join(layout.root, location.namespace);
   const lists = namespaceKustomizations(layout);
-  const { resources: _, ...common } = commonManifest(lists, {
-    namespace: location.namespace,
-    app: releaseName,
-  });
   const resources = [relative(folder, entry), ...(needsNamespace(options) ? ['namespace.yaml'] : [])];
   const manifest = {
     apiVersion: 'kustomize.config.k8s.io/v1beta1',
     kind: 'Kustomization',
-    ...common,
-    resources: resources.map((name) => `./${name}`).toSorted(),
+    ...sharedFields(layout, location.namespace),
+    resources: [...sharedResources(layout), ...resources.map((name) => `./${name}`).toSorted()],
   };
   return {
     path: join(folder, 'kustomization.yaml'),
     text: writeManifest(manifest, inferFormatting(lists)),
     why: 'the kustomization for the new namespace, modelled on your other namespaces',
   };
-}
-
-function namespaceKustomizations({ files, root }: AppLayout): readonly AppFile[] {
-  return files
-    .filter(
-      (file) => kustomizationNames.includes(basename(file.path)) && dirname(dirname(file.path)) === root,
-    )
-    .map((file) => ({ ...file, namespace: basename(dirname(file.path)), app: undefined }));
 }
 
 /**
@@ -246,27 +241,10 @@ function needsNamespace({ checkout, layout, location: { namespace }, hasNamespac
   if (hasNamespace) return false;
   if (layout.files.some((file) => file.kind === 'Namespace' && file.namespace === namespace)) return false;
   const own = join(layout.root, namespace);
-  const namespaceFiles = [...checkout.files]
-    .filter(([, text]) => /^kind: Namespace\s*$/m.test(text))
-    .map(([path]) => path);
-  const common = commonManifest(namespaceKustomizations(layout), { namespace, app: releaseName });
-  const components = Array.isArray(common['components']) ? common['components'].map(String) : [];
-  const places = [own, ...components.map((each) => join(own, each))];
-  return !namespaceFiles.some((path) => places.some((location) => isUnder(path, location)));
-}
-
-/**
- * Whether the user must copy the age key: the Flux Kustomization goes into a new namespace, and no component supplies
- * the key there.
- */
-export function needsAgeKey({ checkout, layout, location }: PlanOptions): boolean {
-  const isNew = kustomizationAt(checkout.files, join(layout.root, location.namespace)) === undefined;
-  if (layout.each === undefined || !isNew) return false;
-  const common = commonManifest(namespaceKustomizations(layout), {
-    namespace: location.namespace,
-    app: releaseName,
-  });
-  return 'namespace' in common && !('components' in common);
+  const places = [own, ...(layout.each === undefined ? [] : sharedPaths(layout, namespace))];
+  return !objectsOfKind(checkout.files, 'Namespace').some(({ path }) =>
+    places.some((place) => isUnder(path, place)),
+  );
 }
 
 function namespaceManifest(

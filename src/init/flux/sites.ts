@@ -35,7 +35,7 @@ import {
   readAppFiles,
   sharedLayout,
 } from './layout.ts';
-import { listAbove, needsAgeKey, newKustomization, type PlanOptions, planFiles, planFolder } from './plan.ts';
+import { listAbove, newKustomization, type PlanOptions, planFiles, planFolder } from './plan.ts';
 
 export const fluxValuesKeys = ['spec', 'values', 'config'];
 
@@ -172,12 +172,7 @@ function layoutSite(search: Search, layout: AppLayout): Site {
     ...siteAt(search, folder, layout.decryption !== undefined),
     unit: layout.covering,
     appDirectory: appDirectoryOf(layout),
-    plan(release) {
-      const options = planOptions(search, { layout, folder }, release);
-      const copyKey = `After Flux has created the namespace ${namespace}, copy the Secret with your age key into it. Flux needs it there to decrypt the tokens.`;
-      const keySteps = release.secret !== undefined && needsAgeKey(options) ? [copyKey] : [];
-      return { ...planAt(folder, planFiles(options)), deploySteps: [...fluxDeploySteps, ...keySteps] };
-    },
+    plan: (release) => planAt(folder, planFiles(planOptions(search, { layout, folder }, release))),
   };
 }
 

@@ -38,6 +38,7 @@ const AnswerValues = z
     administrators: typedText(),
     alerts: typedText(channelRequirement),
     worker: typedText(),
+    pullRequests: typedText(),
     gitHost: typedText(),
     git: typedText(),
     gitToken: secret,
@@ -49,6 +50,7 @@ const AnswerValues = z
     image: typedText(),
     chartRevision: typedText(),
     write: typedText(),
+    setUpVault: typedText(),
     vaultWrite: typedText(),
   })
   .partial();

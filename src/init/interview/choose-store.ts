@@ -1,9 +1,10 @@
-/** Chooses the External Secrets store whose mount the bot manages. */
+/** Chooses the External Secrets store that determines the bot's Vault and its main mount. */
 
 import { quote } from '../../core/sanitize.ts';
 import { count, trimEndSlashes } from '../../core/text.ts';
 import type { VaultStore } from '../../ports/survey.ts';
 import { mostCommon } from '../flux/layout.ts';
+import { countPaths, sharesVault, storeName } from '../stores/mounts.ts';
 import type { Prompt } from './prompt.ts';
 
 /** One ClusterSecretStore, or all the SecretStores that read the same mount. */
@@ -22,38 +23,42 @@ export async function chooseStore(
 ): Promise<VaultStore | undefined> {
   const groups = [...Map.groupBy(stores, groupKey).values()]
     .map(toGroup)
-    .toSorted((one, other) => other.store.paths.length - one.store.paths.length);
-  const chosen = groups.length > 1 ? await askStore(prompt, groups) : groups[0];
+    .toSorted((one, other) => countPaths(other.store) - countPaths(one.store));
+  // The bot manages every mount of the chosen Vault, so there is only something to ask if there are several Vaults.
+  const isOpen = groups
+    .slice(1)
+    .some(({ store }) => prompt.hasAnswer('store') || !stores.every((each) => sharesVault(each, store)));
+  const chosen = isOpen ? await askStore(prompt, groups) : groups[0];
   if (chosen?.store.kind === 'SecretStore') prompt.say(describeNamespacedStores(chosen));
   return chosen?.store;
 }
 
 function groupKey({ kind, name, server, vaultNamespace, mount }: VaultStore): string {
-  return kind === 'SecretStore' ? JSON.stringify([trimEndSlashes(server), vaultNamespace, mount]) : name;
+  return kind === 'SecretStore'
+    ? JSON.stringify([trimEndSlashes(server), vaultNamespace, mount])
+    : `${name}/${mount}`;
 }
 
 function toGroup(members: readonly VaultStore[]): StoreGroup {
   const name = mostCommon(members.map((each) => each.name));
   const typical = members.find((each) => each.name === name) as VaultStore;
-  const paths = [...new Set(members.flatMap((each) => each.paths))].toSorted();
+  const reads = members.flatMap((each) => each.reads);
   const login = members.find((each) => each.login !== undefined)?.login;
-  return { store: { ...typical, paths, login }, members };
-}
-
-function nameOf({ namespace, name }: VaultStore): string {
-  return namespace === undefined ? name : `${namespace}/${name}`;
+  return { store: { ...typical, reads, login }, members };
 }
 
 function askStore(prompt: Prompt, groups: readonly StoreGroup[]): Promise<StoreGroup> {
-  const choices = groups.map(({ store }) => `${nameOf(store)}: ${store.server}, ${store.paths.length} paths`);
+  const choices = groups.map(
+    ({ store }) => `${storeName(store)}: ${store.server}, ${countPaths(store)} paths`,
+  );
   return prompt.ask<StoreGroup>({
     key: 'store',
     ask: 'Which secret store should Chatelaine manage?',
-    hint: `${choices.join('; ')}. Each installation manages one KV mount.`,
-    default: groups[0] && nameOf(groups[0].store),
+    hint: `${choices.join('; ')}. Each KV v2 mount that your stores use in the same Vault is included.`,
+    default: groups[0] && storeName(groups[0].store),
     read: (typed) => {
-      const group = groups.find(({ members }) => members.some((each) => nameOf(each) === typed));
-      const named = group?.members.find((each) => nameOf(each) === typed);
+      const group = groups.find(({ members }) => members.some((each) => storeName(each) === typed));
+      const named = group?.members.find((each) => storeName(each) === typed);
       if (group === undefined || named === undefined) return { problem: `there is no store ${quote(typed)}` };
       return { answer: { ...group, store: { ...group.store, name: named.name } } };
     },

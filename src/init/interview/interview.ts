@@ -1,13 +1,15 @@
 /** Asks for the settings and tokens that `init` can't discover, in order. */
 
+import { usersWith } from '../../config/load.ts';
+import type { Configuration } from '../../config/schema/schema.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import type { GitBranch } from '../../ports/deployer.ts';
 import { type Chart, isCommit, isPublished } from '../chart-source.ts';
-import { type Facts, parseGitRemote } from '../configuration.ts';
+import { adminGroup, completeConfiguration, type Facts, parseGitRemote } from '../configuration.ts';
 import type { Installation } from '../site/installations.ts';
-import type { Tokens } from '../tokens/storage.ts';
+import type { Tokens, TokensStorage } from '../tokens/storage.ts';
 import type { Prompt } from './prompt.ts';
 import {
   askAdministrators,
@@ -18,6 +20,7 @@ import {
   askGitHost,
   askImage,
   askLogins,
+  askPullRequests,
   askSlack,
   askWorker,
   type CredentialChecks,
@@ -31,14 +34,15 @@ export interface InterviewOptions {
   readonly checks: CredentialChecks;
   readonly source: GitBranch | undefined;
   readonly installation: Installation | undefined;
-  /** Whether a new Secret can be stored. If not, no tokens are asked for. */
-  readonly needsTokens: boolean;
+  readonly storage: TokensStorage['kind'];
   readonly call: Call;
 }
 
 export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'hasWorker' | 'git'> {
   /** Absent unless the user entered both Slack tokens. */
   readonly tokens?: Tokens;
+  /** The Git credentials to add to a Secret that already exists. */
+  readonly additions?: Tokens;
 }
 
 /**
@@ -46,19 +50,53 @@ export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | '
  * an existing installation already configures them. The worker is only offered for a new installation.
  */
 export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
-  const { prompt, checks, installation, needsTokens } = options;
-  const isKnown = (section: string): boolean =>
-    installation !== undefined && section in (installation.configuration ?? { [section]: true });
-  const slack = needsTokens ? await askSlack(prompt, checks) : noSlack;
-  const people = isKnown('groups') ? [] : await askAdministrators(prompt, slack.people);
-  const alerts = isKnown('alerts') ? undefined : await askAlerts(prompt);
+  const { prompt, checks, installation, storage } = options;
+  const known = completeConfiguration(installation?.configuration ?? {});
+  const slack = ['sops', 'cluster'].includes(storage) ? await askSlack(prompt, checks) : noSlack;
+  const people =
+    isKnown(options, 'grants') || isKnown(options, 'groups')
+      ? knownAdmins(known, slack.people)
+      : await askAdministrators(prompt, slack.people);
+  const alerts = isKnown(options, 'alerts') ? known.alerts?.channel : await askAlerts(prompt);
   const hasWorker = installation === undefined && (await askWorker(prompt));
-  // The Git token is stored in the same Secret as the Slack tokens. Without Slack tokens that Secret isn't written,
-  // so skip the Git questions.
-  if (slack.values.size === 0)
-    return { administrators: withoutProposals(people).administrators, alerts, hasWorker };
-  const { administrators, git, values } = await askProposals(options, people, options.source);
-  return { administrators, git, alerts, hasWorker, tokens: new Map([...slack.values, ...values]) };
+  return { alerts, hasWorker, ...(await askForGit(options, people, slack.values)) };
+}
+
+/** Values that `init` can't read are assumed to have every section. */
+function isKnown({ installation }: InterviewOptions, section: string): boolean {
+  return installation !== undefined && section in (installation.configuration ?? { [section]: true });
+}
+
+function knownAdmins(known: Configuration, members: readonly Person[]): readonly Person[] {
+  return (known.groups[adminGroup] ?? usersWith('propose', known)).map(
+    (id) => members.find((each) => each.id === id) ?? { id, name: id, handle: id },
+  );
+}
+
+/** The Git credentials are stored with the Slack tokens, so they are only asked for if that Secret will exist. */
+async function askForGit(
+  options: InterviewOptions,
+  people: readonly Person[],
+  slack: Tokens,
+): Promise<UserAnswers> {
+  const isNew = slack.size > 0;
+  const canAdd = ['existing', 'git'].includes(options.storage) && !isKnown(options, 'git');
+  // Who can approve depends on the admins, so wait until they are known.
+  const isWanted =
+    (isNew || canAdd) && (people.length > 0 || isKnown(options, 'git')) && (await wantsPullRequests(options));
+  const { values, ...answers } = isWanted
+    ? await askProposals(options, people, options.source)
+    : withoutProposals(people);
+  if (isNew) return { ...answers, tokens: new Map([...slack, ...values]) };
+  return values.length === 0 ? answers : { ...answers, additions: new Map(values) };
+}
+
+async function wantsPullRequests(options: InterviewOptions): Promise<boolean> {
+  const { prompt, storage, installation } = options;
+  // A Secret without an installation in this repository may belong to another bot, so always ask before changing it.
+  const mustAsk = prompt.hasAnswer('pullRequests') || (storage === 'existing' && installation === undefined);
+  const isImplied = isKnown(options, 'git') || prompt.hasAnswer('git') || prompt.hasAnswer('gitToken');
+  return (isImplied && !mustAsk) || askPullRequests(prompt);
 }
 
 interface Proposals extends Pick<Facts, 'administrators' | 'git'> {

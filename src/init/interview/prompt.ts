@@ -45,7 +45,9 @@ export interface Prompt {
   readonly say: (...lines: readonly string[]) => void;
   ask<Answer>(question: Question<Answer>): Promise<Answer>;
   /** Whether the answers file has this key. */
-  hasAnswer(key: TextKey): boolean;
+  hasAnswer(key: TextKey | SecretKey): boolean;
+  /** False with `--yes`, whose defaults must not change anything outside the clone. */
+  readonly isInteractive: boolean;
   /** Returns undefined if the user skipped the question. */
   askSecret<Answer>(question: SecretQuestion<Answer>): Promise<CheckedSecret<Answer> | undefined>;
   confirm(
@@ -97,6 +99,7 @@ export function openPrompt(options: PromptOptions): Prompt {
 
   return {
     say,
+    isInteractive: !yes,
     hasAnswer: (key) => answers.values[key] !== undefined,
     async ask(question) {
       const given = prepared(question);

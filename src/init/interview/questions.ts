@@ -18,6 +18,7 @@ import { describeGitPermissions } from '../../ports/git-permissions.ts';
 import { isCommit } from '../chart-source.ts';
 import type { GitRemote } from '../configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';
+import { slackAppLink } from './slack-app.ts';
 
 /** A full member of the Slack workspace. */
 export interface Person {
@@ -59,7 +60,7 @@ export function askVaultAddress(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
     key: 'vault',
     ask: 'What is the in-cluster URL of Vault or OpenBao?',
-    hint: 'Enter the URL of the Service, including the namespace and port. You can copy it from your ClusterSecretStore.',
+    hint: 'Enter the URL of the Service, including the namespace and port. If Vault has several nodes, use the active Service, such as vault-active, because the plain one also routes to sealed nodes.',
     default: 'http://vault.security.svc:8200',
     read: (typed) => {
       const url = trimEndSlashes(withoutVaultUiPath(typed));
@@ -104,7 +105,7 @@ export async function askSlack(prompt: Prompt, checks: CredentialChecks): Promis
   const bot = await prompt.askSecret({
     key: 'botToken',
     ask: 'Slack bot token (input is hidden; press Enter to set up Slack later)',
-    hint: `At ${slackAppsUrl}, choose “Create New App”, then “From a manifest”. Paste manifests/slack/app-manifest.yaml and install the app. The token (xoxb-…) is under “OAuth & Permissions”.`,
+    hint: `Open the link below to create the Slack app, then install the app. The token (xoxb-…) is under “OAuth & Permissions”.\n${slackAppLink()}`,
     read: (typed) => checks.slackMembers(typed),
   });
   if (bot === undefined) return noSlack;
@@ -194,6 +195,15 @@ export function askWorker(prompt: Prompt): Promise<boolean> {
     key: 'worker',
     ask: 'Install the worker, so that the bot can roll back a rotation that breaks an app?',
     hint: 'The worker is a separate Job that restores an earlier version of a secret, and the bot still can’t read one. The worker can, and so can anyone who is allowed to create pods in its namespace.',
+    default: false,
+  });
+}
+
+export function askPullRequests(prompt: Prompt): Promise<boolean> {
+  return prompt.confirm({
+    key: 'pullRequests',
+    ask: 'Set up pull requests now?',
+    hint: 'The bot needs Git credentials to create and remove secrets, but not to rotate them. They go in the Secret with its other tokens. To add them later, run init again.',
     default: false,
   });
 }

@@ -52,13 +52,36 @@ export function buildUnits(files: Files, units: readonly DeployUnit[]): Promise<
 }
 
 /**
- * Matches the files that are worth parsing. All others are skipped, because a repository can have thousands of them.
+ * Whether a file is worth parsing, because it may define one of these kinds, in any YAML style. A repository can have
+ * thousands of other files.
  */
-const parsedKinds =
-  /^kind:[ \t]*["']?(?:HelmRelease|Deployment|StatefulSet|DaemonSet|Namespace|Kustomization|Application|ApplicationSet)\b/m;
+export function mayDefine(text: string, kinds: readonly string[]): boolean {
+  return kinds.some((kind) => text.includes(kind));
+}
 
-export function objectsInFile({ path, text }: TextFile): readonly BuiltObject[] {
-  if (!parsedKinds.test(text)) return [];
+/** Returns the objects of one kind in the whole repository. */
+export function objectsOfKind(files: Files, kind: string): readonly BuiltObject[] {
+  return [...files]
+    .flatMap(([path, text]) => parseIfDefining({ path, text }, [kind]))
+    .filter((each) => each.kind === kind);
+}
+
+const parsedKinds = [
+  'HelmRelease',
+  'Deployment',
+  'StatefulSet',
+  'DaemonSet',
+  'Namespace',
+  'Kustomization',
+  'Application',
+];
+
+export function objectsInFile(file: TextFile): readonly BuiltObject[] {
+  return parseIfDefining(file, parsedKinds);
+}
+
+function parseIfDefining({ path, text }: TextFile, kinds: readonly string[]): readonly BuiltObject[] {
+  if (!mayDefine(text, kinds)) return [];
   const rendered = /(?:^|\/)templates\//.test(path) ? unescapeHelm(text).text : text;
   return objectsIn(rendered).map((object) => ({ ...object, path }));
 }

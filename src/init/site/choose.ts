@@ -13,7 +13,7 @@ import { findFluxSites, guessFluxSite } from '../flux/sites.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { askNamespace } from '../interview/questions.ts';
 import { isClusterReachable } from '../survey-report.ts';
-import { buildUnits } from './applied.ts';
+import { buildUnits, objectsInFile } from './applied.ts';
 import { existingSite } from './existing.ts';
 import { helmSite } from './helm.ts';
 import { findInstallations, type Installation } from './installations.ts';
@@ -117,7 +117,9 @@ async function tryPlan(context: SiteContext, site: Site): Promise<string | undef
 function fallbackSite(context: SiteContext, namespace: Namespace): Site {
   const { survey, checkout, units } = context;
   const mentions = (group: string): boolean =>
-    [...checkout.files.values()].some((text) => text.includes(`apiVersion: ${group}/`));
+    [...checkout.files].some(([path, text]) =>
+      objectsInFile({ path, text }).some(({ apiVersion }) => apiVersion.startsWith(`${group}/`)),
+    );
   const isKnown = isClusterReachable(survey) && survey.isDeployerUnknown !== true;
   const [hasFlux, hasArgo] = isKnown
     ? [survey.deployments !== undefined, survey.argoCd !== undefined]

@@ -1,24 +1,15 @@
 /** Plans the additions to an existing installation, leaving everything else in its files unchanged. */
 
 import { dirname } from 'node:path/posix';
-import { isMap } from 'yaml';
 import { type DeployUnit, deployerOf } from '../../ports/deployer.ts';
-import { inferFormatting, writeYaml } from '../../proposals/manifests/formatting.ts';
-import {
-  applyEdits,
-  insertPair,
-  nodeAt,
-  type PlainMap,
-  readDocuments,
-} from '../../proposals/manifests/yaml.ts';
 import { argoDeploySteps } from '../argo-cd/application.ts';
 import type { Checkout } from '../checkout.ts';
-import { compactStyle } from '../compact-yaml.ts';
 import { type AppLayout, appDirectoryOf, perAppLayout, readAppFiles } from '../flux/layout.ts';
 import { addToKustomization, secretChange } from '../flux/plan.ts';
 import { fluxDeploySteps } from '../flux/sites.ts';
 import { releaseName } from '../release.ts';
 import { isUnder, kustomizationsAbove } from './applied.ts';
+import { extendValues } from './extend-values.ts';
 import type { Installation } from './installations.ts';
 import { appDirectoryPattern } from './path-patterns.ts';
 import { type PlannedChange, ranks, type Site, type SiteContext } from './site.ts';
@@ -46,16 +37,20 @@ export async function existingSite(context: SiteContext, installation: Installat
     apps: 0,
     sopsFolder: isFlux && decrypts({ unit, builder }, layout) ? dirname(path) : undefined,
     appDirectory: layout === undefined ? appDirectoryPattern(units) : appDirectoryOf(layout),
-    plan: ({ configuration, secret }) => ({
-      changes: [
-        ...(secret === undefined
-          ? []
-          : [secretChange(secret), ...listSecret(checkout, secret.path, builder)]),
-        ...extendValues(checkout, installation, configuration),
-      ].filter((change) => checkout.files.get(change.path) !== change.text),
-      values: installation,
-      deploySteps: deployStepsFor(installation, isManual),
-    }),
+    plan: ({ configuration, secret }) => {
+      const { changes, blockers } = extendValues(checkout, installation, configuration);
+      return {
+        changes: [
+          ...(secret === undefined
+            ? []
+            : [secretChange(secret), ...listSecret(checkout, secret.path, builder)]),
+          ...changes,
+        ].filter((change) => checkout.files.get(change.path) !== change.text),
+        values: installation,
+        deploySteps: deployStepsFor(installation, isManual),
+        blockers,
+      };
+    },
   };
 }
 
@@ -132,18 +127,4 @@ function listSecret(
     builder !== undefined && isUnder(path, builder.path) ? builder.path : dirname(path),
   );
   return nearest === undefined ? [] : [{ ...addToKustomization(nearest, path), why: 'adds the Secret' }];
-}
-
-function extendValues(
-  { files }: Checkout,
-  { path, keys, documentIndex, configuration: known }: Installation,
-  configuration: PlainMap,
-): readonly PlannedChange[] {
-  const text = files.get(path) ?? '';
-  const missing = Object.entries(configuration).filter(([key]) => known !== undefined && !(key in known));
-  const map = nodeAt(readDocuments(text)?.[documentIndex]?.contents, ...keys);
-  if (missing.length === 0 || !isMap(map) || map.flow === true || map.items.length === 0) return [];
-  const lines = writeYaml(compactStyle(Object.fromEntries(missing)), inferFormatting([{ path, text }]));
-  const why = `adds ${missing.map(([key]) => key).join(', ')}, and keeps your existing settings`;
-  return [{ path, text: applyEdits(text, [insertPair(text, map, lines)]), why }];
 }

@@ -2,9 +2,10 @@
 
 import { basename, dirname, join } from 'node:path/posix';
 import type { Namespace } from '../../core/names/names.ts';
+import { objectsIn } from '../../proposals/manifests/survey.ts';
 import { mostCommon } from '../flux/layout.ts';
 import { releaseName } from '../release.ts';
-import type { BuiltObject } from './applied.ts';
+import { type BuiltObject, type Files, objectsOfKind } from './applied.ts';
 import { type ClassifiedUnit, isInfrastructure } from './unit-roles.ts';
 
 /** Returns the bot's path for a pattern such as `apps/{namespace}/{app}`. */
@@ -37,4 +38,16 @@ export function appDirectoryPattern(units: readonly ClassifiedUnit[]): string | 
     pattern === undefined ? [] : join(pattern, tool === 'helm' ? 'templates' : ''),
   );
   return mostCommon(patterns.filter((each) => !isInfrastructure(each))) ?? mostCommon(patterns);
+}
+
+/** Returns the usual name of the files that hold only ExternalSecrets: `vault.yaml` or `{app}-secret.yaml`. */
+export function secretFilePattern(files: Files): string {
+  const names = [...new Map(objectsOfKind(files, 'ExternalSecret').map(({ path, name }) => [path, name]))]
+    .filter(([path]) => objectsIn(files.get(path) ?? '').every(({ kind }) => kind === 'ExternalSecret'))
+    .map(([path, name]) => basename(path).replace(name, '{app}'))
+    // An app's other manifests could have that name too.
+    .filter((name) => !/^\{app\}\.ya?ml$/.test(name));
+  const isUsual = (name: string): boolean =>
+    names.indexOf(name) !== names.lastIndexOf(name) || /^(?:es|(?:external-?)?secrets?)\.ya?ml$/i.test(name);
+  return mostCommon(names.filter(isUsual)) ?? 'externalsecret.yaml';
 }

@@ -8,9 +8,11 @@ import type { SecretValue } from '../../core/secret-value.ts';
 import type { AppliedSecret } from '../../ports/deployer.ts';
 import type { Encrypter } from '../../ports/encrypter.ts';
 import type { SecretCreator } from '../../ports/survey.ts';
+import { objectsIn } from '../../proposals/manifests/survey.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { tokensSecretName } from '../release.ts';
+import { valueAt } from '../site/applied.ts';
 import type { ChosenSite } from '../site/choose.ts';
 import type { Site } from '../site/site.ts';
 import { chooseTokensFile, findSopsRules, type TokensFile } from './file.ts';
@@ -18,14 +20,24 @@ import { chooseTokensFile, findSopsRules, type TokensFile } from './file.ts';
 export type Tokens = ReadonlyMap<KeyName, SecretValue>;
 
 /**
- * Where the tokens go: in a SOPS file, in a Secret that `init` creates, in a Secret that already exists, or nowhere.
+ * Where the tokens go: in a SOPS file, in a Secret that `init` creates, in a Secret that already exists in the
+ * cluster or in Git, or nowhere.
  * Vault is never an option, because the bot must be able to start and alert while Vault is sealed.
  */
 export type TokensStorage =
   | { readonly kind: 'sops'; readonly file: TokensFile }
   | { readonly kind: 'cluster' }
   | { readonly kind: 'existing' }
+  | TokensInGit
   | { readonly kind: 'none' };
+
+/** A manifest that provides the Secret. `init` can't decrypt it, but the names of its keys are in plaintext. */
+interface TokensInGit {
+  readonly kind: 'git';
+  readonly path: string;
+  /** Undefined if the manifest doesn't list them. */
+  readonly keys: readonly string[] | undefined;
+}
 
 export interface StorageOptions {
   readonly prompt: Prompt;
@@ -46,7 +58,8 @@ export function tokensSecretOf({ namespace }: Site): PlainObjectName {
 
 export async function chooseStorage(options: StorageOptions, chosen: ChosenSite): Promise<TokensStorage> {
   const { prompt, checkout, secrets, isRunning, call } = options;
-  if (isInRepository(checkout, chosen)) return { kind: 'existing' };
+  const inGit = findInRepository(checkout, chosen);
+  if (inGit !== undefined) return inGit;
   const secret = tokensSecretOf(chosen.site);
   const file = findSopsFile(options, chosen.site);
   const state = await secrets?.probe(secret, call);
@@ -78,7 +91,7 @@ async function offerCreation(
     key: 'createSecret',
     ask: `Create the Secret ${formatObjectName(secret)} directly in the cluster?`,
     hint: 'After you confirm, init creates the Secret and, if needed, its namespace. The Secret won’t be in Git, so include it in your backups.',
-    default: false,
+    default: prompt.isInteractive,
   });
   return { kind: isWanted ? 'cluster' : 'none' };
 }
@@ -96,12 +109,14 @@ function isManagedByFlux({ appliedSecrets }: StorageOptions, { namespace, name }
   return appliedSecrets.some((each) => each.namespace === namespace && each.name === name);
 }
 
-function isInRepository({ files }: Checkout, { installation }: ChosenSite): boolean {
-  const definition = new RegExp(`^ +name: ["']?${tokensSecretName}["']?$`, 'm');
-  return (
-    installation !== undefined &&
-    [...files].some(([path, text]) => dirname(path) === dirname(installation.path) && definition.test(text))
-  );
+function findInRepository({ files }: Checkout, { installation }: ChosenSite): TokensInGit | undefined {
+  const found = [...files]
+    .filter(([path]) => installation !== undefined && dirname(path) === dirname(installation.path))
+    .flatMap(([path, text]) => objectsIn(text).map((object) => ({ ...object, path })))
+    .find(({ name, plain }) => [name, valueAt(plain, 'spec', 'target', 'name')].includes(tokensSecretName));
+  if (found === undefined) return undefined;
+  const keys = ['data', 'stringData'].flatMap((field) => Object.keys(found.plain[field] ?? {}));
+  return { kind: 'git', path: found.path, keys: found.kind === 'Secret' ? keys : undefined };
 }
 
 /** Returns the file for the encrypted Secret, or the reason why there can't be one. */

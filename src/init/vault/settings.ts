@@ -24,6 +24,8 @@ export interface VaultSetupTarget {
   /** The role that the bot logs in with. Default: chatelaine. */
   readonly role?: string;
   readonly namespace: Namespace;
+  /** The OpenBao or Vault Enterprise namespace. */
+  readonly vaultNamespace?: string | undefined;
   /** Absent if the worker isn't enabled. */
   readonly worker?: { readonly namespace: Namespace; readonly role: string } | undefined;
   /** The URL at which the bot reaches Vault. */

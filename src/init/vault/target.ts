@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path/posix';
 import { allVaults } from '../../config/fleet-layout.ts';
+import type { Configuration } from '../../config/schema/schema.ts';
 import type { VaultSection } from '../../config/schema/vault.ts';
 import { quoted } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
@@ -16,7 +17,6 @@ import type { VaultSetupTarget } from './settings.ts';
 
 export interface ConfiguredVault extends VaultSetupTarget {
   readonly name: string;
-  readonly vaultNamespace: string | undefined;
   /** The other Vaults in the bot's configuration. */
   readonly others: readonly { readonly name: string; readonly address: string }[];
 }
@@ -40,11 +40,19 @@ export async function findVaultTarget(
         ])
       : found[0];
   const configuration = completeConfiguration(installation?.configuration ?? {});
+  return vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), name);
+}
+
+export function vaultTargetOf(
+  configuration: Configuration,
+  namespace: Namespace,
+  name?: string,
+): ConfiguredVault {
   const vaults = allVaults(configuration);
   const vault = selectVault(vaults, name);
   const kubernetes = 'kubernetes' in vault.auth ? vault.auth.kubernetes : { mount: 'kubernetes' };
   return {
-    namespace: installation?.namespace ?? Namespace.parse(releaseName),
+    namespace,
     mount: vault.mount,
     otherMounts: vault.otherMounts,
     login: kubernetes.mount,

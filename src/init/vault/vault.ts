@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { amendError, isKnownError } from '../../core/errors.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
 import { textOf } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
@@ -162,20 +162,34 @@ function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] 
     policySetting(policy, 'can write secrets, but not read them', policyFor(mount, otherMounts)),
     roleSetting(login, { name, owner: 'bot', account: releaseName, namespace, policy, token }),
     ...workerSettings(target),
-    ...headers.map((name) => ({
-      what: `audit header ${name}: logged in plaintext, to trace each request to its requester`,
-      command: shell`bao write sys/config/auditing/request-headers/${name} hmac=false`,
-      path: `sys/config/auditing/request-headers/${name}`,
-      body: { hmac: false },
-      differences: (found: Readonly<Record<string, unknown>>) => {
-        const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
-        const { hmac } = (setting?.[1] ?? {}) as { readonly hmac?: unknown };
-        return hmac === false
-          ? []
-          : ['the header is currently hashed, and will be logged in plaintext instead'];
-      },
-    })),
+    ...(target.vaultNamespace === undefined ? headerSettings() : []),
   ];
+}
+
+/** Audit settings exist only in the root namespace, which the user may have no access to. */
+function describeNamespace({ vaultNamespace }: VaultSetupTarget): readonly string[] {
+  if (vaultNamespace === undefined) return [];
+  return [
+    `Optional: to log who requested each change, ask an admin of the root namespace to add ${headers.join(' and ')} under sys/config/auditing/request-headers, with hmac=false.`,
+    `The settings below belong in the Vault namespace ${vaultNamespace}. Before you run a command yourself, set VAULT_NAMESPACE to that name.`,
+    '',
+  ];
+}
+
+function headerSettings(): readonly RequiredSetting[] {
+  return headers.map((name) => ({
+    what: `audit header ${name}: logged in plaintext, to trace each request to its requester`,
+    command: shell`bao write sys/config/auditing/request-headers/${name} hmac=false`,
+    path: `sys/config/auditing/request-headers/${name}`,
+    body: { hmac: false },
+    differences: (found: Readonly<Record<string, unknown>>) => {
+      const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
+      const { hmac } = (setting?.[1] ?? {}) as { readonly hmac?: unknown };
+      return hmac === false
+        ? []
+        : ['the header is currently hashed, and will be logged in plaintext instead'];
+    },
+  }));
 }
 
 /** Strips comments and whitespace, so that policies can be compared. */
@@ -211,6 +225,7 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const { prompt, settings, target, call } = options;
   const { say } = prompt;
   const all = requiredSettings(target);
+  say(...describeNamespace(target));
   if (settings === undefined) {
     say(
       'Run these commands as a Vault or OpenBao admin:',
@@ -270,8 +285,14 @@ async function confirmAndApply(
     say('', 'Nothing was changed in Vault.');
     return false;
   }
-  for (const { what, path, body } of missing) {
-    await settings.write(path, body, options.call);
+  for (const [done, { what, path, body }] of missing.entries()) {
+    await settings.write(path, body, options.call).catch((error: unknown) => {
+      if (done === 0 || !isKnownError(error)) throw error;
+      const doubt = error.outcomeUnknown === true ? ', and possibly this one' : '';
+      throw amendError(error, {
+        state: `Applied ${done} of ${missing.length} changes in Vault${doubt}. It is safe to run init vault again.`,
+      });
+    });
     say(`  ✓ ${what}`);
   }
   return true;

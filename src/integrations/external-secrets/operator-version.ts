@@ -1,20 +1,15 @@
 /** Doctor check for known vulnerabilities in the installed External Secrets release. */
 
-import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import { listOf } from '../../clients/kubernetes/fields.ts';
+import { imageVersions, listOperatorImages } from '../../clients/kubernetes/operator-images.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { isOlder, parseVersion } from '../../core/versions.ts';
+import { isOlder } from '../../core/versions.ts';
 import { type Finding, findingsFor } from '../../ports/doctor.ts';
 
 const findings = findingsFor('External Secrets');
 
 const labelSelector = 'app.kubernetes.io/name=external-secrets';
-
-const Pod = z.object({ spec: z.object({ containers: listOf(z.object({ image: z.string() })) }) });
-
-const Deployments = z.object({ items: listOf(z.object({ spec: z.object({ template: Pod }) })) });
 
 const question = 'whether External Secrets has known vulnerabilities';
 
@@ -22,12 +17,7 @@ const advice = 'Check your version: CVE-2026-22822 affects 0.20.2 and later, and
 
 export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
   try {
-    const activity = 'looking for the External Secrets Deployment';
-    const answer = await api.get({ kind: 'Deployment' }, activity, call, { labelSelector });
-    const images = (Deployments.safeParse(answer).data?.items ?? []).flatMap(({ spec }) =>
-      spec.template.spec.containers.map(({ image }) => image),
-    );
-    return checkOperatorImages(images);
+    return checkOperatorImages(await listOperatorImages(api, 'External Secrets', labelSelector, call));
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return [findings.unknown(question, error.problem, advice)];
@@ -35,8 +25,7 @@ export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Pr
 }
 
 export function checkOperatorImages(images: readonly string[]): readonly Finding[] {
-  const tags = images.flatMap((image) => /(?:^|\/)external-secrets:([^@/]+)(?:@|$)/.exec(image)?.[1] ?? []);
-  const versions = [...new Set(tags.flatMap((tag) => parseVersion(tag) ?? []))];
+  const versions = imageVersions(images, 'external-secrets');
   if (versions.length === 0)
     return [findings.unknown(question, `no Deployment labelled ${labelSelector} has a version tag`, advice)];
   return versions.map((version) =>

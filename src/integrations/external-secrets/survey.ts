@@ -3,10 +3,10 @@
 import { listIfInstalled } from '../../clients/kubernetes/list.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/async/call.ts';
-import type { VaultPath } from '../../core/names/names.ts';
+import { trimSlashes } from '../../core/text.ts';
 import type { VaultStore } from '../../ports/survey.ts';
 import type { SecretSummary } from './external-secret.ts';
-import { normaliseKey } from './key-paths.ts';
+import { buildPath, normaliseKey } from './key-paths.ts';
 import { parsePath } from './names.ts';
 import { readStoreLogin } from './stores/login.ts';
 import { readStore } from './stores/stores.ts';
@@ -34,27 +34,30 @@ function readVaultStore(kind: VaultStore['kind'], object: unknown): VaultStore |
     version: vault.version,
     ...(vault.isOpenBao && { isOpenBao: true }),
     ...login,
-    paths: [],
+    reads: [],
   };
 }
 
-export function withPaths(store: VaultStore, secrets: readonly SecretSummary[]): VaultStore {
-  const { mount } = store;
-  if (mount === undefined) return store;
-  const paths = secrets.flatMap(({ name, references }) =>
-    references.flatMap((reference): readonly VaultPath[] => {
-      const isHere =
-        reference.store.kind === store.kind &&
-        reference.store.name === store.name &&
-        (store.namespace === undefined || store.namespace === name.namespace);
-      if (!isHere || reference.how === 'find') return [];
-      const raw = normaliseKey(
-        { path: mount, version: store.version, isOpenBao: store.isOpenBao },
-        reference.key,
-        mount,
-      );
-      return raw === undefined ? [] : [parsePath(raw) ?? []].flat();
-    }),
+/** Adds what the ExternalSecrets read through a store. Returns one entry for each mount that they read. */
+export function withReads(store: VaultStore, secrets: readonly SecretSummary[]): readonly VaultStore[] {
+  const layout = { path: store.mount, version: store.version, isOpenBao: store.isOpenBao };
+  const keys = secrets
+    .filter(({ name }) => store.namespace === undefined || store.namespace === name.namespace)
+    .flatMap(({ name: reader, references }) =>
+      references
+        .filter((each) => each.store.kind === store.kind && each.store.name === store.name)
+        .flatMap((each) => (each.how === 'find' ? [] : { reader, key: each.key })),
+    );
+  if (keys.length === 0 || store.version === 'v1') return [store];
+  const byMount = Map.groupBy(keys, ({ key }) =>
+    trimSlashes(store.mount ?? buildPath(layout, key).replace(/\/data(?:\/.*)?$/, '')),
   );
-  return { ...store, paths: [...new Set(paths)].toSorted() };
+  return [...byMount].map(([mount, used]) => ({
+    ...store,
+    mount,
+    reads: used.flatMap((read) => {
+      const path = parsePath(normaliseKey(layout, read.key, mount) ?? '');
+      return path === undefined ? [] : { ...read, path };
+    }),
+  }));
 }

@@ -255,13 +255,14 @@ export function stringItems(list: YAMLSeq): readonly string[] | undefined {
   return texts.every((each) => typeof each === 'string') ? texts : undefined;
 }
 
-/** Inserts lines after the last key of a map that has one key per line. */
-export function insertPair(text: string, map: YAMLMap, lines: readonly string[]): Edit {
+/** Inserts lines in a map that has one key per line: after `afterKey` if it exists, or else after the last key. */
+export function insertPair(text: string, map: YAMLMap, lines: readonly string[], afterKey?: string): Edit {
+  const previous = afterKey === undefined ? undefined : findPair(map, afterKey)?.value;
   const key = nodeStart(map.items[0]?.key);
   const indent = ' '.repeat(key - lineStart(text, key));
   return insertLines(
     text,
-    lineStartAfter(text, nodeEnd(map)),
+    lineStartAfter(text, nodeEnd(previous ?? map)),
     lines.map((line) => `${indent}${line}`),
   );
 }

@@ -1,10 +1,13 @@
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { parsePolicy } from '../../../playground/vault/policy.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import { policyFor } from '../../../src/init/vault/vault.ts';
+import { makeCertificate } from '../../clients/vault/make-certificate.ts';
 import { type Laptop, openLaptop } from '../run-init.ts';
 
 let world: World;
@@ -144,4 +147,29 @@ test('--vault sets up another Vault with its own mounts and role, and never a di
   const misdirected = await own.init({ 'Apply the changes': 'yes' }, { ...asRoot(), words: forStaging });
   expect(misdirected.text).toContain('your Vault CLI points at the production Vault');
   expect(await setting('sys/policies/acl/chatelaine')).toEqual(policy);
+});
+
+test('trusts the CA in VAULT_CACERT, and says what was applied before a failure', async () => {
+  const { cert, key } = makeCertificate('localhost');
+  // An empty Vault that only lets this token write policies.
+  const server = createServer({ cert, key }, ({ method, url = '' }, response) => {
+    const written = url.includes('/policies/') ? 204 : 403;
+    response.writeHead(method === 'GET' ? 404 : written).end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  await laptop.write('ca.crt', cert);
+  const run = async (file: string): Promise<string> => {
+    const env = {
+      VAULT_ADDR: `https://localhost:${server.address().port}`,
+      VAULT_TOKEN: 'own',
+      VAULT_CACERT: file,
+    };
+    return (await laptop.init({ 'Apply the changes': 'yes' }, { words, env })).text;
+  };
+  expect(await run('')).toContain('If Vault uses a private CA, set VAULT_CACERT');
+  expect(await run(join(laptop.clone, 'missing.crt'))).toContain('can’t read the file in VAULT_CACERT');
+  const partial = await run(join(laptop.clone, 'ca.crt'));
+  expect(partial).toContain('Applied 1 of 4 changes in Vault.');
+  expect(partial).not.toContain('Nothing was changed');
 });

@@ -1,7 +1,7 @@
 /** Tests which URLs count as the same Vault. */
 
 import { expect, it } from 'vitest';
-import { isSameVault } from '../../../src/clients/vault/address.ts';
+import { isSameVault } from '../../../src/core/names/vault-address.ts';
 
 it.for([
   ['http://vault.security.svc:8200', 'http://vault-active.security.svc:8200'],

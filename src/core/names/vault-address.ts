@@ -1,6 +1,6 @@
 /** Decides whether two URLs lead to the same Vault. */
 
-import { trimEndSlashes } from '../../core/text.ts';
+import { trimEndSlashes } from '../text.ts';
 
 /**
  * Compares two URLs, ignoring the host's letter case, the scheme's default port and a trailing slash. The forms of a

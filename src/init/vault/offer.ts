@@ -1,0 +1,44 @@
+/** Offers to set up Vault at the end of `init`. */
+
+import type { Configuration } from '../../config/schema/schema.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { Namespace } from '../../core/names/names.ts';
+import type { Prompt } from '../interview/prompt.ts';
+import { type ConfiguredVault, vaultTargetOf } from './target.ts';
+
+/** The Vault that the user's CLI is logged in to. */
+export interface VaultLogin {
+  readonly address: string;
+  /** Runs `init vault`, and returns whether Vault is now set up. */
+  setUp(target: ConfiguredVault, call: Call): Promise<boolean>;
+}
+
+export type VaultSetupState = 'done' | 'skipped' | 'unfinished';
+
+/** Reports a failure instead of throwing it, because the files are written and the user still needs the next steps. */
+export async function offerVaultSetup(
+  {
+    prompt,
+    login,
+    call,
+  }: { readonly prompt: Prompt; readonly login: VaultLogin | undefined; readonly call: Call },
+  configuration: Configuration | undefined,
+  namespace: Namespace,
+): Promise<VaultSetupState> {
+  if (login === undefined || configuration === undefined) return 'skipped';
+  try {
+    const isWanted = await prompt.confirm({
+      key: 'setUpVault',
+      ask: `Set up the bot’s policy and role in the Vault at ${login.address} now?`,
+      hint: `That must be the Vault that the cluster reaches at ${configuration.vault.address}. You will see the changes first.`,
+      default: prompt.isInteractive,
+    });
+    if (!isWanted) return 'skipped';
+    return (await login.setUp(vaultTargetOf(configuration, namespace), call)) ? 'done' : 'unfinished';
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);
+    return 'unfinished';
+  }
+}

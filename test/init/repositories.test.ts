@@ -122,9 +122,9 @@ async function install(manifests: object, { root = 'apps', objects = [], format 
         .poll(() => world.kubernetes.object('HelmRelease', 'chatelaine', 'chatelaine'))
         .toBeDefined();
     },
-    async startBot() {
+    async startBot(changes = {}) {
       const { address, mount, otherMounts } = config.vault;
-      const vault = { ...world.configuration.vault, knownAs: [address], mount, otherMounts };
+      const vault = { ...world.configuration.vault, knownAs: [address], mount, otherMounts, ...changes };
       const bot = await world.restart({ ...config, vault, welcome: false });
       await expect.poll(() => bot.problems()).toEqual([]);
     },
@@ -254,6 +254,13 @@ test('every mount of the Vault is configured and granted, and the other stores a
   await startBot();
   const rotated = await world.say('/secret rotate album/album token --location vault-only', people.admin);
   expect(rotated.text).toMatch(/^✅/m);
+
+  await startBot({ mount: 'kv', otherMounts: ['media'] });
+  expect((await world.say('/vault doctor', people.admin)).text).toMatch(
+    /▲ .*doesn’t manage 1 ExternalSecret \(pad\/pad\), because the Vault mount/,
+  );
+  await startBot({ mount: 'kv', otherMounts: [] });
+  expect((await world.say('/vault doctor', people.admin)).text).toContain('doesn’t manage 2 ExternalSecrets');
 });
 
 test.each([

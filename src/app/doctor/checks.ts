@@ -26,6 +26,7 @@ import type { StartOptions } from '../connect/adapters.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
 import { type AwaitingValues, fleetChecks, namespacesOfFleet, vaultLookups } from './fleet.ts';
 import { recordChecks } from './record-checks.ts';
+import { unmanagedSecretsCheck } from './unmanaged.ts';
 
 export interface Adapters {
   /** The operations that a running bot can resume. */
@@ -89,6 +90,7 @@ function singleClusterChecks(
   return [
     ...(vault === undefined ? [] : [vault.inspector(reads)]),
     ...(kubernetes?.inspectors({ ...vaultLookups(section, vault), awaitingValues }) ?? []),
+    ...(kubernetes === undefined ? [] : [unmanagedSecretsCheck([kubernetes])]),
   ];
 }
 

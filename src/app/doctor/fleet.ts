@@ -16,6 +16,7 @@ import { runChecks } from '../../ports/run-checks.ts';
 import { identityOf } from '../connect/adapters.ts';
 import { type FleetConnections, mountsOfVaults } from '../connect/fleet.ts';
 import { findingForVault, findingInCluster } from './labels.ts';
+import { unmanagedSecretsCheck } from './unmanaged.ts';
 
 /** Returns the ExternalSecrets that were merged and are waiting for their first value. */
 export type AwaitingValues = (call: Call) => Promise<ReadonlySet<string>>;
@@ -181,7 +182,7 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
   const unlisted = vaults
     .filter((section) => !used.some(({ mount }) => mount.vault === section.name))
     .map((section) => ({ name: section.name, identity: identityOf(section, section.mount) }));
-  return used.flatMap(({ mount }, at) => {
+  const perMount = used.flatMap(({ mount }, at) => {
     const section = vaults.find((each) => each.name === mount.vault) ?? configuration.vault;
     const checks = fleet.clusterOf(name, mount).inspectors({
       ...vaultLookups(section, fleet.vaultOf(mount)),
@@ -201,6 +202,7 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
         inspect: async (call) => (await check.inspect(call)).map((each) => findingForVault(each, vault)),
       }));
   });
+  return [...perMount, unmanagedSecretsCheck(used.map(({ mount }) => fleet.clusterOf(name, mount)))];
 }
 
 /**

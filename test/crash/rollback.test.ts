@@ -17,6 +17,13 @@ const scenarios = [
     restarts: 2,
   },
   {
+    name: 'the rollback of a batch',
+    command: 'secret rotate media/jelly* --confirm',
+    begins: 'cluster restart',
+    title: `Rolled back api-key in ${path}, because the new value broke Deployment ${path}`,
+    restarts: 2,
+  },
+  {
     name: 'an undo',
     command: `secret undo ${path} --version 7 --confirm`,
     begins: 'leases create op',

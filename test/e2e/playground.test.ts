@@ -145,6 +145,18 @@ it('leaves nothing behind if a pull request is closed', async (context) => {
   expect(await secrets.getByText('kv/media/jellyfin-vue').count()).toBe(0);
 }, 120_000);
 
+it('rolls back a value that breaks an app', async (context) => {
+  const { page } = use(context);
+  const fault = page.getByText('media/jellyfin crashes with a new value');
+  await fault.click();
+  await say(page, '/secret rotate media/jellyfin api-key');
+  await seeCard(page, /^🟠 Rolled back api-key in media\/jellyfin/);
+  const card = page.locator(cards, { hasText: 'Rolled back' });
+  expect(await card.textContent()).toContain('healthy again with the old value');
+  await takePicture(card, 'rollback');
+  await fault.click();
+});
+
 it('shows the effect of a fault and how to fix it', async (context) => {
   const { page } = use(context);
   const behind = page.getByRole('complementary', { name: 'Behind the scenes' });

@@ -37,8 +37,8 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
   if (status.phase === 'working' && current !== undefined) return workingCard(current, status);
   const restored = items.filter(mayBeRestored);
   const refused = items.filter((each) => !mayBeRestored(each));
-  const reasons = [...refused.flatMap(notRestoredLines), ...obstacleLines(origin, state, policy)];
-  const cards = restored.flatMap((item) => (item.restore ? restoredCard(item, item.restore, status) : []));
+  const reasons = [...refused.flatMap((each) => notRestoredLines(each, items)), ...obstacleLines(origin, state, policy)];
+  const cards = restored.flatMap((item) => (item.restore ? restoredCard(item, item.restore, status, items) : []));
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
   if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
   const rest = origin.others?.describe(
@@ -98,15 +98,26 @@ function workingCard(item: RollbackItem, status: OperationStatus): Card {
   };
 }
 
-function notRestoredLines({ target, mount, path, version, obstacle, fault }: RollbackItem): readonly Text[] {
+function notRestoredLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
+  const { target, obstacle, fault } = item;
   if (obstacle !== undefined) return [notRolledBackLine(target, describeObstacle(obstacle))];
   if (fault === undefined) return [];
   const line = notRolledBackLine(target, fault.problem);
   if (fault.code === 'frozen') return [line, adviceLine(fault)];
-  return [line, ...manualRestoreLines({ target, mount, path, restores: version - 1 }, fault.code)];
+  return [line, ...manualLines(item, all)];
 }
 
-function restoredCard(item: RollbackItem, restore: RestoreState, outer: OperationStatus): Card {
+/** A card names only one Vault for its Vault commands, and the same path may hold another secret in the next Vault. */
+function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
+  const { target, mount, path, version, view, fault } = item;
+  const restores = version - 1;
+  if (all.every((each) => each.view?.vault === view?.vault))
+    return manualRestoreLines({ target, mount, path, restores }, fault?.code);
+  const code = `chatelaine secret undo ${target} --path ${path} --version ${restores} --own-login`;
+  return [['To roll back with your own Vault login, run ', { code }, '.']];
+}
+
+function restoredCard(item: RollbackItem, restore: RestoreState, outer: OperationStatus, all: readonly RollbackItem[]): Card {
   const status = { ...outer, fault: item.fault };
   const { lines = [], ...card } = restoreDeliveryCard(restore, status, pauseLines(restore));
   const failure = describeFailure(item, status);
@@ -115,7 +126,7 @@ function restoredCard(item: RollbackItem, restore: RestoreState, outer: Operatio
       ...card,
       state: 'failure',
       title: `${nameValue(item)} broke ${nameBroken(item, status)}, and the rollback is unconfirmed`,
-      lines: [failure, ...lines, ...manualRestoreLines(restore, undefined)],
+      lines: [failure, ...lines, ...manualLines(item, all)],
       actions: [rollBackAction(item), ...(card.actions ?? [])],
     };
   const result = resultOfRollback(item);
@@ -140,9 +151,16 @@ function describeRecovery({ keys, consumers }: RollbackItem, { restores, write }
   return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated. Version ${write.version} is a copy of v${restores}.`;
 }
 
-function stillFailingLines({ restores, write }: RestoreState): readonly Text[] {
+function stillFailingLines({ target, path, restores, write }: RestoreState): readonly Text[] {
   return [
     `Version ${write.version} is a copy of v${restores}, but that didn’t fix the app, so the value may not be the cause. Chatelaine won’t roll back again.`,
+    [
+      'To try another version, choose one from ',
+      { command: `/secret history ${target}` },
+      ', and run ',
+      { command: `/secret undo ${target} --path ${path} --version N` },
+      '.',
+    ],
   ];
 }
 

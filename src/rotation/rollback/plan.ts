@@ -5,6 +5,8 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
+import { findScheduled } from '../../secrets/metadata/rotation-policy.ts';
+import { readPreviousVerifiedVersion } from '../../secrets/metadata/versions.ts';
 import { findEffects } from '../../secrets/restore/effects.ts';
 import type { RestoreState } from '../../secrets/restore/state.ts';
 import { planVersion, type VersionPlan } from '../../secrets/write/plan.ts';
@@ -37,9 +39,11 @@ export async function planRollback(
     // The old value has been tested everywhere, and a cluster in which the app stays broken mustn't hold up the others.
     ...(state.clusters && { ignoresRolloutOrder: true }),
     properties: keys.map((name) => chooseKey(tree, name)),
+    // The failed version may still be marked as verified, and mustn't become the default of a later undo.
+    ...(state.lastProvenVersion === version && { lastProvenVersion: readPreviousVerifiedVersion(metadata.custom) }),
     warnings: [],
     restores,
-    effects: findEffects(metadata, restores, { keys }),
+    effects: { ...findEffects(metadata, restores, { keys }), paused: findScheduled(metadata, keys) },
     writer: 'worker',
   };
 }

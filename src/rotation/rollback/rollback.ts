@@ -25,6 +25,7 @@ import { toStored } from '../../engine/records/stored-names.ts';
 import { toStoredError } from '../../engine/stored-error.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import { pausedSchedulePatch } from '../../secrets/metadata/rotation-policy.ts';
 import type { RestoreState } from '../../secrets/restore/state.ts';
 import { writeRestored } from '../../secrets/restore/write.ts';
 import { touchedByVersion } from '../../secrets/write/state.ts';
@@ -154,7 +155,8 @@ async function plan(context: StepContext<RollbackItem>, settings: Settings): Pro
 function stepsFor(item: RollbackItem): readonly OperationStep<RestoreState>[] {
   return versionSteps<RestoreState>(
     { name: 'restore', action: 'rollback', run: (context) => writeRestored(context) },
-    undefined,
+    // If the rotation couldn't be recorded, its keys are still due, and would break the app again the next night.
+    (_state, custom) => pausedSchedulePatch(custom, item.keys),
     {
       beforeRestart: (context) => keepUntouchedPods(context, item),
       onVerified: recordRestoreVerified,

@@ -62,7 +62,7 @@ export function restorePatch(
   return {
     [restoredKey]: `v${version}|v${restores}`,
     ...lastRotationPatch(metadata, reverted, { version, actor: '?', at: `${at.slice(0, 19)}Z` }),
-    ...pausedSchedulePatch(metadata, reverted),
+    ...pausedSchedulePatch(metadata.custom, reverted),
     ...(mayHaveLeaked(metadata.custom, restores) && leakedVersionsPatch(version)),
   };
 }

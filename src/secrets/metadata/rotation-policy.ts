@@ -73,11 +73,11 @@ export function rotationPolicyPatch(
 const pausedField = 'paused';
 
 /** Pauses the automatic rotation of these keys. Safe to repeat. */
-export function pausedSchedulePatch(metadata: SecretMetadata, keys: readonly string[]): MetadataPatch {
-  const entries = readEntries(metadata.custom, policyKey);
-  const paused = findScheduled(metadata, keys);
-  for (const { property } of paused) entries.set(property, `${entries.get(property)}|${pausedField}`);
-  return paused.length === 0 ? {} : entriesPatch(metadata.custom, policyKey, entries);
+export function pausedSchedulePatch(custom: CustomMetadata, keys: readonly string[]): MetadataPatch {
+  const entries = readEntries(custom, policyKey);
+  const paused = keys.filter((key) => entries.get(key)?.split('|').length === 2);
+  for (const key of paused) entries.set(key, `${entries.get(key)}|${pausedField}`);
+  return paused.length === 0 ? {} : entriesPatch(custom, policyKey, entries);
 }
 
 /** Returns the policies of those keys that are rotated automatically. */

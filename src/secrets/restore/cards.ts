@@ -1,7 +1,6 @@
 /** The cards of an operation that restores an earlier KV version. */
 
 import type { Card, Step, Text } from '../../core/cards/card.ts';
-import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { isFailingConsumer } from '../../delivery/cards/failures.ts';
 import { isUnready } from '../../delivery/inventory.ts';
@@ -112,18 +111,23 @@ function stuckLines(state: RestoreState, status: OperationStatus): readonly Text
     );
 }
 
+const manualWarnings: Readonly<Record<string, string>> = {
+  'vault-conflict': ' This also reverts the newer version.',
+  'already-at-work': ' This also reverts anything that the other operation writes.',
+};
+
 /** Says how to roll back without the worker. `code` is the error that kept the bot from doing so. */
 export function manualRestoreLines(
   state: Pick<VersionState, 'target' | 'mount' | 'path'> & { readonly restores: number },
   code: string | undefined,
 ): readonly Text[] {
-  const warning = code === 'vault-conflict' ? ' This also reverts the newer version.' : '';
+  const warning = manualWarnings[code ?? ''] ?? '';
   return [
     [
       'To roll back by hand, run ',
       restoreCommand(state, state.restores),
       ' with your own Vault login, and then ',
-      { command: `/secret sync ${withoutCluster(state.target)} --restart` },
+      { command: `/secret sync ${state.target} --restart` },
       `.${warning}`,
     ],
   ];

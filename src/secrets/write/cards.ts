@@ -223,14 +223,14 @@ function unknownWriter(state: VersionState, wording: VersionWording): DeliveryWo
 }
 
 /** `PostgreSQL accepts the new password for paperless. ` */
-function describeDatabases({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>): string {
+function describeDatabases({ databaseUsers, restores }: VersionState): string {
   const [first] = databaseUsers;
   if (first === undefined) return '';
   const users = nameOrCount(
     databaseUsers.map(({ user }) => user),
     'user',
   );
-  return `The ${first.server} password for ${users} was updated. `;
+  return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'restored'}. `;
 }
 
 function unsavedMetadataLines(state: VersionState): readonly Text[] {

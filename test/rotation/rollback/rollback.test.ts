@@ -92,6 +92,29 @@ describe('a rotation that breaks a healthy app', () => {
     expect((await schedule())?.autoBy).toBe('U0ADMIN');
   });
 
+  test('pauses the schedule even if the rotation couldn’t be recorded', async () => {
+    const { harness, secret } = open();
+    secret().custom['chatelaine-every'] = 'api-key=90d|U0ADMIN';
+    harness.vault.fails.set('annotate', fault('vault-denied'));
+    atFirstCrash(harness, () => harness.vault.fails.clear());
+    expect(wordsOf(await harness.ask(rotate))).toContain('is paused');
+    expect(secret().custom['chatelaine-every']).toBe('api-key=90d|U0ADMIN|paused');
+  });
+
+  test('never records the failed version as one to return to', async () => {
+    const { harness, secret } = open();
+    const { cluster, vault } = harness;
+    atFirstCrash(harness, () => Object.assign(secret().custom, { 'chatelaine-proven': 'v8' }));
+    // The app is between two crashes when the rollback is planned.
+    const versionKeys = vault.versionKeys.bind(vault);
+    vault.versionKeys = (...given) => {
+      cluster.restartedContainers.set(path, { runningSince: Date.now() });
+      return versionKeys(...given);
+    };
+    expect((await harness.ask(rotate)).title).toBe(rolledBack);
+    expect(Object.values(secret().custom)).not.toContain('v8');
+  });
+
   test('is rolled back only once if the app stays broken', async () => {
     const { harness, worker, secret } = open();
     harness.cluster.onRollOut = (name) => harness.cluster.restartedContainers.set(name, crashedContainer());
@@ -100,7 +123,7 @@ describe('a rotation that breaks a healthy app', () => {
       state: 'failure',
       title: `Rolled back ${path} to v7, but Deployment ${path} doesn’t work`,
     });
-    expect(wordsOf(card)).toContain('won’t roll back again');
+    expect(wordsOf(card)).toMatch(/won’t roll back again.*secret undo .* --version N/s);
     expect([worker.jobs.size, secret().versions.length]).toEqual([1, 9]);
     expect(secret().custom['chatelaine-proven']).toBe('v6');
   });
@@ -128,7 +151,7 @@ describe('a rotation that breaks a healthy app', () => {
     harness.cluster.onRollOut = (name) => [events.push('restart'), onRollOut(name)];
     const card = await harness.ask(rotate);
     expect(card.title).toBe(rolledBack);
-    expect(wordsOf(card)).toContain('The PostgreSQL password for app was updated');
+    expect(wordsOf(card)).toContain('The PostgreSQL password for app was restored');
     expect(events).toEqual([
       'database has the new password',
       'restart',

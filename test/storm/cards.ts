@@ -20,7 +20,7 @@ export interface Card {
   readonly title: string;
   /** The whole text, including the details. */
   readonly text: string;
-  /** The rollback that the message asked for at any time. Only an undo has one. */
+  /** The undo that the message reports, or the rollback that it asked for at any time. */
   readonly rollback: Rollback | undefined;
 }
 
@@ -45,7 +45,7 @@ function readCard({ versions, onlyFor, threadTs }: StoredMessage): Card {
     requestId: /\bRequest(?: ID)?:? ([0-9a-f]{8})\b/.exec(text)?.[1] ?? '',
     title: last?.text ?? '',
     text: `${last?.text} ${text}`,
-    rollback: findRollback(versions),
+    rollback: findFinishedUndo(last?.text) ?? findRollback(versions),
   };
 }
 
@@ -53,6 +53,11 @@ function readCard({ versions, onlyFor, threadTs }: StoredMessage): Card {
 export function findRollback(shown: unknown): Rollback | undefined {
   const [, version, path] =
     /kv rollback -mount=kv -version=(\d+) ([\w/-]+)/.exec(JSON.stringify(shown)) ?? [];
+  return path === undefined ? undefined : { path, version: Number(version) };
+}
+
+function findFinishedUndo(title = ''): Rollback | undefined {
+  const [, path, version] = /^✅ Rolled back (?:\w+:)?([\w/-]+) to v(\d+)/.exec(title) ?? [];
   return path === undefined ? undefined : { path, version: Number(version) };
 }
 

@@ -28,6 +28,8 @@ export interface Evidence {
   readonly externalSecrets: readonly string[];
   /** The maximum delay of cluster observations, because real servers are watched over the network. */
   readonly toleranceMs: number;
+  /** What the worker printed, and its Jobs and pods. Absent if it isn't installed. */
+  readonly workerOutput?: string;
   /** The output of all bot processes. */
   readonly logs: readonly string[];
   readonly crashes: readonly string[];
@@ -99,8 +101,10 @@ export interface Version {
   readonly state: 'live' | 'deleted' | 'destroyed';
   /** For the apps, this includes the data of deleted versions. */
   readonly data: Readonly<Record<string, unknown>>;
-  /** Whether a person wrote it for an undo. */
+  /** Whether a person or the worker wrote it, as a copy of an earlier version. */
   readonly isRollback?: boolean;
+  /** When the worker wrote it. */
+  readonly restoredAt?: number | undefined;
 }
 
 interface Delivered {

@@ -49,7 +49,7 @@ const kinds: readonly JobKind[] = [
   { command: 'batch', size: 2, flaws: { 1: 'crashes late' }, rounds: 1 },
   { command: 'undo', rounds: 2 },
   { command: 'rotate', database: 'static-role', flaws: { 0: 'hangs' }, rounds: 4 },
-  { command: 'rotate', database: 'operator', rounds: 4 },
+  { command: 'rotate', database: 'operator', flaws: { 0: 'crashes at once' }, rounds: 4 },
   { command: 'rotate' },
   { command: 'rotate', flaws: { 0: 'crashes at once' }, rounds: 3 },
   { command: 'rotate', flaws: { 0: 'crashes without a probe' }, rounds: 3 },

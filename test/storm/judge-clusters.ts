@@ -3,6 +3,7 @@
 import { timeOf } from './cards.ts';
 import type { App, Contradiction, EarlierStage, Evidence } from './evidence.ts';
 import { podValues } from './judge-pods.ts';
+import { automaticRestores } from './judge-rollbacks.ts';
 import { findDoubt } from './judge-runs.ts';
 
 /** Applies a rule to the bot's own cluster and to each earlier stage. */
@@ -18,7 +19,8 @@ export function inEveryCluster(
 
 /**
  * Only the bot restarts the storm's apps. It may restart one in its own cluster only after the pods of every earlier
- * stage have the value that the restart delivers, and have worked with it for the settle time.
+ * stage have the value that the restart delivers, and have worked with it for the settle time. An automatic
+ * rollback goes to all clusters at once.
  */
 export function stagesOutOfOrder(evidence: Evidence): readonly Contradiction[] {
   return (evidence.earlierStages ?? []).flatMap((stage) =>
@@ -34,6 +36,10 @@ function earlyRestarts(app: App, stage: EarlierStage, evidence: Evidence): reado
       const value = evidence.delivered.findLast(
         (each) => each.secret === app.secrets[0] && each.key === app.property && each.at <= at,
       )?.value;
+      const isRestored = automaticRestores(app, evidence).some(
+        ({ data, restoredAt = at }) => data[app.property] === value && restoredAt <= at,
+      );
+      if (isRestored) return false;
       if (findDoubt(app, value, at, 'settled', { ...evidence, ...stage }) !== undefined) return true;
       return !inStage.some((held) => held.value === value && held.at <= at + evidence.toleranceMs);
     })

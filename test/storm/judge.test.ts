@@ -493,3 +493,40 @@ describe('with the runs of containers', () => {
     );
   });
 });
+
+describe('an automatic rollback', () => {
+  const old = String(first!.data['key']);
+  const copy = { ...first!, version: 3, isRollback: true, restoredAt: 43 };
+  const run = { workload: 'media/app', hasProbe: true };
+  const crashed = { ...run, value, startedAt: 40, endedAt: 41, hasCrashed: true };
+  const serving = { ...run, value: old, startedAt: 45, readyAt: 46 };
+  const rolledBack: Evidence = {
+    ...good,
+    workerOutput: '',
+    messages: [card('🟠 Rolled back key in media/app, because the new value broke it')],
+    versions: [...good.versions, copy],
+    delivered: [...good.delivered, { ...good.delivered[0]!, at: 44, value: old }],
+    runs: [crashed, serving],
+  };
+
+  test('is accepted', () => {
+    expect(judge(rolledBack)).toEqual([]);
+  });
+
+  test.each<[string, Partial<Evidence>]>([
+    ['it replaced no rotation', { versions: [...rolledBack.versions, { ...copy, version: 4 }] }],
+    ['it isn’t the previous version', { versions: [...good.versions, { ...copy, data: third.data }] }],
+    ['the old value had leaked', { apps: [{ ...app!, command: 'leaked' }] }],
+    ['the app hadn’t failed', { runs: [serving] }],
+    ['no card reports it', { messages: [card('🔴 Chatelaine didn’t roll back media/app automatically')] }],
+    ['nothing was restored', { versions: good.versions }],
+    ['did not have the old value', { delivered: good.delivered }],
+    ['did not have the old password', { passwords: [{ at: 35, app: 'media/app', value }] }],
+    ['no container worked with the old value', { runs: [crashed] }],
+    ['still had the new value', { runs: [crashed, serving, { ...run, value, startedAt: 42 }] }],
+    ['neither a rollback nor a reason', { versions: good.versions, messages: [card('🔴 media/app crashes')] }],
+    ['found in the worker’s output', { workerOutput: value }],
+  ])('is rejected: %s', (words, wrong) => {
+    expect(findings({ ...rolledBack, ...wrong })).toContainEqual(expect.stringContaining(words));
+  });
+});

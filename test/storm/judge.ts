@@ -4,6 +4,7 @@ import { type Card, quote, readCards, secretOfPull, timeOf } from './cards.ts';
 import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
 import { inEveryCluster, stagesOutOfOrder } from './judge-clusters.ts';
 import { batchesThatWentOn, earlyDeletions, falseSuccess, greenApps, isInBatch } from './judge-pods.ts';
+import { falseRecoveries, unexplainedCrashes, wrongRestores } from './judge-rollbacks.ts';
 import { earlyFinalSteps, hasFailedSince, unprovenSuccess } from './judge-runs.ts';
 import { readWrites, type Write } from './writes.ts';
 
@@ -22,7 +23,10 @@ export function judge(evidence: Evidence): readonly Contradiction[] {
     ...doubleCards(cards),
     ...doubleWrites(writes),
     ...writes.flatMap((write) => deniedWrite(write, evidence, cards)),
+    ...wrongRestores(evidence, cards, writes),
+    ...unexplainedCrashes(evidence, cards, writes),
     ...inEveryCluster(evidence, (cluster) => [
+      ...falseRecoveries(cluster, cards, writes),
       ...cards.flatMap((card) => falseSuccess(card, cluster, writes)),
       ...cards.flatMap((card) => falseDelivery(card, cluster)),
       ...batchesThatWentOn(cluster, writes),
@@ -281,7 +285,7 @@ export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contra
 }
 
 /** A value may appear in the request that writes it to Vault. */
-function values({ versions, passwords, received, logs, messages }: Evidence): readonly Contradiction[] {
+function values({ versions, passwords, received, logs, messages, workerOutput = '' }: Evidence): readonly Contradiction[] {
   const searchedValues = new Map<string, SearchedValue>();
   const mayBeAt = ({ at }: { readonly at: string }): boolean =>
     /^vault(?:-\d)? body (?:PATCH|POST|PUT) \/v1\/kv\/data\//.test(at);
@@ -298,6 +302,7 @@ function values({ versions, passwords, received, logs, messages }: Evidence): re
   const places = [
     ...receivedPlaces(received),
     { at: 'Slack messages', text: JSON.stringify(messages) },
+    { at: 'the worker’s output', text: workerOutput },
     ...logs.map((text) => ({ at: 'log', text })),
   ];
   return findLeaks([...searchedValues.values()], places).map(({ name, form, at }) => ({

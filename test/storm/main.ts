@@ -8,6 +8,7 @@ import { createDice } from './dice.ts';
 import type { Asked, Evidence } from './evidence.ts';
 import { planJobs } from './jobs.ts';
 import { countDone, countFailures, countGreen, judge, leftovers } from './judge.ts';
+import { countRollbacks } from './judge-rollbacks.ts';
 import { crashAfterMs } from './mock-apps.ts';
 import { type Answer, crowd, Person, workspaceOf } from './people.ts';
 import { Replica } from './replicas.ts';
@@ -33,6 +34,8 @@ const { values: given } = parseArgs({
     /** With 2, most apps also run in staging, which is sometimes cut off. Not available with --real. */
     clusters: { type: 'string', default: '1' },
     real: { type: 'boolean', default: false },
+    /** Without the worker, users run the rollback commands themselves, as they do with --real. */
+    'no-worker': { type: 'boolean', default: false },
     calm: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
   },
@@ -42,6 +45,7 @@ const clusters = Number(given.clusters);
 if (!(clusters >= 1) || (clusters > 1 && given.real))
   throw new Error('--clusters must be at least 1, and 1 with --real');
 const { seed } = given;
+const worker = !given.real && !given['no-worker'];
 /** The time of the last request. It is set once the bots are up, because a busy machine can take minutes for that. */
 let end = 0;
 
@@ -58,13 +62,13 @@ const proposers = Math.min(10, Math.ceil(everybody.length * 0.4));
 const [rotating, proposing] = [everybody.slice(0, -proposers), everybody.slice(-proposers)];
 
 const size = `--rotations ${rotations} --proposals ${proposals} --minutes ${given.minutes} --people ${everybody.length} --clusters ${clusters}`;
-const repeat = `npm run test:storm -- ${size}${given.real ? ' --real' : ''} --seed ${seed}`;
+const repeat = `npm run test:storm -- ${size}${given.real ? ' --real' : ''}${given['no-worker'] ? ' --no-worker' : ''} --seed ${seed}`;
 
 async function storm(): Promise<Evidence> {
   const dice = createDice(seed);
   const bundle = await buildBundle();
   const open = given.real ? (await import('./real-stage.ts')).openRealServers : openStandIns;
-  const stage = await open({ apps, clusters, workspace: workspaceOf(everybody) });
+  const stage = await open({ apps, clusters, worker, workspace: workspaceOf(everybody) });
   const { slack, ...rest } = stage.configuration as { readonly slack: object };
   const configuration = { ...rest, slack: { editsPerMinute: 200, ...slack } };
   const replicas = ['one', 'two'].map((name) => new Replica(name, { bundle, configuration, env: stage.env }));
@@ -192,8 +196,12 @@ console.log(
 );
 const { crashes, reverts } = countFailures(evidence);
 console.log(`Apps crashed with ${crashes} values, and ${reverts} restarts were reverted`);
+const { restores, recoveries } = countRollbacks(evidence);
+console.log(`${restores} automatic rollbacks, and ${recoveries} reported recoveries compared with the pods`);
+// A short run may end before any rollback gets past the faults.
+const lacksRollbacks = worker && crashes >= 10 && recoveries === 0;
 // If the judge recognises no green message, the format of the request ID has probably changed.
-const isEmpty = (rotations > 0 && green.size === 0) || (proposals > 0 && done.merged === 0);
+const isEmpty = lacksRollbacks || (rotations > 0 && green.size === 0) || (proposals > 0 && done.merged === 0);
 if (isEmpty) console.log('That is too little to prove anything.');
 const hasFailed = isEmpty || contradictions.length > 0;
 for (const { what, evidence: shown } of contradictions.slice(0, 10))

@@ -72,7 +72,9 @@ export class Person {
     else if (command === 'leaked') await ask(command, `leaked ${names.join(' ')} --confirm`);
     else await ask('rotate', database === 'static-role' ? `rotate ${name}` : `rotate ${name} ${property}`);
     // The first version is named, because the bot doesn't know that a seeded version ever ran everywhere.
-    if (command === 'undo' && Date.now() < this.#common.end) await ask(command, `undo ${name} --version 1`);
+    if (command !== 'undo' || Date.now() >= this.#common.end) return;
+    const newest = this.#stage.newestVersion?.(name);
+    await ask(command, `undo ${name} --version 1${newest === undefined ? '' : ` --from ${newest} --confirm`}`);
   }
 
   /** Proposes a secret. Another user then approves and merges it, or closes it. */

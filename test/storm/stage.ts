@@ -11,6 +11,7 @@ import type { Evidence, Pull, Version } from './evidence.ts';
 import type { StormApp } from './jobs.ts';
 import { settleSeconds } from './judge-runs.ts';
 import { misbehave, watchDatabases } from './mock-apps.ts';
+import { outputOfWorker, recordRestores, workerTroubles } from './mock-worker.ts';
 import { forAllClusters, outagesOf, remoteObjectsOf, watchRemote } from './remote-clusters.ts';
 import { recordRuns } from './run-log.ts';
 import { seedOf } from './seed.ts';
@@ -33,6 +34,8 @@ export interface Stage {
   leases(): Promise<Evidence['leases']>;
   /** Writes the data of an earlier version as a new one, like `kv rollback`. */
   rollBack(path: string, version: number): Promise<void>;
+  /** Only with the worker, whose undo has to be confirmed for this version. */
+  newestVersion?(path: string): number | undefined;
   lookAround(): Promise<Found>;
   close(): Promise<void>;
 }
@@ -60,6 +63,8 @@ export interface StageOptions {
   readonly workspace: SlackSeed;
   /** With more than one, the others come before the bot's own in rollout order, and read the same Vault. */
   readonly clusters: number;
+  /** Whether to install the worker. Only the mock cluster can run its Jobs. */
+  readonly worker: boolean;
 }
 
 /** The bot's configuration on every stage: the shortest timings, and permissions for everyone. */
@@ -89,13 +94,14 @@ export const keptVersions = 100;
 export const reviewer = 'sam';
 
 /** A stage with mocks for all servers. */
-export async function openStandIns({ apps, workspace, clusters }: StageOptions): Promise<Stage> {
+export async function openStandIns({ apps, workspace, clusters, worker }: StageOptions): Promise<Stage> {
   const received: Found['received'][number][] = [];
   const { objects, vaultSeed } = seedOf(apps);
   const flux = seedFlux(`https://github.com/${gitHostSeed.repository}`);
   const start = clusters > 1 ? startClustersWorld : startWorld;
   const world: World & Partial<ClustersWorld> = await start({
     clusters,
+    worker,
     remoteObjects: remoteObjectsOf(apps),
     seed: { objects: [...objects, ...flux] },
     vaultSeed,
@@ -122,6 +128,7 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
   const paths = apps.map(({ name }) => name).filter((name) => vault.list().includes(name));
   await Promise.all(paths.map((path) => keepVersions(world, path)));
   const dataOf = rememberData(world, paths);
+  const restoredAt = recordRestores(world);
   const person = gitHost.as(reviewer);
   const pulls = (): readonly Pull[] =>
     gitHost.pulls().map(({ number, title, branch, state, merged }) => ({
@@ -154,7 +161,8 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
         remotes.map((remote) => [`the API server of ${remote.name}`, remote.kubernetes.faults]),
       ),
     },
-    troubles: troublesOf(world),
+    troubles: { ...troublesOf(world), ...(worker && workerTroubles(world)) },
+    ...(worker && { newestVersion: (path) => vault.versions(path).at(-1)?.version }),
     clusterPrefix: clusters > 1 ? 'production:' : '',
     outages: Object.fromEntries(remotes.flatMap((remote) => Object.entries(outagesOf(remote)))),
     leases: async () => leases(),
@@ -173,7 +181,8 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
           version,
           state,
           data: dataOf(path, version),
-          isRollback: who === reviewer,
+          isRollback: who === reviewer || restoredAt(path, version) !== undefined,
+          restoredAt: restoredAt(path, version),
         })),
       ),
       pulls: pulls(),
@@ -181,6 +190,7 @@ export async function openStandIns({ apps, workspace, clusters }: StageOptions):
       leases: leases(),
       externalSecrets: kubernetes.objects('ExternalSecret').map(nameOf),
       toleranceMs: 0,
+      ...(worker && { workerOutput: outputOfWorker(world) }),
     }),
     close: () => world.close(),
   };

@@ -52,6 +52,8 @@ function kvWrites({ received, versions }: Evidence): readonly Write[] {
   const origins = new Map<string, Pick<Write, 'requestId' | 'at'>>();
   for (const call of received) {
     if (!/^(?:PATCH|POST|PUT)$/.test(call.method) || !call.url.startsWith('/v1/kv/data/')) continue;
+    // The worker's copy of a value doesn't change where that value came from.
+    if (call.headers['x-chatelaine-request'] === undefined) continue;
     const { data } = JSON.parse(call.body) as { readonly data?: Readonly<Record<string, unknown>> };
     for (const value of Object.values(data ?? {}))
       origins.set(String(value), { requestId: requestOf(call), at: call.at });

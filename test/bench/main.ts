@@ -64,7 +64,8 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'real-database': measureDatabases,
   'real-alerts': measureDetection,
   'real-resync': measureHealing,
-  pods: measurePods,
+  pods: () => measurePods('rotation'),
+  'pods-rollback': () => measurePods('rollback'),
 };
 
 /** A benchmark that fails makes the run fail, but the others still run and report their results. */
@@ -88,7 +89,7 @@ async function measure(): Promise<readonly Row[]> {
     console.error(`There is no benchmark named ${unknown}. Choose from: ${all.join(', ')}`);
     process.exit(2);
   }
-  const isReal = (name: string): boolean => name === 'pods' || name.startsWith('real-');
+  const isReal = (name: string): boolean => name.startsWith('pods') || name.startsWith('real-');
   const names = positionals.length > 0 ? positionals : all.filter((name) => isReal(name) === values.real);
   const rows: Row[] = [];
   for (const name of names) {

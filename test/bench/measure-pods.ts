@@ -7,13 +7,13 @@ import { whyNoPods } from '../servers/pods/requirements.ts';
 import { runWithPods } from '../servers/pods/sandbox.ts';
 import type { Row } from './report.ts';
 
-export async function measurePods(): Promise<readonly Row[]> {
+export async function measurePods(group: 'rotation' | 'rollback'): Promise<readonly Row[]> {
   const reason = await whyNoPods();
   if (reason) return [{ what: 'real pods', measured: `skipped: ${reason}` }];
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-bench-'));
   try {
     const rows = join(folder, 'rows.json');
-    const code = await runWithPods([process.execPath, join(import.meta.dirname, 'pods', 'main.ts'), rows]);
+    const code = await runWithPods([process.execPath, join(import.meta.dirname, 'pods', 'main.ts'), rows, group]);
     if (code !== 0) throw new Error(`the benchmark on real pods ended with exit code ${code}`);
     return JSON.parse(await readFile(rows, 'utf8'));
   } finally {

@@ -5,6 +5,7 @@ import { database } from './database.ts';
 import { failingApps } from './failing-apps.ts';
 import { healthyApps } from './healthy-apps.ts';
 import { killedBots } from './killed-bots.ts';
+import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
 import { selfHeal } from './self-heal.ts';
 
@@ -12,6 +13,7 @@ useBot();
 
 describe.concurrent('on real pods', () => {
   selfHeal();
+  rollbacks();
   database();
   healthyApps();
   failingApps();

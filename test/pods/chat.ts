@@ -10,10 +10,13 @@ interface Seat {
   readonly channel: string;
 }
 
-export const seats: readonly Seat[] = Array.from({ length: 40 }, (_, index) => ({
-  user: `U0TESTER${index}`,
-  channel: `C0TESTING${index}`,
-}));
+/** The alerts channel, in which scheduled rotations are reported. */
+export const alertSeat: Seat = { user: 'U0ONCALL', channel: 'C0ALERTS' };
+
+export const seats: readonly Seat[] = [
+  ...Array.from({ length: 50 }, (_, index) => ({ user: `U0TESTER${index}`, channel: `C0TESTING${index}` })),
+  alertSeat,
+];
 
 export const workspace: SlackSeed = {
   ...homelab,

@@ -5,7 +5,7 @@ import { applyManifests } from '../servers/manifests.ts';
 import { type AppOptions, complaint, scripts, workloadManifest } from './app-manifests.ts';
 import type { App } from './apps.ts';
 import type { Shown } from './chat.ts';
-import { leaked, rotate } from './commands.ts';
+import { leaked, rotate, rotateWithoutRollback } from './commands.ts';
 import { containersOf, hasCrashed, isWaiting, signal } from './pod.ts';
 import { scenario } from './scenario.ts';
 
@@ -54,7 +54,7 @@ export function failingApps(): void {
   for (const { what, facts, ...options } of crashes) {
     scenario(`a crash of ${what} is red, and offers undo`, async ({ apps, chat }) => {
       const app = await apps.start(options);
-      const result = await chat.ask(rotate(app));
+      const result = await chat.ask(rotateWithoutRollback(app));
       await expectCrashReport(app, result);
       expect(result.states).not.toContain('success');
       for (const fact of [...facts, says.wasHealthy, /undo/i]) expect(result.text).toMatch(fact);
@@ -66,11 +66,13 @@ export function failingApps(): void {
     });
   }
 
-  scenario('status is red while an app crashes', async ({ apps, chat }) => {
+  scenario('status is red while an app crashes, and undo repairs it', async ({ apps, chat }) => {
     const app = await apps.start({ script: scripts.crashesAfterStart });
-    await chat.ask(rotate(app));
+    await chat.ask(rotateWithoutRollback(app));
     await app.podThat('is in back-off', (pod) => isWaiting(pod, 'CrashLoopBackOff'));
     await expectCrashReport(app, await chat.ask(`/secret status ${app.id}`));
+    expect((await chat.ask(`/secret undo ${app.id} --confirm`)).state).toBe('success');
+    expect(await app.runningValues()).toEqual([app.initialValue]);
   });
 
   scenario('an app that was already failing is not blamed on the new value', async ({ bot, apps, chat }) => {
@@ -80,6 +82,7 @@ export function failingApps(): void {
     await app.podThat('is in back-off', (pod) => isWaiting(pod, 'CrashLoopBackOff'));
     const result = await chat.ask(rotate(app));
     await expectCrashReport(app, result);
+    expect(await app.valueInVault(3)).toBeUndefined();
     expect(result.text).toMatch(says.wasFailing);
     expect(result.text).not.toMatch(says.wasHealthy);
   });
@@ -88,7 +91,7 @@ export function failingApps(): void {
     'a crash after the settle time corrects the message, and notifies the requester',
     async ({ apps, chat }) => {
       const app = await apps.start({ script: scripts.crashesOnSignal });
-      const answer = await chat.send(rotate(app));
+      const answer = await chat.send(rotateWithoutRollback(app));
       expect((await answer.result()).state).toBe('success');
       await signal(await app.podThat('runs', () => true));
       await expectCrashReport(app, await answer.until('a correction', ({ state }) => state !== 'success'));
@@ -97,7 +100,7 @@ export function failingApps(): void {
   );
 
   const commands = {
-    'a batch': (namespace: string) => `/secret rotate ${namespace}/* --location vault-only --confirm`,
+    'a batch': (namespace: string) => `/secret rotate ${namespace}/* --location vault-only --no-rollback --confirm`,
     leaked: (namespace: string) => leaked({ id: `${namespace}/*` }),
   };
   for (const [what, command] of Object.entries(commands)) {

@@ -15,7 +15,7 @@ import { openPodCluster, type PodCluster } from '../servers/pods/pod-cluster.ts'
 import { runtimeProgram } from '../servers/pods/runtime.ts';
 import { until } from '../servers/until.ts';
 import { importBotImage } from './bot-image.ts';
-import { type Chat, openChat, seats, workspace } from './chat.ts';
+import { alertSeat, type Chat, openChat, seats, workspace } from './chat.ts';
 import { isReady, listPods, type Pod } from './pod.ts';
 
 /** Two bot pods that are connected to a mock Slack in this process. */
@@ -57,6 +57,7 @@ export async function installBot(settleSeconds: number): Promise<Installation> {
         namespaces: ['*'],
       },
     ],
+    alerts: { channel: alertSeat.channel, autoRotation: { from: 0, to: 24 } },
     // No test lasts as long as these timeouts, so every result comes from what the pods did.
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 600, rolloutSeconds: 3600, settleSeconds },
   };
@@ -69,7 +70,7 @@ export async function installBot(settleSeconds: number): Promise<Installation> {
     throw new Error(JSON.stringify(pods.map(({ status }) => status.containerStatuses ?? status)));
   };
   await until(areReady, { what: 'the bot’s pods to be ready', deadlineMs: 90_000 });
-  const free = [...seats];
+  const free = seats.filter((seat) => seat !== alertSeat);
   return {
     cluster,
     slack,

@@ -3,9 +3,11 @@
 import { expect } from 'vitest';
 import { scripts } from './app-manifests.ts';
 import type { App } from './apps.ts';
-import { rotate } from './commands.ts';
+import { rotate, rotateWithoutRollback } from './commands.ts';
 import { expectCrashReport } from './failing-apps.ts';
 import { type Pod, signal, valueIn } from './pod.ts';
+import type { Shown } from './chat.ts';
+import { expectRolledBack } from './rollbacks.ts';
 import { scenario } from './scenario.ts';
 
 export function killedBots(): void {
@@ -22,8 +24,8 @@ export function killedBots(): void {
       expect((await finished.result()).state).toBe('success');
       // Each has a channel of its own, because the answers may arrive in either order.
       const [settling, failing] = await Promise.all([
-        bot.newChat().send(rotate(healthy)),
-        bot.newChat().send(rotate(crashing)),
+        bot.newChat().send(rotateWithoutRollback(healthy)),
+        bot.newChat().send(rotateWithoutRollback(crashing)),
       ]);
       const doomed = await Promise.all([watched, crashing].map(newPodOf));
       await newPodOf(healthy);
@@ -38,10 +40,8 @@ export function killedBots(): void {
       const failed = await failing.result();
       await expectCrashReport(crashing, failed);
       expect(failed.states).not.toContain('success');
-      await expectCrashReport(
-        watched,
-        await finished.until('a correction', ({ state }) => state !== 'success'),
-      );
+      const isCorrected = ({ state }: Shown): boolean => state !== 'success' && state !== 'working';
+      await expectRolledBack(bot, watched, await finished.until('a correction', isCorrected));
     },
   );
 }

@@ -26,14 +26,14 @@ export interface Databases {
   };
 }
 
-const namespace = 'home';
 const name = 'postgres';
 
 /** Starts PostgreSQL, and CloudNativePG with its CRDs and one Cluster. Resolves when the Cluster has a primary. */
 export async function startDatabases(
   processes: Processes,
-  plane: ControlPlane,
+  plane: Pick<ControlPlane, 'adminFile'>,
   api: Api,
+  namespace = 'home',
 ): Promise<Databases> {
   const crds = join(filesOf('cloudnative-pg'), 'crds');
   const [postgres, program] = await Promise.all([

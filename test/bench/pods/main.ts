@@ -1,4 +1,4 @@
-/** Runs in the sandbox: installs the bot, takes the measurements, and writes their rows to the file in its argument. */
+/** Runs in the sandbox: installs the bot, takes a group of measurements, and writes their rows to a file. */
 
 import { writeFile } from 'node:fs/promises';
 import { openApps } from '../../pods/apps.ts';
@@ -6,17 +6,20 @@ import { installBot } from '../../pods/install-bot.ts';
 import type { Row } from '../report.ts';
 import { measureCrashReport } from './measure-crash-report.ts';
 import { measureGreen } from './measure-green.ts';
+import { measureRollback } from './measure-rollback.ts';
 import { measureWaves } from './measure-waves.ts';
 
 /** The default is 30. A shorter time keeps the run short, and makes the bot's own work weigh more. */
 const settleSeconds = 10;
 
+const [file = '', group] = process.argv.slice(2);
+const measures = group === 'rollback' ? [measureRollback] : [measureGreen, measureCrashReport, measureWaves];
 const bot = await installBot(settleSeconds);
 const rows: Row[] = [];
-for (const measure of [measureGreen, measureCrashReport, measureWaves]) {
+for (const measure of measures) {
   const apps = await openApps(bot.cluster);
   rows.push(...(await measure(bot, apps)));
   await apps.remove();
 }
-await writeFile(process.argv[2] ?? '', JSON.stringify(rows));
+await writeFile(file, JSON.stringify(rows));
 await bot.close();

@@ -2,7 +2,7 @@
 
 import { scripts } from '../../pods/app-manifests.ts';
 import type { Apps } from '../../pods/apps.ts';
-import { rotate } from '../../pods/commands.ts';
+import { rotateWithoutRollback } from '../../pods/commands.ts';
 import type { Installation } from '../../pods/install-bot.ts';
 import { hasCrashed, type Pod } from '../../pods/pod.ts';
 import { milliseconds, type Row } from '../report.ts';
@@ -25,7 +25,7 @@ export async function measureCrashReport(bot: Installation, apps: Apps): Promise
         ? { script: scripts.crashesAtOnce, probe: true }
         : { script: scripts.crashesAfterStart };
     const app = await apps.start({ name: `app-${round}`, ...options });
-    const { state, text, changedAt } = await chat.ask(rotate(app));
+    const { state, text, changedAt } = await chat.ask(rotateWithoutRollback(app));
     if (state !== 'failure') throw new Error(`the crash of ${app.id} wasn't reported:\n${text}`);
     const { metadata } = await app.podThat('has crashed', (pod) => crashedAt.has(pod.metadata.name));
     times.push(changedAt - (crashedAt.get(metadata.name) ?? Number.NaN));

@@ -1,15 +1,12 @@
 /** Compares the time until a rotation is green with the bare calls and the wait for the rollout. */
 
-import { randomUUID } from 'node:crypto';
 import type { App, Apps } from '../../pods/apps.ts';
 import { rotate } from '../../pods/commands.ts';
 import type { Installation } from '../../pods/install-bot.ts';
-import { vaultCall } from '../../real/support.ts';
-import type { Api } from '../../servers/api.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
-import { addressOf, hasHappened, syncedOf, type Watched } from '../plan.ts';
 import { judge, milliseconds, type Row } from '../report.ts';
 import { sampleSize } from '../sample-size.ts';
+import { deliverBare } from './bare-calls.ts';
 import { timeCommand } from './time-command.ts';
 
 export async function measureGreen(bot: Installation, apps: Apps): Promise<readonly Row[]> {
@@ -41,33 +38,10 @@ export async function measureGreen(bot: Installation, apps: Apps): Promise<reado
   ];
 }
 
-/** Reads the version, writes a value, forces a sync and restarts the Deployment. Returns the milliseconds. */
-async function rotateBare({ adminApi, vault }: PodCluster, { id }: App): Promise<number> {
-  const [namespace, name = ''] = id.split('/');
-  const asRoot = vaultCall(vault.address, vault.rootToken);
-  const mark = randomUUID();
-  const change = (kind: string, patch: object): Promise<void> =>
-    patchAndWait(adminApi, addressOf({ kind, metadata: { namespace, name } }), patch, mark);
+/** Returns the milliseconds. */
+async function rotateBare(cluster: PodCluster, app: App): Promise<number> {
   const began = performance.now();
-  const cas = (await asRoot('GET', `kv/metadata/${id}`)).body.data.current_version;
-  const { status } = await asRoot('PATCH', `kv/data/${id}`, {
-    options: { cas },
-    data: { TOKEN: randomUUID() },
-  });
-  if (status !== 200) throw new Error(`writing ${id}: ${status}`);
-  await change('ExternalSecret', { metadata: { annotations: { 'force-sync': mark } } });
-  await change('Deployment', { spec: { template: { metadata: { annotations: { restart: mark } } } } });
+  const untilRolledOut = await deliverBare(cluster, app);
+  await untilRolledOut();
   return performance.now() - began;
-}
-
-async function patchAndWait(api: Api, path: string, patch: object, mark: string): Promise<void> {
-  const { status, body } = await api.patch('merge', path, patch);
-  if (status !== 200) throw new Error(`patching ${path}: ${status}`);
-  await new Promise<void>((resolve) => {
-    const stop = api.watch(path.slice(0, path.lastIndexOf('/')), (object: Watched) => {
-      if (!hasHappened(object, mark, syncedOf(body))) return;
-      void stop();
-      resolve();
-    });
-  });
 }

@@ -23,7 +23,7 @@ const killedExitCode = 137;
 const stuckStatus = {
   unschedulable: { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
   'image-pull': {
-    containerStatuses: [{ name: 'worker', state: { waiting: { reason: 'ImagePullBackOff' } } }],
+    containerStatuses: [{ name: 'worker', ready: false, state: { waiting: { reason: 'ImagePullBackOff' } } }],
   },
 };
 
@@ -51,7 +51,7 @@ export function startWorkerJobs(context: ControllerContext, tokens: Tokens, outp
     setStatus(pod, {
       phase: exitCode === 0 ? 'Succeeded' : 'Failed',
       containerStatuses: [
-        { name: 'worker', state: { terminated: { exitCode, startedAt: at, finishedAt: at } } },
+        { name: 'worker', ready: false, state: { terminated: { exitCode, startedAt: at, finishedAt: at } } },
       ],
     });
     return exitCode;

@@ -162,7 +162,7 @@ export async function openStandIns({ apps, workspace, clusters, worker }: StageO
       ),
     },
     troubles: { ...troublesOf(world), ...(worker && workerTroubles(world)) },
-    ...(worker && { newestVersion: (path) => vault.versions(path).at(-1)?.version }),
+    ...(worker && { newestVersion: (path) => vault.read(path)?.version }),
     clusterPrefix: clusters > 1 ? 'production:' : '',
     outages: Object.fromEntries(remotes.flatMap((remote) => Object.entries(outagesOf(remote)))),
     leases: async () => leases(),

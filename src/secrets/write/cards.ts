@@ -243,6 +243,10 @@ function unsavedMetadataLines(state: VersionState): readonly Text[] {
 
 function unknownWriterLines(state: VersionState, wording: VersionWording): readonly Text[] {
   if (state.write.state !== 'unknown' || wording.isWriterKnown === true) return [];
+  if (state.restores !== undefined)
+    return [
+      `The restore ended without a result, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If nobody else changed the secret at that time, it is a copy of v${state.restores}.`,
+    ];
   return [
     `Vault’s response was lost, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If someone else may have changed the secret at the same time, ${wording.retryVerb} it again. Otherwise, no action is needed.`,
   ];

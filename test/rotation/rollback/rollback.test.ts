@@ -330,6 +330,7 @@ describe('a fault during the rollback', () => {
       state: 'warning',
       title: `Couldn’t confirm that v9 of ${path} is a rollback to v7`,
     });
+    expect(wordsOf(card)).toMatch(/ended without a result.*secret undo .* --version 7/s);
     expect([secret().versions.length, harness.cluster.restarted.length]).toEqual([9, 2]);
   });
 

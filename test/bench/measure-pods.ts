@@ -13,7 +13,12 @@ export async function measurePods(group: 'rotation' | 'rollback'): Promise<reado
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-bench-'));
   try {
     const rows = join(folder, 'rows.json');
-    const code = await runWithPods([process.execPath, join(import.meta.dirname, 'pods', 'main.ts'), rows, group]);
+    const code = await runWithPods([
+      process.execPath,
+      join(import.meta.dirname, 'pods', 'main.ts'),
+      rows,
+      group,
+    ]);
     if (code !== 0) throw new Error(`the benchmark on real pods ended with exit code ${code}`);
     return JSON.parse(await readFile(rows, 'utf8'));
   } finally {

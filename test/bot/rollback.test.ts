@@ -24,26 +24,29 @@ describe('with several clusters', () => {
     ['shared-vault', 'production', { versions: [9, 9], restarts: [2, 2] }],
     ['vault-per-cluster', 'staging', { versions: [5, 7], restarts: [2, 0] }],
     ['mount-per-cluster', 'production', { versions: [4, 9], restarts: [1, 2] }],
-  ] as const)('%s: a crash in %s is rolled back wherever that value went', async (shape, broken, expected) => {
-    const world = await open({ shape });
-    const objects = keepObjects(world);
-    const { kubernetes } = world[broken];
-    const value = () => kubernetes.secretValue('media', 'jellyfin-secret', 'api-key');
-    const old = value();
-    kubernetes.setBehavior(app, rejects);
-    expect((await ask(world, rotate)).text).toMatch(/^🟠 Rolled back api-key.*healthy again/s);
-    expect(value()).toBe(old);
-    expect([appState(world.staging), appState(world.production)]).toEqual(
-      expected.versions.map((version, at) => ({ version, synced: true, restarts: expected.restarts[at] })),
-    );
-    const places = [
-      ...receivedPlaces(world.transcript.filter(({ server }) => !server.startsWith('vault'))),
-      ...keptPlaces(world),
-      ...objects.places(),
-      { at: 'logs', text: world.log() + world.kubernetes.workerOutput.join('\n') },
-    ];
-    expect(findLeaks([...secretValues(world), { name: 'old', value: old! }], places)).toEqual([]);
-  });
+  ] as const)(
+    '%s: a crash in %s is rolled back wherever that value went',
+    async (shape, broken, expected) => {
+      const world = await open({ shape });
+      const objects = keepObjects(world);
+      const { kubernetes } = world[broken];
+      const value = () => kubernetes.secretValue('media', 'jellyfin-secret', 'api-key');
+      const old = value();
+      kubernetes.setBehavior(app, rejects);
+      expect((await ask(world, rotate)).text).toMatch(/^🟠 Rolled back api-key.*healthy again/s);
+      expect(value()).toBe(old);
+      expect([appState(world.staging), appState(world.production)]).toEqual(
+        expected.versions.map((version, at) => ({ version, synced: true, restarts: expected.restarts[at] })),
+      );
+      const places = [
+        ...receivedPlaces(world.transcript.filter(({ server }) => !server.startsWith('vault'))),
+        ...keptPlaces(world),
+        ...objects.places(),
+        { at: 'logs', text: world.log() + world.kubernetes.workerOutput.join('\n') },
+      ];
+      expect(findLeaks([...secretValues(world), { name: 'old', value: old! }], places)).toEqual([]);
+    },
+  );
 
   test('a failed Job leaves commands for that Vault and cluster, and a button that works', async () => {
     const world = await open({ shape: 'vault-per-cluster' });
@@ -62,7 +65,8 @@ describe('with several clusters', () => {
     const world = await open({ shape: 'vault-per-cluster', limits: { ...limits, watchSeconds: 600 } });
     const { entry } = await ask(world, rotate);
     world.kubernetes.faults.workerKills.push(...Array(4).fill('before-write'));
-    for (const { kubernetes } of [world.staging, world.production]) kubernetes.setBehavior(app, { crashes: 'always' });
+    for (const { kubernetes } of [world.staging, world.production])
+      kubernetes.setBehavior(app, { crashes: 'always' });
     const text = () => JSON.stringify(cardsOf(world).find(({ ts }) => ts === entry.ts));
     await world.slack.until(() => /--own-login.*--own-login/.test(text()), 'both commands', 45_000);
     expect(text()).not.toContain('kv rollback');
@@ -84,7 +88,9 @@ describe('in the CLI', () => {
 
   test('a rotation that was rolled back doesn’t exit with 0', async () => {
     shell.world.kubernetes.setBehavior('media/sonarr', rejects);
-    const { code, out } = await shell.run('secret rotate media/sonarr SONARR_API_KEY --output json'.split(' '));
+    const { code, out } = await shell.run(
+      'secret rotate media/sonarr SONARR_API_KEY --output json'.split(' '),
+    );
     expect(JSON.parse(out).result).toMatchObject({ rollbacks: [{ state: 'recovered' }] });
     expect(code).toBe(3);
   });

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { setUpDatabaseEngine } from '../real/database-world.ts';
 import { vaultCall } from '../real/support.ts';
+import { startDatabases } from '../servers/cloudnative-pg.ts';
 import { serviceAddress } from '../servers/control-plane.ts';
 import { applyManifests, type Manifest } from '../servers/manifests.ts';
 import { addBusybox, addProgram, importImage } from '../servers/pods/images.ts';
 import { type Postgres, startPostgres, whyNoPostgres } from '../servers/postgres.ts';
 import { openProcesses } from '../servers/processes.ts';
 import { startService } from '../servers/service.ts';
-import { externalSecretManifest, scripts, workloadManifest } from './app-manifests.ts';
-import { startDatabases } from '../servers/cloudnative-pg.ts';
 import { until } from '../servers/until.ts';
+import { externalSecretManifest, scripts, workloadManifest } from './app-manifests.ts';
 import { expectRolledBack } from './rollbacks.ts';
 import { scenario } from './scenario.ts';
 
@@ -41,39 +41,45 @@ function passwordManifest(namespace: string): Manifest {
 }
 
 export function database(): void {
-  scenario('a password that an app rejects goes back in PostgreSQL too', async ({ bot, apps, chat, skip }) => {
-    const missing = whyNoPostgres();
-    if (missing) skip(missing);
-    const { adminApi } = bot.cluster;
-    const processes = await openProcesses();
-    const { postgres, cluster } = await startDatabases(processes, bot.cluster, adminApi, apps.namespace);
-    const service = await startService(async () => `tcp://${postgres.address}`, serviceAddress);
-    try {
-      await importPsql(postgres);
-      const app = await apps.declare();
-      await applyManifests(adminApi, [passwordManifest(apps.namespace)]);
-      const secret = `/api/v1/namespaces/${apps.namespace}/secrets/web`;
-      await until(() => adminApi.need('GET', secret), { what: 'the password’s Secret' });
-      const roles = [{ name: user, login: true, passwordSecret: { name: 'web' } }];
-      await adminApi.patch('merge', cluster, { spec: { managed: { roles } } });
-      await until(() => postgres.canLogIn(user, app.initialValue), { what: 'the role', deadlineMs: 90_000 });
-      await postgres.sql(`create table logins (password text); grant all on logins to ${user}`);
-      const url = `postgresql://${user}@${new URL(service.address).host}/postgres`;
-      const logIn = `PGPASSWORD=$TOKEN psql ${url} -c "insert into logins values ('$TOKEN')" || crash`;
-      const script = `${logIn}; ${scripts.crashesAtOnce}`;
-      await applyManifests(adminApi, [workloadManifest(apps.namespace, { image, script, probe: true })]);
-      await app.untilServing();
+  scenario(
+    'a password that an app rejects goes back in PostgreSQL too',
+    async ({ bot, apps, chat, skip }) => {
+      const missing = whyNoPostgres();
+      if (missing) skip(missing);
+      const { adminApi } = bot.cluster;
+      const processes = await openProcesses();
+      const { postgres, cluster } = await startDatabases(processes, bot.cluster, adminApi, apps.namespace);
+      const service = await startService(async () => `tcp://${postgres.address}`, serviceAddress);
+      try {
+        await importPsql(postgres);
+        const app = await apps.declare();
+        await applyManifests(adminApi, [passwordManifest(apps.namespace)]);
+        const secret = `/api/v1/namespaces/${apps.namespace}/secrets/web`;
+        await until(() => adminApi.need('GET', secret), { what: 'the password’s Secret' });
+        const roles = [{ name: user, login: true, passwordSecret: { name: 'web' } }];
+        await adminApi.patch('merge', cluster, { spec: { managed: { roles } } });
+        await until(() => postgres.canLogIn(user, app.initialValue), {
+          what: 'the role',
+          deadlineMs: 90_000,
+        });
+        await postgres.sql(`create table logins (password text); grant all on logins to ${user}`);
+        const url = `postgresql://${user}@${new URL(service.address).host}/postgres`;
+        const logIn = `PGPASSWORD=$TOKEN psql ${url} -c "insert into logins values ('$TOKEN')" || crash`;
+        const script = `${logIn}; ${scripts.crashesAtOnce}`;
+        await applyManifests(adminApi, [workloadManifest(apps.namespace, { image, script, probe: true })]);
+        await app.untilServing();
 
-      await expectRolledBack(bot, app, await chat.ask(`/secret rotate ${app.id} TOKEN`));
-      const rejected = (await app.valueInVault(2)) ?? '';
-      expect(await postgres.sql('select password from logins')).toContainEqual({ password: rejected });
-      expect(await postgres.canLogIn(user, rejected)).toBe(false);
-      expect(await postgres.canLogIn(user, app.initialValue)).toBe(true);
-    } finally {
-      await service.close();
-      await processes.stop();
-    }
-  });
+        await expectRolledBack(bot, app, await chat.ask(`/secret rotate ${app.id} TOKEN`));
+        const rejected = (await app.valueInVault(2)) ?? '';
+        expect(await postgres.sql('select password from logins')).toContainEqual({ password: rejected });
+        expect(await postgres.canLogIn(user, rejected)).toBe(false);
+        expect(await postgres.canLogIn(user, app.initialValue)).toBe(true);
+      } finally {
+        await service.close();
+        await processes.stop();
+      }
+    },
+  );
 
   scenario('an app logs in to PostgreSQL with its new password', async ({ bot, apps, chat, skip }) => {
     const missing = whyNoPostgres();

@@ -100,7 +100,8 @@ export function failingApps(): void {
   );
 
   const commands = {
-    'a batch': (namespace: string) => `/secret rotate ${namespace}/* --location vault-only --no-rollback --confirm`,
+    'a batch': (namespace: string) =>
+      `/secret rotate ${namespace}/* --location vault-only --no-rollback --confirm`,
     leaked: (namespace: string) => leaked({ id: `${namespace}/*` }),
   };
   for (const [what, command] of Object.entries(commands)) {

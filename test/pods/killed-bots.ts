@@ -3,10 +3,10 @@
 import { expect } from 'vitest';
 import { scripts } from './app-manifests.ts';
 import type { App } from './apps.ts';
+import type { Shown } from './chat.ts';
 import { rotate, rotateWithoutRollback } from './commands.ts';
 import { expectCrashReport } from './failing-apps.ts';
 import { type Pod, signal, valueIn } from './pod.ts';
-import type { Shown } from './chat.ts';
 import { expectRolledBack } from './rollbacks.ts';
 import { scenario } from './scenario.ts';
 

@@ -22,7 +22,10 @@ export async function expectRolledBack(bot: Installation, app: App, { state, tex
   expect([await app.valueInVault(3), await app.valueInVault(4)]).toEqual([app.initialValue, undefined]);
   const output = await readWorkerOutput(bot, app);
   expect(output).toContain(`Restoring version 1 of kv/${app.id} as version 3 succeeded.`);
-  const values = [app.initialValue, (await app.valueInVault(2)) ?? ''].map((value) => ({ name: app.id, value }));
+  const values = [app.initialValue, (await app.valueInVault(2)) ?? ''].map((value) => ({
+    name: app.id,
+    value,
+  }));
   expect(findLeaks(values, [{ at: namespace, text: output }])).toEqual([]);
 }
 
@@ -57,7 +60,10 @@ export function rollbacks(): void {
     await asRoot('PATCH', `kv/metadata/${app.id}`, { custom_metadata: overdue });
     const isRotated = async (): Promise<boolean> => {
       // The leader checks every minute, but skips a night that it has already claimed.
-      await adminApi.call('DELETE', '/apis/coordination.k8s.io/v1/namespaces/chatelaine/leases/auto-rotations');
+      await adminApi.call(
+        'DELETE',
+        '/apis/coordination.k8s.io/v1/namespaces/chatelaine/leases/auto-rotations',
+      );
       return (await app.valueInVault(2)) !== undefined;
     };
     await until(isRotated, { what: 'the scheduled rotation', deadlineMs: 300_000, pollMs: 2_000 });

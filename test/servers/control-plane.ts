@@ -169,7 +169,14 @@ async function startControllerManager(
     'namespace-controller',
     'serviceaccount-controller',
     'serviceaccount-token-controller',
-    ...(forPods ? ['root-ca-certificate-publisher-controller', 'job-controller', 'cronjob-controller', 'resourcequota-controller'] : []),
+    ...(forPods
+      ? [
+          'root-ca-certificate-publisher-controller',
+          'job-controller',
+          'cronjob-controller',
+          'resourcequota-controller',
+        ]
+      : []),
   ];
   processes.start({
     name: 'kube-controller-manager',

@@ -13,7 +13,11 @@ export function automaticRestores({ name, command }: App, { versions }: Evidence
 }
 
 /** A restore may only replace a rotation that broke its app, with the version before it, and has to be reported. */
-export function wrongRestores(evidence: Evidence, cards: readonly Card[], writes: readonly Write[]): readonly Contradiction[] {
+export function wrongRestores(
+  evidence: Evidence,
+  cards: readonly Card[],
+  writes: readonly Write[],
+): readonly Contradiction[] {
   return evidence.apps.flatMap((app) =>
     automaticRestores(app, evidence).flatMap(({ path, version, data }) => {
       const write = writes.find((each) => each.path === path && each.version === version - 1);
@@ -27,7 +31,10 @@ export function wrongRestores(evidence: Evidence, cards: readonly Card[], writes
         'no card reports it': !own.some((card) => reportsRollback(card, app)),
       });
       if (fault === undefined) return [];
-      return { what: `the worker wrote v${version} of ${path}, but ${fault}`, evidence: own.map(quote).join('\n') };
+      return {
+        what: `the worker wrote v${version} of ${path}, but ${fault}`,
+        evidence: own.map(quote).join('\n'),
+      };
     }),
   );
 }
@@ -49,24 +56,38 @@ function claimsRecovery({ text, isReply }: Card, { name, property }: App): boole
 }
 
 /** With the worker, a card that ends with a crash must say why the bot left the value in place. */
-export function unexplainedCrashes(evidence: Evidence, cards: readonly Card[], writes: readonly Write[]): readonly Contradiction[] {
+export function unexplainedCrashes(
+  evidence: Evidence,
+  cards: readonly Card[],
+  writes: readonly Write[],
+): readonly Contradiction[] {
   if (evidence.workerOutput === undefined) return [];
   return writes.flatMap(({ requestId, path }) =>
     cards
-      .filter((card) => card.requestId === requestId && !card.isReply && card.title.includes(`${path} crashes`))
+      .filter(
+        (card) => card.requestId === requestId && !card.isReply && card.title.includes(`${path} crashes`),
+      )
       .filter(({ text }) => !/Rolled back|rollback|didn’t roll back/.test(text))
-      .map((card) => ({ what: `${path} crashed, with neither a rollback nor a reason`, evidence: quote(card) })),
+      .map((card) => ({
+        what: `${path} crashed, with neither a rollback nor a reason`,
+        evidence: quote(card),
+      })),
   );
 }
 
 /** If a card says that an app has recovered, its Secrets, database and pods must have had the old value by then. */
-export function falseRecoveries(evidence: Evidence, cards: readonly Card[], writes: readonly Write[]): readonly Contradiction[] {
+export function falseRecoveries(
+  evidence: Evidence,
+  cards: readonly Card[],
+  writes: readonly Write[],
+): readonly Contradiction[] {
   return evidence.apps.flatMap((app) =>
     cards
       .filter((card) => claimsRecovery(card, app))
       .flatMap((card) => {
         const write = writes.find(({ requestId, path }) => requestId === card.requestId && path === app.name);
-        const fault = write === undefined ? 'nothing was rotated' : doubtRecovery(app, write, card.at, evidence);
+        const fault =
+          write === undefined ? 'nothing was rotated' : doubtRecovery(app, write, card.at, evidence);
         if (fault === undefined) return [];
         return { what: `a card says that ${app.name} recovered, but ${fault}`, evidence: quote(card) };
       }),
@@ -90,14 +111,22 @@ function doubtRecovery(app: App, write: Write, at: number, evidence: Evidence): 
     'a Secret did not have the old value': !app.secrets.every((name) =>
       wentBack(delivered.filter(({ secret, key }) => secret === name && key === app.property)),
     ),
-    'its database did not have the old password': !wentBack(passwords.filter((each) => each.app === app.name)),
+    'its database did not have the old password': !wentBack(
+      passwords.filter((each) => each.app === app.name),
+    ),
     'no container worked with the old value':
-      gotValue && !own.some(({ value, readyAt = never }) => value === old && readyAt >= write.at && readyAt <= at),
-    'a container still had the new value': own.some(({ value, endedAt = never }) => value === write.value && endedAt > at),
+      gotValue &&
+      !own.some(({ value, readyAt = never }) => value === old && readyAt >= write.at && readyAt <= at),
+    'a container still had the new value': own.some(
+      ({ value, endedAt = never }) => value === write.value && endedAt > at,
+    ),
   });
 }
 
-export function countRollbacks(evidence: Evidence): { readonly restores: number; readonly recoveries: number } {
+export function countRollbacks(evidence: Evidence): {
+  readonly restores: number;
+  readonly recoveries: number;
+} {
   const cards = readCards(evidence.messages);
   return {
     restores: evidence.apps.flatMap((app) => automaticRestores(app, evidence)).length,

@@ -524,7 +524,10 @@ describe('an automatic rollback', () => {
     ['did not have the old password', { passwords: [{ at: 35, app: 'media/app', value }] }],
     ['no container worked with the old value', { runs: [crashed] }],
     ['still had the new value', { runs: [crashed, serving, { ...run, value, startedAt: 42 }] }],
-    ['neither a rollback nor a reason', { versions: good.versions, messages: [card('🔴 media/app crashes')] }],
+    [
+      'neither a rollback nor a reason',
+      { versions: good.versions, messages: [card('🔴 media/app crashes')] },
+    ],
     ['found in the worker’s output', { workerOutput: value }],
   ])('is rejected: %s', (words, wrong) => {
     expect(findings({ ...rolledBack, ...wrong })).toContainEqual(expect.stringContaining(words));

@@ -285,7 +285,14 @@ export function leftovers({ leases }: Pick<Evidence, 'leases'>): readonly Contra
 }
 
 /** A value may appear in the request that writes it to Vault. */
-function values({ versions, passwords, received, logs, messages, workerOutput = '' }: Evidence): readonly Contradiction[] {
+function values({
+  versions,
+  passwords,
+  received,
+  logs,
+  messages,
+  workerOutput = '',
+}: Evidence): readonly Contradiction[] {
   const searchedValues = new Map<string, SearchedValue>();
   const mayBeAt = ({ at }: { readonly at: string }): boolean =>
     /^vault(?:-\d)? body (?:PATCH|POST|PUT) \/v1\/kv\/data\//.test(at);

@@ -12,7 +12,8 @@ export function watchDatabases(
 ): Evidence['passwords'] {
   const passwords: Evidence['passwords'][number][] = [];
   const note = (app: string, value: string): void => {
-    if (passwords.findLast((each) => each.app === app)?.value !== value) passwords.push({ at: Date.now(), app, value });
+    if (passwords.findLast((each) => each.app === app)?.value !== value)
+      passwords.push({ at: Date.now(), app, value });
   };
   // The mock engine has no change listener.
   const rotate = vault.database.rotate.bind(vault.database);

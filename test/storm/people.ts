@@ -74,7 +74,10 @@ export class Person {
     // The first version is named, because the bot doesn't know that a seeded version ever ran everywhere.
     if (command !== 'undo' || Date.now() >= this.#common.end) return;
     const newest = this.#stage.newestVersion?.(name);
-    await ask(command, `undo ${name} --version 1${newest === undefined ? '' : ` --from ${newest} --confirm`}`);
+    await ask(
+      command,
+      `undo ${name} --version 1${newest === undefined ? '' : ` --from ${newest} --confirm`}`,
+    );
   }
 
   /** Proposes a secret. Another user then approves and merges it, or closes it. */

@@ -37,8 +37,13 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
   if (status.phase === 'working' && current !== undefined) return workingCard(current, status);
   const restored = items.filter(mayBeRestored);
   const refused = items.filter((each) => !mayBeRestored(each));
-  const reasons = [...refused.flatMap((each) => notRestoredLines(each, items)), ...obstacleLines(origin, state, policy)];
-  const cards = restored.flatMap((item) => (item.restore ? restoredCard(item, item.restore, status, items) : []));
+  const reasons = [
+    ...refused.flatMap((each) => notRestoredLines(each, items)),
+    ...obstacleLines(origin, state, policy),
+  ];
+  const cards = restored.flatMap((item) =>
+    item.restore ? restoredCard(item, item.restore, status, items) : [],
+  );
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
   if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
   const rest = origin.others?.describe(
@@ -117,7 +122,12 @@ function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly
   return [['To roll back with your own Vault login, run ', { code }, '.']];
 }
 
-function restoredCard(item: RollbackItem, restore: RestoreState, outer: OperationStatus, all: readonly RollbackItem[]): Card {
+function restoredCard(
+  item: RollbackItem,
+  restore: RestoreState,
+  outer: OperationStatus,
+  all: readonly RollbackItem[],
+): Card {
   const status = { ...outer, fault: item.fault };
   const { lines = [], ...card } = restoreDeliveryCard(restore, status, pauseLines(restore));
   const failure = describeFailure(item, status);

@@ -40,7 +40,9 @@ export async function planRollback(
     ...(state.clusters && { ignoresRolloutOrder: true }),
     properties: keys.map((name) => chooseKey(tree, name)),
     // The failed version may still be marked as verified, and mustn't become the default of a later undo.
-    ...(state.lastProvenVersion === version && { lastProvenVersion: readPreviousVerifiedVersion(metadata.custom) }),
+    ...(state.lastProvenVersion === version && {
+      lastProvenVersion: readPreviousVerifiedVersion(metadata.custom),
+    }),
     warnings: [],
     restores,
     effects: { ...findEffects(metadata, restores, { keys }), paused: findScheduled(metadata, keys) },

@@ -64,7 +64,9 @@ export async function recordAuthor(
         ? lastRotationPatch(metadata, properties, record)
         : restorePatch(metadata, { version: record.version, restores, keys: properties })),
       // A version that is being rolled back can look healthy, for example while an old pod still serves.
-      ...(replaces && restores === undefined && healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
+      ...(replaces &&
+        restores === undefined &&
+        healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
       ...moreMetadata(metadata.custom),
     };
     await withRetry(() => context.vault.annotate(path, change, call));

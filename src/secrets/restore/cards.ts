@@ -62,7 +62,10 @@ export function restoreDeliveryCard(
     retryVerb: 'roll back',
     value: `copied from v${restores} ${writer === 'worker' ? 'by the worker' : 'with the requester’s Vault login'}`,
     write: restoreStep(state),
-    lines: [...(status.phase === 'ended' ? [...repeatLines(state), ...stuckLines(state, status)] : []), ...lines],
+    lines: [
+      ...(status.phase === 'ended' ? [...repeatLines(state), ...stuckLines(state, status)] : []),
+      ...lines,
+    ],
   });
 }
 
@@ -102,7 +105,13 @@ export function incompleteTitle(state: RestoreState, status: OperationStatus): s
 
 function repeatLines({ write, target, path, restores }: RestoreState): readonly Text[] {
   if (write.state !== 'unknown') return [];
-  return [['To repeat the rollback, run ', { command: `/secret undo ${target} --path ${path} --version ${restores}` }, '.']];
+  return [
+    [
+      'To repeat the rollback, run ',
+      { command: `/secret undo ${target} --path ${path} --version ${restores}` },
+      '.',
+    ],
+  ];
 }
 
 function stuckLines(state: RestoreState, status: OperationStatus): readonly Text[] {

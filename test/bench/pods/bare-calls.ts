@@ -26,14 +26,20 @@ export async function deliverBare(
   return change('Deployment', { spec: { template: { metadata: { annotations: { restart: mark } } } } });
 }
 
-async function startChange(api: Api, path: string, patch: object, mark: string): Promise<() => Promise<void>> {
+async function startChange(
+  api: Api,
+  path: string,
+  patch: object,
+  mark: string,
+): Promise<() => Promise<void>> {
   const { status, body } = await api.patch('merge', path, patch);
   if (status !== 200) throw new Error(`patching ${path}: ${status}`);
-  return () => new Promise<void>((resolve) => {
-    const stop = api.watch(path.slice(0, path.lastIndexOf('/')), (object: Watched) => {
-      if (!hasHappened(object, mark, syncedOf(body))) return;
-      void stop();
-      resolve();
+  return () =>
+    new Promise<void>((resolve) => {
+      const stop = api.watch(path.slice(0, path.lastIndexOf('/')), (object: Watched) => {
+        if (!hasHappened(object, mark, syncedOf(body))) return;
+        void stop();
+        resolve();
+      });
     });
-  });
 }

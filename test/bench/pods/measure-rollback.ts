@@ -20,8 +20,12 @@ export async function measureRollback(bot: Installation, apps: Apps): Promise<re
     const start = (name: string): Promise<App> => apps.start({ name: `${name}${round}`, ...options });
     const [forBot, forScript] = await Promise.all([start('bot'), start('script')]);
     const [ofBot, answer] = await Promise.all([timeOutage(bot, forBot), bot.newChat().send(rotate(forBot))]);
-    const restore = async (): Promise<unknown> => deliverBare(bot.cluster, forScript, await forScript.valueInVault(1));
-    const [ofScript] = await Promise.all([timeOutage(bot, forScript, restore), deliverBare(bot.cluster, forScript)]);
+    const restore = async (): Promise<unknown> =>
+      deliverBare(bot.cluster, forScript, await forScript.valueInVault(1));
+    const [ofScript] = await Promise.all([
+      timeOutage(bot, forScript, restore),
+      deliverBare(bot.cluster, forScript),
+    ]);
     const { state, text } = await answer.result();
     if (state !== 'warning') throw new Error(`${forBot.id} didn't recover:\n${text}`);
     times.bot.push(ofBot);
@@ -39,7 +43,11 @@ export async function measureRollback(bot: Installation, apps: Apps): Promise<re
 }
 
 /** Returns the milliseconds from the app's next crash until it has a ready pod that isn't being deleted. */
-async function timeOutage({ cluster }: Installation, { id }: App, onCrash?: () => Promise<unknown>): Promise<number> {
+async function timeOutage(
+  { cluster }: Installation,
+  { id }: App,
+  onCrash?: () => Promise<unknown>,
+): Promise<number> {
   const [namespace, name] = id.split('/');
   let crashedAt: number | undefined;
   let tookMs: number | undefined;
@@ -50,5 +58,10 @@ async function timeOutage({ cluster }: Installation, { id }: App, onCrash?: () =
     crashedAt = performance.now();
     void onCrash?.();
   });
-  return until(async () => tookMs, { what: `${id} to crash and recover`, deadlineMs: 180_000 }).finally(stop);
+  const outageMs = await until(async () => tookMs, {
+    what: `${id} to crash and recover`,
+    deadlineMs: 180_000,
+  });
+  await stop();
+  return outageMs;
 }

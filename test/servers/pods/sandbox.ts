@@ -11,7 +11,16 @@ import { installRuntime } from './runtime.ts';
  * a PID namespace ends, the kernel kills all others, and their mounts and network go with them.
  */
 export async function runWithPods(command: readonly string[]): Promise<number> {
-  const servers = ['kubernetes', 'kubectl', 'helm', 'openbao', 'external-secrets', 'argo-cd', 'argo-cd-crds', 'cloudnative-pg'];
+  const servers = [
+    'kubernetes',
+    'kubectl',
+    'helm',
+    'openbao',
+    'external-secrets',
+    'argo-cd',
+    'argo-cd-crds',
+    'cloudnative-pg',
+  ];
   execFileSync(process.execPath, [join(import.meta.dirname, '..', 'build.ts'), ...servers], {
     stdio: 'inherit',
   });

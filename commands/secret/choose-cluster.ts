@@ -6,6 +6,7 @@ import { inCluster, withoutCluster } from '../../src/core/names/cluster-prefix.t
 import { isInFocus } from '../../src/core/names/locate.ts';
 import type { Actor, ClusterName } from '../../src/core/names/names.ts';
 import { quote } from '../../src/core/sanitize.ts';
+import { unusedFlagLines } from '../../src/core/unused-flags.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { clusterNamedBy } from '../../src/dispatcher/routing/route.ts';
 import type { Fleet } from '../../src/engine/operation.ts';
@@ -41,6 +42,10 @@ interface ChangeArguments {
   readonly mount?: string | undefined;
   /** Absent if the command only works on ExternalSecrets, and finds them by any of their names. */
   readonly category?: Category;
+}
+
+export function unusedMountLines({ mount, category = 'application' }: ChangeArguments): readonly string[] {
+  return unusedFlagLines('not-in-vault', { mount: mount !== undefined && !isStoredInVault(category) });
 }
 
 interface ChangeRequest extends ChangeArguments {

@@ -70,7 +70,8 @@ const args = z.object({
   }),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Start a bulk rotation immediately, without showing a preview',
+    description:
+      'Start a bulk rotation immediately, without showing a preview. For one secret, skip the question about its plan',
     isAskedLater: true,
   }),
 });

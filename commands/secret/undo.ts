@@ -7,6 +7,7 @@ import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../src/core/names/names.ts';
+import { unusedFlagLines } from '../../src/core/unused-flags.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { type Command, type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
@@ -127,6 +128,10 @@ function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest
     reason,
     regenerate,
     isUndo: true,
+    warnings: unusedFlagLines('login-switch', {
+      path: request.path !== undefined,
+      'no-overlap': request.overlap === false,
+    }),
   });
 }
 
@@ -163,7 +168,12 @@ async function restoreVersion(
   const { target, path, before, restores, writer, effects, ...planned } = state;
   if (writer === 'worker' && context.worker === undefined) {
     const command = renderShellCommand(restoreCommand(state, restores));
-    return byHand(context, { ...planned, target, path, before }, { restores, effects, command });
+    // With a cluster in front of the name, the flag still skips the question about the other clusters.
+    const unused = unusedFlagLines('no-worker', {
+      confirm: confirm === true && context.view.only === undefined,
+    });
+    const warnings = [...planned.warnings, ...unused];
+    return byHand(context, { ...planned, target, path, before, warnings }, { restores, effects, command });
   }
   // The user has to see a rollback that reverts several versions, because they may be thinking of only one.
   if (confirm !== true || (from === undefined && before - restores > 1)) {

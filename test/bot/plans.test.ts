@@ -1,5 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import { people } from '../../playground/slack/seed.ts';
+import { channels, people } from '../../playground/slack/seed.ts';
+import { releases } from '../compat/support/releases.ts';
+import { Restorer } from '../compat/support/restore.ts';
 import { appState, type FleetWorld, startFleetWorld, untilLoaded } from '../support/fleet-world.ts';
 import { ask, askForForm, nextCard, pressAndSee } from './ask.ts';
 
@@ -34,6 +36,15 @@ test('dry runs change nothing on any server, and a write that reaches another cl
   const submitted = nextCard(world);
   await world.slack.submit({ user: people.admin, values: { 'field:target': 'staging:media/preview' } });
   expect((await submitted('the form')).text).toContain('Dry run: nothing was changed');
+
+  const text = { type: 'plain_text', text: 'Rotate 4 values' };
+  const oldButton = { type: 'button', action_id: 'run:0', text, value: 'secret leaked media --confirm' };
+  const channel = channels.platform;
+  const blocks = [{ type: 'actions', elements: [oldButton] }];
+  const ts = await new Restorer(world, releases[0]!).message({ ts: '', channel, text: 'Rotate?', blocks });
+  const pressed = nextCard(world);
+  await world.slack.press({ user: people.admin, message: { channel, ts }, actionId: 'run:0' });
+  expect((await pressed('an old button')).text).toContain('This is the current plan');
 
   const question = await ask(world, '/secret rotate staging:media/jellyfin api-key');
   expect(question.text).toContain('You named only staging, but the value in Vault is shared with production');

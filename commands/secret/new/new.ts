@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
 import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
@@ -14,6 +15,7 @@ import { planAddition, secretToExtend } from '../../../src/proposals/plan/additi
 import { askForValues } from '../../../src/proposals/plan/bootstrap-values.ts';
 import { planEdit } from '../../../src/proposals/plan/edit.ts';
 import { type NewSecretRequest, planNewSecret } from '../../../src/proposals/plan/new.ts';
+import { withCardNotes } from '../../../src/proposals/plan/state.ts';
 import { startProposal } from '../../../src/proposals/propose/propose.ts';
 import { locationMeanings } from '../../../src/secrets/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../../src/secrets/values/generate.ts';
@@ -22,11 +24,18 @@ import {
   keyNamesOf,
   userProvidedNames,
   type ValueSourceKind,
+  type ValueSourceOptions,
   valueSourceKinds,
   valueSources,
   withLocations,
 } from '../../../src/secrets/values/sources.ts';
-import { inMountOfStore, mountArgument, targetOfChange, viewForChange } from '../choose-cluster.ts';
+import {
+  inMountOfStore,
+  mountArgument,
+  targetOfChange,
+  unusedMountLines,
+  viewForChange,
+} from '../choose-cluster.ts';
 import { choosePathCard } from './cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
@@ -223,23 +232,36 @@ export const newSecret = defineCommand({
     };
     const secret = secretToExtend(routed, request);
     const context = secret === undefined ? inMountOfStore(routed, args) : routed;
+    const notes = unusedMountLines(args);
     try {
       if (secret !== undefined) return await addToExisting(context, request, secret);
       // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
       // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
-        return await askForValues(context, request);
-      return { operationCard: await startProposal(context, await planNewSecret(context, request)) };
+        return await askForValues(context, request, notes);
+      const state = withCardNotes(await planNewSecret(context, request), notes);
+      return { operationCard: await startProposal(context, state) };
     } catch (error) {
       if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
       // The bot can't change an existing encrypted file, so the requester edits it.
       const edit = await planEdit(context, { target, properties: keyNamesOf(request.sources), reason });
       if (edit === undefined) throw error;
-      return { operationCard: await startProposal(context, edit) };
+      const state = withCardNotes(edit, [...notes, ...unusedFormatLines(sourceOptions)]);
+      return { operationCard: await startProposal(context, state) };
     }
   },
 });
+
+function unusedFormatLines({ kind, length, alphabet, comment, user }: ValueSourceOptions): readonly string[] {
+  return unusedFlagLines('edited-by-hand', {
+    kind: kind !== 'password' && kind !== 'typed',
+    length: length !== undefined,
+    alphabet: alphabet !== undefined,
+    comment: comment !== undefined,
+    user: user !== undefined,
+  });
+}
 
 /** Adds keys to an existing secret. Their values are written after the merge, or now if Git already has the keys. */
 async function addToExisting(

@@ -2,13 +2,16 @@
 
 import { z } from 'zod';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
 import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { categories } from '../../../src/proposals/manifests/manifests.ts';
+import { isStoredInVault } from '../../../src/proposals/plan/new.ts';
 import { planRemoval } from '../../../src/proposals/plan/removal.ts';
 import { withSharingClusters } from '../../../src/proposals/plan/shared-files.ts';
+import { withCardNotes } from '../../../src/proposals/plan/state.ts';
 import { proposeType, startProposal } from '../../../src/proposals/propose/propose.ts';
-import { mountArgument, targetOfChange, viewForChange } from '../choose-cluster.ts';
+import { mountArgument, targetOfChange, unusedMountLines, viewForChange } from '../choose-cluster.ts';
 import { previewCard } from './cards.ts';
 
 export const remove = defineCommand({
@@ -63,14 +66,22 @@ export const remove = defineCommand({
       target: targetOfChange(context, request),
       reason,
     });
+    const { path, category, properties } = request;
+    const isInVault = isStoredInVault(category);
+    const isPathUsed =
+      path === undefined || path === removal.state.path || (isInVault && properties.length > 0);
+    const planned = withCardNotes(removal.state, [
+      ...unusedMountLines(request),
+      ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),
+    ]);
     if (!confirm) {
-      const state = await withSharingClusters(context, removal.state);
+      const state = await withSharingClusters(context, planned);
       return {
         card: previewCard({ ...removal, state }, request),
         planned: { kind: proposeType.kind, state },
       };
     }
-    const operationCard = await startProposal(context, removal.state);
+    const operationCard = await startProposal(context, planned);
     return { operationCard };
   },
 });

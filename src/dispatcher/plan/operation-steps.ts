@@ -54,6 +54,7 @@ const stepsByKind = new Map([
   row(dualLoginRotation.operation, (state, viewer) => [
     ...(state.isUndo ? [] : [roleStep(state, viewer)]),
     { ...roleStep(state, viewer), action: 'switch-login' },
+    ...noteSteps(state.target, state.warnings ?? []),
     ...stepsOfDelivery(state, viewer),
   ]),
   row(dynamicRoleRotation.operation, (state, viewer) => [

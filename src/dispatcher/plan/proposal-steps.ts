@@ -9,7 +9,7 @@ import type { Recipe } from '../../secrets/values/generate.ts';
 import { keyNamesOf, type ValueSource } from '../../secrets/values/sources.ts';
 
 export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {
-  const { progress, files, edit } = state;
+  const { progress, files, edit, sources } = state;
   const { kind, target, secret, change, properties, sharedWith = [] } = progress;
   const object: PlanStep = {
     action: change === 'remove' ? 'prune' : 'apply',
@@ -17,7 +17,11 @@ export function stepsOfProposal(state: ProposeState, view: View): readonly PlanS
     name: target,
     cluster: view.view.focus,
     secret,
-    keys: properties.map((name) => ({ name })),
+    // The values of an encrypted file have no step of their own.
+    keys:
+      progress.where === undefined && sources.length > 0
+        ? sources.flatMap(keysOf)
+        : properties.map((name) => ({ name })),
   };
   const byHand: PlanStep = { action: 'manual', name: progress.file, message: 'you edit this file with sops' };
   return [

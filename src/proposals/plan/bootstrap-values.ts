@@ -22,6 +22,7 @@ import { proposalSubject } from '../proposal.ts';
 import { proposeType, startProposal } from '../propose/propose.ts';
 import type { ProposalContext } from '../services.ts';
 import { NewSecretRequest, type PlanningContext, planNewSecret, previewNewSecret } from './new.ts';
+import { withCardNotes } from './state.ts';
 
 /**
  * Returns a card with a link to the one-time page. A bootstrap secret's values are needed before its pull request is
@@ -34,10 +35,11 @@ export async function askForValues(
     reviewWork(work: PlannedWork): Promise<void>;
   },
   request: NewSecretRequest,
+  moreNotes: readonly string[],
 ): Promise<Answer> {
   const { actor, replyTo, requestId, call, valueRequests } = context;
   if (valueRequests === undefined) throw pageNotConfigured();
-  const state = await previewNewSecret(context, request);
+  const state = withCardNotes(await previewNewSecret(context, request), moreNotes);
   await context.reviewWork({ kind: proposeType.kind, state });
   const { kind, target, category, file, notes, ...progress } = state.progress;
   const subject: ValueSubject = {

@@ -8,6 +8,7 @@ import { wasReverted } from '../../secrets/metadata/reverted.ts';
 import { keyNamesOf, type ValueSource } from '../../secrets/values/sources.ts';
 import type { ProposeState } from '../proposal.ts';
 import type { ProposalContext } from '../services.ts';
+import { withCardNotes } from './state.ts';
 
 export interface RepeatableRequest {
   readonly target: PlainObjectName;
@@ -36,11 +37,11 @@ const note =
 
 /** Removes the write from a plan. Overwriting isn't safe, because something may have started to use the values. */
 export function withExistingValues(state: ProposeState): ProposeState {
-  const { progress, text } = state;
+  const { progress, text } = withCardNotes(state, [note]);
   return {
     ...state,
     sources: [],
-    progress: { ...progress, written: undefined, notes: [note, ...progress.notes].slice(0, 10) },
+    progress: { ...progress, written: undefined },
     text: text && { ...text, body: `${text.body}\n${note}\n` },
   };
 }

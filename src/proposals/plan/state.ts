@@ -87,3 +87,9 @@ export function proposalText(
     }),
   };
 }
+
+/** Puts notes in front of those that the proposal's card already has. */
+export function withCardNotes(state: ProposeState, notes: readonly string[]): ProposeState {
+  const { progress } = state;
+  return { ...state, progress: { ...progress, notes: [...notes, ...progress.notes].slice(0, 10) } };
+}

@@ -30,6 +30,8 @@ export interface RotationRequest {
   readonly overlap?: boolean | undefined;
   /** Whether that switch leads back to the previous user, whose password stays as it is. */
   readonly isUndo?: boolean;
+  /** Lines for the card of that switch. */
+  readonly warnings?: readonly string[];
   readonly recipeOptions?: RecipeOptions;
   /** The `--path` that the user gave. `secret` is already narrowed to it. */
   readonly path?: VaultPath | undefined;

@@ -19,9 +19,9 @@ import { DualLoginState } from './dual-login.ts';
 import { rotationStep } from './static-role-cards.ts';
 
 export function dualLoginCard(fullState: DualLoginState, status: OperationStatus): Card {
-  const { target, user, role, old, isUndo } = fullState;
+  const { target, user, role, old, isUndo, warnings } = fullState;
   const isSwitching = fullState.turn !== 'waiting';
-  return deliveryCard(fullState, status, (state) => ({
+  const card = deliveryCard(fullState, status, (state) => ({
     working: workingWording(state),
     writeSteps: [...(isUndo ? [] : [rotationStep(state)]), switchStep(state)],
     newValue: 'the other login',
@@ -40,6 +40,7 @@ export function dualLoginCard(fullState: DualLoginState, status: OperationStatus
     },
     complete: (verdict) => switched(state, verdict),
   }));
+  return warnings === undefined ? card : { ...card, lines: [...(card.lines ?? []), ...warnings] };
 }
 
 function workingWording({

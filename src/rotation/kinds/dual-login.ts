@@ -45,6 +45,7 @@ export const DualLoginState = z.strictObject({
   old: z.strictObject({ role: StaticRoleState.shape.role, user: z.string() }),
   /** The progress of the switch. While it is `intended`, new pods may get either login, and both work. */
   turn: z.enum(['waiting', 'intended', 'done']),
+  warnings: z.array(z.string()).optional(),
 });
 
 export type DualLoginState = z.infer<typeof DualLoginState>;
@@ -60,7 +61,7 @@ function isSwitchRequested({ secret, properties, role, overlap }: RotationReques
  */
 async function planSwitch(context: PlanContext, request: RotationRequest): Promise<DualLoginState> {
   assertNoValueOptions(request, request.properties);
-  const { secret, mode, reason, regenerate, isUndo = false } = request;
+  const { secret, mode, reason, regenerate, isUndo = false, warnings = [] } = request;
   const { vault, call } = context;
   const target = secret.name;
   const login = await requireActiveLogin(context, secret);
@@ -94,6 +95,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     key: next.key,
     old: { role: old.role, user: oldStatus.user },
     turn: 'waiting',
+    ...(warnings.length > 0 && { warnings: [...warnings] }),
   };
 }
 

@@ -8,6 +8,7 @@ import { isReconciled } from '../ports/workloads.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { isSuccess } from '../verdict/verdict.ts';
 import { isFailingConsumer } from './cards/failures.ts';
+import { isMountOnly } from './other-holders.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -95,9 +96,15 @@ function hasNoPods({ kind, reason, why }: ConsumerProgress): boolean {
   return reason?.code === 'rolled-out' ? reason.replicas === 0 : why === undefined && !isReconciled(kind);
 }
 
+function otherState(other: OtherHolder): HolderState {
+  if (other.state !== 'unaffected') return other.state;
+  if (other.syncedBy !== undefined) return 'no-workload';
+  return isMountOnly(other) ? 'no-restart-needed' : 'unaffected';
+}
+
 export function otherHolder(other: OtherHolder): Holder {
-  const { kind, namespace, name, syncedBy } = other;
-  const state = syncedBy !== undefined && other.state === 'unaffected' ? 'no-workload' : other.state;
+  const { kind, namespace, name } = other;
+  const state = otherState(other);
   const label = namespace === undefined ? name : `${namespace}/${name}`;
   return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, reason: reasonOf(other) };
 }

@@ -1,7 +1,7 @@
 /** Finds the objects that hold a value and that the bot can neither update nor verify, such as copies of a Secret. */
 
 import type { Reason } from '../core/reasons/reason.ts';
-import { clusterKind, type ValueLocations } from '../ports/other-holders.ts';
+import { clusterKind, type UnverifiableHolder, type ValueLocations } from '../ports/other-holders.ts';
 import type { PlanContext } from './plan/context.ts';
 import { type OtherHolder, unverifiableHolder } from './state.ts';
 
@@ -29,6 +29,26 @@ export async function findOtherHolders(
     return [unverifiableHolder({ kind: '', name: 'the cluster', reason })];
   }
   const found = await workloads.otherHolders(locations, call);
+  const mounts = limitHolders(found.filter(isMountOnly), { code: 'unwatched-mount' });
+  return uniqueHolders([
+    ...limitHolders(
+      found.filter((each) => !isMountOnly(each)),
+      { code: 'too-many-holders' },
+    ),
+    ...mounts.map((each) => ({ ...each, state: 'unaffected' as const })),
+  ]);
+}
+
+/**
+ * Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. It is stored as
+ * `unaffected`, because the previous release accepts no other state that allows success.
+ */
+export function isMountOnly({ reason }: Pick<OtherHolder, 'reason'>): boolean {
+  return reason?.code === 'unwatched-mount';
+}
+
+/** `reason` is for the entry that stands for those that are cut off. */
+function limitHolders(found: readonly UnverifiableHolder[], reason: Reason): readonly OtherHolder[] {
   // Entries that stand for a whole unchecked cluster come first, so that `maxHolders` never cuts one off. If the list
   // is too long, one object of each namespace follows, because grants and freezes apply to namespaces.
   const groups = found.length > maxHolders ? [...Map.groupBy(found, (each) => each.namespace).values()] : [];
@@ -37,11 +57,16 @@ export async function findOtherHolders(
   const holders = uniqueHolders(sorted.map(unverifiableHolder));
   if (holders.length <= maxHolders) return holders;
   const name = `${holders.length - maxHolders + 1} more objects`;
-  const rest = unverifiableHolder({ kind: '', name, reason: { code: 'too-many-holders' } });
+  const rest = unverifiableHolder({ kind: '', name, reason });
   return [...holders.slice(0, maxHolders - 1), rest];
 }
 
-/** Keeps one entry for each object. */
+/** Keeps the last entry for each object, but never replaces one that prevents success with one that doesn't. */
 export function uniqueHolders(holders: readonly OtherHolder[]): readonly OtherHolder[] {
-  return [...new Map(holders.map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each])).values()];
+  const unique = new Map<string, OtherHolder>();
+  for (const each of holders) {
+    const key = `${each.kind}/${each.namespace}/${each.name}`;
+    if (each.state !== 'unaffected' || !unique.has(key)) unique.set(key, each);
+  }
+  return [...unique.values()];
 }

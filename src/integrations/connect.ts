@@ -216,6 +216,7 @@ function createAdapter(
       workloads: cache.workloads,
       secrets,
       mount: options.vault.mount,
+      cacheGaps: () => cache.gaps(),
       requireCaches() {
         cache.requireSecrets();
         cache.requireWorkloads();

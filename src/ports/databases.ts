@@ -53,6 +53,8 @@ export interface PasswordsSetAtStart {
    * change to them.
    */
   readonly readOnce: readonly KeyName[];
+  /** The keys that may belong in `readOnce`, because the bot lacks permission to list CloudNativePG Clusters. */
+  readonly mayBeReadOnce?: readonly KeyName[];
 }
 
 export interface ValueChange {

@@ -10,6 +10,8 @@ import type { StaticRole } from './vault.ts';
 /** The places where a value is stored. */
 export interface ValueLocations {
   readonly secrets: readonly SecretLocation[];
+  /** The Secrets in other clusters, without their cluster prefix. */
+  readonly remoteSecrets?: readonly SecretLocation[];
   /** Paths in the bot's KV mount. */
   readonly paths?: readonly VaultPath[];
   readonly roles?: readonly StaticRole[];

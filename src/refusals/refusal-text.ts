@@ -252,6 +252,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `the database only reads \`${key}\` during its initial setup, so it would ignore a new value`,
     next: say`Change it in the database first, then enter the new value: ${suggest(`/secret set ${target} ${key}`)}. If mariadb-operator 26.6 or later manages this password, you only need to enter the new value. With CloudNativePG, ${commandExample('/secret adopt')} makes it rotatable.`,
   }),
+  'password-may-be-read-once': ({ key }) => ({
+    problem: `Chatelaine can’t list CloudNativePG Clusters, so it can’t tell whether a database only reads \`${key}\` during its initial setup`,
+    next: 'Upgrade the Helm chart, or add `list` on `clusters.postgresql.cnpg.io` to the bot’s ClusterRole.',
+  }),
   'password-has-quote': ({ target, key }) => ({
     code: 'bad-argument',
     problem: `the value of \`${key}\` contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
@@ -310,6 +314,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     activity: changingLogin(target),
     problem: `the ExternalSecret reads two database passwords, but its template doesn’t use the \`${activeLogin}\` setting to select one of them in a supported way`,
     next: 'Update the template to match the example in docs/databases.md.',
+  }),
+  'login-path-ambiguous': ({ target, path, otherPath }) => ({
+    activity: changingLogin(target),
+    problem: `the key that fetches the \`${activeLogin}\` setting starts with the mount’s name, so the path that it reads depends on the External Secrets version`,
+    next: `In the ExternalSecret, change that key to \`${path}\`. If the mount has a directory with its own name, use \`/${otherPath}\` instead.`,
   }),
   'active-login-unknown': ({ target, where, keys: [one, other] }) => ({
     activity: changingLogin(target),

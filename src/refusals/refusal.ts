@@ -110,6 +110,7 @@ export interface RefusalParameters {
   'operator-failing': { readonly user: DatabaseUser; readonly problem: Reason };
   'superuser-password': OfKey;
   'password-read-once': OfKey;
+  'password-may-be-read-once': OfKey;
   'password-has-quote': OfKey;
   'reader-failing': OfReader;
   'reader-keeps-password': OfReader & { readonly reason: Reason | undefined };
@@ -130,6 +131,7 @@ export interface RefusalParameters {
   // A dual login. `role`, `active` and `idle` are the names of static roles.
   'no-second-login': OfSecret & { readonly isAdoptable: boolean };
   'login-template-unsupported': OfSecret;
+  'login-path-ambiguous': OfSecret & { readonly path: string; readonly otherPath: string };
   'active-login-unknown': OfSecret & { readonly where: string; readonly keys: readonly [string, string] };
   'logins-differ': OfSecret & OfReader;
   'login-in-use': OfSecret & { readonly role: string };

@@ -69,6 +69,9 @@ export async function requireActiveLogin(
       target: name,
       isAdoptable: target.staticRoles?.length === 1,
     });
+  const { path, otherPath } = dualLogin;
+  if (otherPath !== undefined)
+    throw loginError({ code: 'login-path-ambiguous', target: name, path, otherPath });
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined)
     throw loginError({ code: 'login-template-unsupported', target: name });

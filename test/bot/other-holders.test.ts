@@ -1,5 +1,5 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Manifest } from '../../playground/kubernetes/api/kube-object.ts';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { listAt, type Manifest, objectsAt } from '../../playground/kubernetes/api/kube-object.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { manifest } from '../integrations/cluster.ts';
 import { annotating, deployment, ownedBy, podUsing } from '../integrations/other-holders/objects.ts';
@@ -89,4 +89,38 @@ test('a leak is resolved if the Secret’s only user reads it on demand', async 
   const { text } = await world.say('/secret leaked edge --location vault-only --confirm');
   expect(text).toContain('✅');
   expect(text).toContain('Secret edge/dns is used by Issuer edge/acme');
+});
+
+test('a standalone pod that mounts the Secret is named, and leaves a leak unresolved', async () => {
+  const spec = {
+    containers: [{ name: 'app', image: 'app', volumeMounts: [{ name: 'v', mountPath: '/v' }] }],
+    volumes: [{ name: 'v', secret: { secretName: 'app' } }],
+  };
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'lab', name: 'notebook' }, spec };
+  await addSecret('lab/app', {}, [pod, deployment('lab/app', podUsing('app'))]);
+  const rotated = await world.say('/secret rotate lab/app api-key --location vault-only');
+  expect(rotated.text).toMatch(/✅.*Pod lab\/notebook mounts the Secret/s);
+  const { text } = await world.say('/secret leaked lab --confirm');
+  expect(text).not.toContain('✅');
+  expect(text).toContain('Pod lab/notebook');
+  expect(world.vault.versions('lab/app').map(({ state }) => state)).toEqual(['live', 'live', 'live']);
+});
+
+test('a password isn’t rotated while the bot can’t see whether it initialized a database', async () => {
+  const data = [{ secretKey: 'password', remoteRef: { key: 'wiki/db', property: 'api-key' } }];
+  await addSecret('wiki/db', { data }, []);
+  const rules = objectsAt(world.kubernetes.object('ClusterRole', undefined, 'chatelaine'), 'rules');
+  const role = {
+    apiVersion: 'rbac.authorization.k8s.io/v1',
+    kind: 'ClusterRole',
+    metadata: { name: 'chatelaine' },
+  };
+  world.kubernetes.put({
+    ...role,
+    rules: rules.filter((rule) => !listAt(rule, 'resources').includes('clusters')),
+  });
+  onTestFinished(() => void world.kubernetes.put({ ...role, rules }));
+  const { text } = await world.say('/secret rotate wiki/db api-key --location vault-only');
+  expect(text).toContain('can’t list CloudNativePG Clusters');
+  expect(world.vault.versions('wiki/db')).toHaveLength(1);
 });

@@ -35,7 +35,7 @@ export interface CacheLimit {
 /** Reads and stores the objects of one kind. */
 export interface ObjectHandler<T> {
   readonly kind: ResourceKind;
-  /** Reduces an object to the summary that is cached. If this throws, the object is skipped. */
+  /** Reduces an object to the summary that is cached. If this throws, the object is reported as a gap. */
   read(object: unknown): T;
   put(summary: T): void;
   remove(name: { readonly namespace: string; readonly name: string }): void;
@@ -58,6 +58,8 @@ export class SupervisedInformer<T> {
   readonly #stop = new AbortController();
   #listed = false;
   #permanent = false;
+  #isDenied = false;
+  readonly #unreadable = new Map<string, SlimObject<T>['metadata']>();
   #problem: string | undefined;
   #failures = 0;
   /** When a working watch last failed, on the monotonic clock. */
@@ -83,7 +85,7 @@ export class SupervisedInformer<T> {
       let count = 0;
       const read = (object: unknown) => (this.#fits(++count) ? slim(object) : undefined);
       const { items, resourceVersion } = await listAll(context.send, handler.kind, read, call);
-      return { items: items.filter((each) => each.summary !== undefined), metadata: { resourceVersion } };
+      return { items, metadata: { resourceVersion } };
     };
     const delayFn = (ms: number): Promise<void> =>
       context.clock.sleep(ms, this.#stop.signal).catch(() => undefined);
@@ -123,6 +125,12 @@ export class SupervisedInformer<T> {
     return () => this.#failures !== failures;
   }
 
+  /** Returns undefined if the cache leaves nothing out. */
+  gap(): CacheGap | undefined {
+    if (!this.#isDenied && this.#unreadable.size === 0) return undefined;
+    return { kind: this.#handler.kind, isDenied: this.#isDenied, unreadable: [...this.#unreadable.values()] };
+  }
+
   state(): InformerState {
     const isStarting = !this.#listed && this.#problem === undefined;
     return {
@@ -150,8 +158,11 @@ export class SupervisedInformer<T> {
     }
     this.#listed = true;
     this.#permanent = false;
-    if (!listing) this.#failures = 0;
-    if (!listing) this.#problem = undefined;
+    if (!listing) {
+      this.#failures = 0;
+      this.#problem = undefined;
+      this.#isDenied = false;
+    }
     this.#context.onChange();
   }
 
@@ -187,11 +198,18 @@ export class SupervisedInformer<T> {
    * handler would become an unhandled rejection.
    */
   #put({ summary, metadata }: SlimObject<T>): void {
-    if (summary === undefined) return;
+    const key = `${metadata.namespace ?? ''}/${metadata.name}`;
+    if (summary === undefined) {
+      this.#remove({ metadata });
+      this.#unreadable.set(key, metadata);
+      return;
+    }
+    if (this.#unreadable.size > 0) this.#unreadable.delete(key);
     this.#logErrors(metadata.name, () => this.#handler.put(summary));
   }
 
   #remove({ metadata: { name, namespace = '' } }: SlimObject<T>): void {
+    this.#unreadable.delete(`${namespace}/${name}`);
     this.#logErrors(name, () => this.#handler.remove({ namespace, name }));
   }
 
@@ -212,7 +230,7 @@ export class SupervisedInformer<T> {
     // kind has been installed since.
     const isAnswer = status !== undefined && status !== 429 && status < 500;
     if (isAnswer || !this.#permanent) this.#permanent = status === 403 || status === 404;
-    this.#recordFailure(describeProblem(this.#handler.kind, error, status));
+    this.#recordFailure(describeProblem(this.#handler.kind, error, status), status);
     this.#gotNoResponse = hasNoResponse(error);
     this.#context.onChange();
     const delayMs = backoff(restartBackoff, this.#failures - 1, this.#context.random);
@@ -228,7 +246,8 @@ export class SupervisedInformer<T> {
     void this.#startAfter(delayMs);
   }
 
-  #recordFailure(problem: string): void {
+  #recordFailure(problem: string, status: number | undefined): void {
+    if (status === 403 || status === 404) this.#isDenied = status === 403;
     if (this.#listed && this.#problem === undefined) this.#droppedAt = this.#context.clock.monotonic();
     this.#problem = problem;
     this.#failures += 1;
@@ -243,6 +262,14 @@ export class SupervisedInformer<T> {
     this.#pause = undefined;
     this.start();
   }
+}
+
+/** The objects of one kind that are missing from a cache that otherwise works. */
+export interface CacheGap {
+  readonly kind: ResourceKind;
+  /** Whether the bot lacks permission to list or watch the kind. */
+  readonly isDenied: boolean;
+  readonly unreadable: readonly { readonly namespace?: string; readonly name: string }[];
 }
 
 export interface InformerState {

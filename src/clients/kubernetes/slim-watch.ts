@@ -89,8 +89,6 @@ export class SlimWatch<T> extends Watch {
       return;
     }
     const slim = this.#slim(object);
-    if (slim === undefined) return;
-    // Report an object that can no longer be parsed as deleted, so that its old summary leaves the cache.
-    callback(slim.summary === undefined ? 'DELETED' : phase, slim);
+    if (slim !== undefined) callback(phase, slim);
   }
 }

@@ -28,6 +28,9 @@ const doubts = {
       its: `${storeKind} sets ${fields.map((field) => `\`${field}\``).join(', ')}, which this version of Chatelaine doesn’t support`,
     }),
   ),
+  'kv-v1-property': withParameters({ storeKind: z.string(), store: z.string() }, ({ storeKind, store }) => ({
+    its: `${storeKind} ${store} reads a KV v2 mount with \`version: v1\`, where Chatelaine only supports the properties \`data\` and \`data.KEY\``,
+  })),
   'too-many-entries': { it: 'has too many entries for Chatelaine to check' },
   'value-in-metadata': { its: 'template may copy the value into a label or annotation' },
   'spec-outdated': { its: 'Secret was built from an earlier spec, which may have used the value' },

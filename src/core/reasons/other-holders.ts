@@ -6,6 +6,8 @@ import { withParameters } from './table.ts';
 /** The `error` and `problem` parameters are a client's description of what went wrong. */
 const text = z.string();
 
+const syncYourself = 'After a change, wait for its next refresh, or change its `force-sync` annotation';
+
 export const otherHolderReasons = {
   // Copies of a Secret.
   'secret-copied': withParameters(
@@ -15,6 +17,12 @@ export const otherHolderReasons = {
   ),
   'uses-copy': withParameters({ tool: text }, ({ tool }) => ({
     it: `appears to use a copy that ${tool} makes of the Secret. Restart it once the copy has been updated`,
+  })),
+  'copies-secret': withParameters({ through: z.enum(['provider', 'template']) }, ({ through }) => ({
+    it: `copies the Secret ${through === 'provider' ? 'through the `kubernetes` provider' : 'with `templateFrom`'}, which Chatelaine can’t check. ${syncYourself}`,
+  })),
+  'uses-derived-secret': withParameters({ secret: text, tool: text }, ({ secret, tool }) => ({
+    it: `uses Secret ${secret}, into which ${tool} may copy this value. Restart it once that Secret has been updated`,
   })),
   'uses-flagger-copy': {
     it: 'uses Flagger’s copy of the Secret, which changes only when a canary is promoted. Check that the promotion succeeds',
@@ -36,6 +44,9 @@ export const otherHolderReasons = {
   'secrets-operator-reads': {
     it: 'syncs this secret through Vault Secrets Operator, which Chatelaine can’t check. After a change, wait for the sync and restart the workloads that use its Secret',
   },
+  'generator-reads': {
+    it: `reads this path through a VaultDynamicSecret generator, which Chatelaine can’t check. ${syncYourself}`,
+  },
   'store-missing': withParameters({ storeKind: text }, ({ storeKind }) => ({
     it: `refers to this path, but its ${storeKind} doesn’t exist, so its Secret may still have an old value`,
   })),
@@ -50,6 +61,9 @@ export const otherHolderReasons = {
   // Workloads that aren't restarted.
   'unwatched-pods': {
     its: 'containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change',
+  },
+  'unwatched-mount': {
+    it: 'mounts the Secret as a file, which updates within a few minutes. If the app reads the file only at startup, restart it yourself',
   },
   'keys-may-change': withParameters(
     { secret: text },
@@ -66,6 +80,9 @@ export const otherHolderReasons = {
     return `Chatelaine couldn’t list them (${reason.error}), so one of them may use this value. ${fix}`;
   }),
   'resource-unparsable': 'Chatelaine can’t parse this resource. Check manually whether it uses this value',
+  'kind-unwatched': withParameters({ resource: text }, ({ resource }) => ({
+    it: `may use this value, but Chatelaine can’t watch it. Add \`watch\` on \`${resource}\` to the bot’s ClusterRole`,
+  })),
   'too-many-holders': 'they may also have this value, and Chatelaine can’t check them',
   'cache-outdated': withParameters({ problem: text }, ({ problem }) => ({
     complete: `Chatelaine has no current data from the cluster (${problem}), so it may have missed some workloads that use this value`,

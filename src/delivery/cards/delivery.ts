@@ -23,6 +23,7 @@ import {
 } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, isSuccess, type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
+import { isMountOnly } from '../other-holders.ts';
 import { type ConsumerProgress, hasFailure, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
@@ -214,12 +215,12 @@ function concludeSuccess(
 ): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
   const verdict = verdictOf(inventory);
   const { lines = [], ...complete } = wording.complete(verdict);
-  const unaffected = deliveryInventory(state).filter((each) => each.state === 'unaffected');
+  const noted = deliveryInventory(state).filter((each) => each.state === 'unaffected' || isMountOnly(each));
   const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
   return {
     ...complete,
     state: cardStateOf(verdict),
-    lines: [...lines, ...unconfirmed, ...reasonsOf(unaffected)],
+    lines: [...lines, ...unconfirmed, ...reasonsOf(noted)],
   };
 }
 

@@ -63,7 +63,12 @@ export function isSetInAnyDatabase(name: KeyName, { users, atStart }: PasswordUs
  */
 export function locksOut(name: KeyName, { users, atStart }: DatabaseUsage): boolean {
   return (
-    [...atStart.needManualRestart, ...atStart.superuser, ...atStart.readOnce].includes(name) ||
+    [
+      ...atStart.needManualRestart,
+      ...atStart.superuser,
+      ...atStart.readOnce,
+      ...(atStart.mayBeReadOnce ?? []),
+    ].includes(name) ||
     users.some(
       ({ username, password, updateBlocker }) =>
         username.includes(name) || (updateBlocker !== undefined && password.includes(name)),

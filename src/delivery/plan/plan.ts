@@ -6,7 +6,7 @@ import { type Reason, withClause } from '../../core/reasons/reason.ts';
 import type { SkipCause } from '../../core/reasons/skips.ts';
 import type { PolicyStatus } from '../../ports/admission.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
-import { findOtherHolders, uniqueHolders } from '../other-holders.ts';
+import { findOtherHolders, isMountOnly, uniqueHolders } from '../other-holders.ts';
 import { type DeliveryState, type OtherHolder, type ReaderProgress, unverifiableHolder } from '../state.ts';
 import { findUnusedSecrets } from '../unused-secrets.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
@@ -72,7 +72,11 @@ export async function previewDelivery(
     ...others,
     ...(databases?.unchecked ?? []),
     ...unloaded.map(unloadedHolder),
-    ...unverifiable,
+    // These deliveries don't trust an app to reload a file.
+    ...unverifiable.map(
+      (each): OtherHolder =>
+        isMountOnly(each) && (mode === 'all' || isOtherLogin) ? { ...each, state: 'unverifiable' } : each,
+    ),
   ]);
   return {
     readers: readers.map((reader) =>

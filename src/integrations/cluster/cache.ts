@@ -2,6 +2,7 @@
 
 import { Changes } from '../../clients/kubernetes/changes.ts';
 import {
+  type CacheGap,
   type InformerContext,
   type InformerState,
   SupervisedInformer,
@@ -197,6 +198,10 @@ export class ClusterCache {
       signal.addEventListener('abort', stop, { once: true });
     });
     this.#usability.assertUsable('loading the cluster state');
+  }
+
+  gaps(): readonly CacheGap[] {
+    return this.#informers.flatMap((informer) => informer.gap() ?? []);
   }
 
   /** Whether all ExternalSecrets and their stores have been listed. */

@@ -12,7 +12,7 @@ export function createDatabases(context: DatabasesContext): Databases {
     async databasesIn(namespace, call) {
       const kinds = databaseKinds.filter(isPostgresKind);
       const { objects } = await listDeclaringObjects(context, missing, { kinds, namespace }, call);
-      return objects.map((each) => {
+      return objects.map(({ bootstrapSecrets: _secrets, ...each }) => {
         const { operator, server, label } = operators[each.kind];
         return { ...each, operator, server, label };
       });

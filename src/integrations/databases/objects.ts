@@ -82,3 +82,15 @@ export function readUsers(
 
 /** The longest accepted user name. It is generous: PostgreSQL's own limit is 63 bytes. */
 const maxUserLength = 128;
+
+const Bootstrap = z.object({
+  spec: z.object({
+    bootstrap: z.record(z.string(), z.object({ secret: z.object({ name: z.string() }).nullish() }).nullish()),
+  }),
+});
+
+/** Returns the Secrets from which a CloudNativePG Cluster takes its owner's first password. */
+export function readBootstrapSecrets(object: unknown): readonly string[] {
+  const methods = Object.values(Bootstrap.safeParse(object).data?.spec.bootstrap ?? {});
+  return methods.flatMap((method) => method?.secret?.name ?? []);
+}

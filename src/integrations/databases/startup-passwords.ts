@@ -1,13 +1,13 @@
 /** Finds the database passwords that take effect when a pod starts. */
 
-import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { PasswordsSetAtStart, ValueChange } from '../../ports/databases.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Workload } from '../../ports/workloads.ts';
 import { isInitialPasswordName } from '../workloads/database-images.ts';
-import { type DatabasesContext, listObjects, readUsers } from './objects.ts';
+import type { DatabasesContext } from './objects.ts';
 import { readSecretContent, vaultKeysIn } from './secret-content.ts';
+import { listDeclaringObjects } from './users.ts';
 
 export async function findStartupPasswords(
   context: DatabasesContext,
@@ -17,12 +17,14 @@ export async function findStartupPasswords(
   const found = await Promise.all(
     change.readers.map((reader) => findStartupPasswordsOf(context, reader, change, call)),
   );
+  const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
   return {
     setByApps: found.flatMap(({ setByApps }) => setByApps),
     readByServers: found.flatMap(({ readByServers }) => readByServers),
     needManualRestart: found.flatMap(({ needManualRestart }) => needManualRestart),
     superuser: found.flatMap(({ superuser }) => superuser),
     readOnce: found.flatMap(({ readOnce }) => readOnce),
+    ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
   };
 }
 
@@ -41,9 +43,9 @@ async function findStartupPasswordsOf(
       .map((each) => ({ ...each, isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no' })),
   );
   const keys = possibleKeys(reader, change);
-  const isOwner = keys.includes('password') && (await initializesCluster(context, reader, call));
-  const initial = [...keys.filter(isInitialPasswordName), ...(isOwner ? ['password'] : [])];
-  if (setting.length + own.length + initial.length === 0)
+  const isOwner = keys.includes('password') ? await initializesCluster(context, reader, call) : 'no';
+  const initial = [...keys.filter(isInitialPasswordName), ...(isOwner === 'yes' ? ['password'] : [])];
+  if (setting.length + own.length + initial.length === 0 && isOwner === 'no')
     return { setByApps: [], readByServers: [], needManualRestart: [], superuser: [], readOnce: [] };
   const content = await readSecretContent(context, reader, call);
   const from = (key: string) => vaultKeysIn(content, key, reader, change);
@@ -53,6 +55,7 @@ async function findStartupPasswordsOf(
     readByServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
     needManualRestart: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
+    mayBeReadOnce: isOwner === 'unknown' ? from('password') : [],
     readOnce: [
       ...new Set(
         [...own.filter(({ taken }) => taken === 'once').map(({ key }) => key), ...initial].flatMap(from),
@@ -74,33 +77,22 @@ function possibleKeys(
   ];
 }
 
-const Bootstrap = z.object({
-  spec: z.object({
-    bootstrap: z.record(z.string(), z.object({ secret: z.object({ name: z.string() }).nullish() }).nullish()),
-  }),
-});
-
 /**
  * Whether a CloudNativePG Cluster takes its owner's password from the Secret, without managing that role. The operator
  * then never reports whether the database has a new password.
  */
 async function initializesCluster(
-  { api }: DatabasesContext,
+  context: DatabasesContext,
   { namespace, targetSecret }: SyncedSecret,
   call: Call,
-): Promise<boolean> {
-  const clusters = (await listObjects(api, { kind: 'Cluster', namespace }, call))?.objects ?? [];
-  const isNamed = clusters.some(({ object }) =>
-    Object.values(Bootstrap.safeParse(object).data?.spec.bootstrap ?? {}).some(
-      (method) => method?.secret?.name === targetSecret,
-    ),
-  );
-  if (!isNamed) return false;
-  const roles = (await listObjects(api, { kind: 'DatabaseRole', namespace }, call))?.objects ?? [];
-  return ![
-    ...clusters.flatMap(({ object }) => readUsers('Cluster', object).users),
-    ...roles.flatMap(({ object }) => readUsers('DatabaseRole', object).users),
-  ].some(({ secret }) => secret === targetSecret);
+): Promise<'yes' | 'no' | 'unknown'> {
+  const list = (kind: 'Cluster' | 'DatabaseRole'): ReturnType<typeof listDeclaringObjects> =>
+    listDeclaringObjects(context, new Map(), { kinds: [kind], namespace }, call);
+  const { objects, unchecked } = await list('Cluster');
+  if (unchecked.some(({ reason }) => reason.code === 'kind-unlisted')) return 'unknown';
+  if (!objects.some(({ bootstrapSecrets }) => bootstrapSecrets.includes(targetSecret))) return 'no';
+  const users = [...objects, ...(await list('DatabaseRole')).objects].flatMap((each) => each.users);
+  return users.some(({ secret }) => secret === targetSecret) ? 'no' : 'yes';
 }
 
 /** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */

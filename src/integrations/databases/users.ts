@@ -12,7 +12,14 @@ import {
 } from '../../ports/databases.ts';
 import type { UnverifiableHolder } from '../../ports/other-holders.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
-import { type DatabasesContext, isPostgresKind, listObjects, operators, readUsers } from './objects.ts';
+import {
+  type DatabasesContext,
+  isPostgresKind,
+  listObjects,
+  operators,
+  readBootstrapSecrets,
+  readUsers,
+} from './objects.ts';
 import type { DatabaseOperator, DeclaredUser } from './operators.ts';
 import { mayHideKey, readSecretContent, type SecretContent, vaultKeysIn } from './secret-content.ts';
 
@@ -20,6 +27,7 @@ import { mayHideKey, readSecretContent, type SecretContent, vaultKeysIn } from '
 interface DeclaringObject extends ObjectName {
   readonly kind: DatabaseKind;
   readonly users: readonly DeclaredUser[];
+  readonly bootstrapSecrets: readonly string[];
 }
 
 /** How long to wait before looking again for a kind that the cluster lacks. */
@@ -43,13 +51,17 @@ export async function listDeclaringObjects(
     }),
   );
   const read = found.flatMap(({ kind, objects }) =>
-    objects.map(({ name, object }) => ({ name: { kind, ...name }, ...readUsers(kind, object) })),
+    objects.map(({ name, object }) => ({ name: { kind, ...name }, object, ...readUsers(kind, object) })),
   );
   const partial = read
     .filter(({ isPartial }) => isPartial)
     .map(({ name }): UnverifiableHolder => ({ ...name, reason: { code: 'resource-unparsable' } }));
   return {
-    objects: read.map(({ name, users }) => ({ ...name, users })),
+    objects: read.map(({ name, users, object }) => ({
+      ...name,
+      users,
+      bootstrapSecrets: readBootstrapSecrets(object),
+    })),
     unchecked: [...found.flatMap(({ denied }) => denied ?? []), ...partial],
   };
 }
@@ -68,7 +80,9 @@ export async function findUsers(
   );
   const all = declaring
     .flatMap(({ objects }) => objects)
-    .flatMap(({ users, ...declaredBy }) => users.map((declared) => ({ declaredBy, declared })));
+    .flatMap(({ users, bootstrapSecrets: _secrets, ...declaredBy }) =>
+      users.map((declared) => ({ declaredBy, declared })),
+    );
   const unchecked = declaring.flatMap((each) => each.unchecked);
   const fed = await Promise.all(
     change.readers.map(async (reader) => {
@@ -117,7 +131,7 @@ interface SecretSource {
 }
 
 function describeUser(
-  { kind, namespace, name }: Omit<DeclaringObject, 'users'>,
+  { kind, namespace, name }: Pick<DeclaringObject, 'kind' | 'namespace' | 'name'>,
   declared: DeclaredUser,
   made: SecretSource,
 ): Omit<DatabaseUser, 'password' | 'username'> {

@@ -5,7 +5,7 @@ import type { DualLogin, DualLoginSide } from '../../ports/secret-sync.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
 import { readLogin } from './engine-logins.ts';
 import type { Reference, SecretSummary } from './external-secret.ts';
-import { type LayoutLookup, rawPath, type VaultLayout } from './key-paths.ts';
+import { type LayoutLookup, possiblePaths, type VaultLayout } from './key-paths.ts';
 import { parsePath } from './names.ts';
 
 /**
@@ -18,11 +18,13 @@ export function findDualLogin(
   mount: string,
 ): DualLogin | undefined {
   const { name, choice } = summary;
-  const path = choice && metadataPath(choice.by, layoutOf(choice.by.store, name.namespace), mount);
+  if (choice === undefined) return undefined;
+  const [path, otherPath] = metadataPaths(choice.by, layoutOf(choice.by.store, name.namespace), mount);
   if (path === undefined) return undefined;
   const fields = loginFields(summary, layoutOf);
   const passwords = fields.filter(({ property }) => property === 'password');
   if (passwords.length !== 2) return undefined;
+  if (otherPath !== undefined) return { path, otherPath, logins: [] };
   // Report no logins unless the bot can see everything that goes into the Secret. Threat: another key of the Secret
   // always holds the same login, whichever is active, and a later rotation invalidates that login's password.
   const mayHaveOthers = summary.templateVaultKeys === undefined || fields.some(({ key }) => key === '');
@@ -32,16 +34,16 @@ export function findDualLogin(
 }
 
 /**
- * Returns the Vault path whose metadata a reference reads. Returns undefined for a store with the `openBao` provider,
+ * Returns the Vault paths whose metadata a reference may read. Returns none for a store with the `openBao` provider,
  * which can't read metadata.
  */
-function metadataPath(
+function metadataPaths(
   reference: Reference,
   layout: VaultLayout | undefined,
   mount: string,
-): VaultPath | undefined {
-  if (layout === undefined || layout.isOpenBao) return undefined;
-  return parsePath(rawPath(reference, layout, mount) ?? '');
+): readonly VaultPath[] {
+  if (layout === undefined || layout.isOpenBao) return [];
+  return possiblePaths(reference, layout, mount).flatMap((path) => parsePath(path) ?? []);
 }
 
 /** One field that an ExternalSecret reads from a static role. */

@@ -34,6 +34,7 @@ import {
   SecretTemplate,
   vaultKeysInTemplate,
 } from './template/template.ts';
+import { type TemplateSecret, templateSecretsOf } from './template/template-secrets.ts';
 import { findTemplateUses } from './template/value-uses.ts';
 import { type ToolAnnotations, toolAnnotationsOf } from './tool-annotations.ts';
 
@@ -58,6 +59,7 @@ export interface SecretSummary {
   readonly unknownFields?: readonly string[];
   /** Absent if it has no template, or one that doesn't use the values. */
   readonly templateTexts?: TemplateTexts;
+  readonly templateSecrets?: readonly TemplateSecret[];
   /** The kind of object that it creates, if that isn't a Secret. */
   readonly targetKind?: string;
   /** The values that every sync replaces. Absent if there are none. */
@@ -292,6 +294,7 @@ function valueTransformsOf(
   | 'renamedInTemplate'
   | 'formatUses'
   | 'templateTexts'
+  | 'templateSecrets'
   | 'generatorSources'
   | 'isTruncated'
 > {
@@ -304,6 +307,7 @@ function valueTransformsOf(
   const generatorSources = generated.length === 0 ? [] : generatorSourcesOf(spec);
   return {
     ...(templateTexts && { templateTexts }),
+    ...templateSecretsOf(spec.target.template),
     ...formatUsesOf(spec.target.template, isRewritten),
     ...(generatorSources.length > 0 && { generatorSources: generatorSources.slice(0, maxGenerators) }),
     ...(generatorSources.length > maxGenerators && { isTruncated: true }),

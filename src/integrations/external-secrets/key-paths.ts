@@ -20,9 +20,23 @@ export function rawPath(reference: Reference, layout: VaultLayout, mount: string
   // for that provider, `find.path` is ignored here.
   if (reference.how === 'find')
     return normaliseFolder(layout, layout.isOpenBao ? undefined : reference.path, mount);
-  return reference.isMetadata === true && layout.isOpenBao !== true
-    ? normaliseFolder(layout, reference.key, mount)
-    : normaliseKey(layout, reference.key, mount);
+  if (reference.isMetadata !== true || layout.isOpenBao) return normaliseKey(layout, reference.key, mount);
+  const key =
+    layout.path === undefined ? reference.key : stripMount(layout.path, layout.version, reference.key);
+  return normaliseFolder(layout, key, mount);
+}
+
+/**
+ * The paths that an entry may read. There are two if it fetches metadata with a key that starts with the mount's name:
+ * External Secrets 2.14 and later remove that prefix, while earlier versions treat it as a folder name.
+ */
+export function possiblePaths(reference: Reference, layout: VaultLayout, mount: string): readonly string[] {
+  const isFetch = reference.how !== 'find' && reference.isMetadata === true && layout.isOpenBao !== true;
+  const paths = [
+    rawPath(reference, layout, mount),
+    isFetch ? normaliseFolder(layout, reference.key, mount) : undefined,
+  ];
+  return [...new Set(paths.filter((path) => path !== undefined))];
 }
 
 /**
@@ -35,7 +49,7 @@ export function normaliseFolder(
   mount: string,
 ): string | undefined {
   const search = folder === undefined ? '' : `${folder}/`;
-  // Build the path like External Secrets' buildMetadataPath, which doesn't remove a leading mount name from a key.
+  // Build the path like External Secrets' buildMetadataPath before 2.14, which doesn't remove a leading mount name from a key.
   if (layout.path !== undefined) {
     const metadata = layout.version === 'v2' ? '/metadata/' : '/';
     return relativeTo(`${layout.path}${metadata}${search}`, `${mount}/metadata`);

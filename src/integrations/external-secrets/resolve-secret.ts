@@ -9,9 +9,10 @@ import { findDualLogin } from './dual-login.ts';
 import { type EngineLogin, readLogin } from './engine-logins.ts';
 import type { Reference, SecretSummary, StoreRef } from './external-secret.ts';
 import { type FindSearch, findMayMatch, searchesOf } from './find.ts';
-import { type LayoutLookup, rawPath, type VaultLayout } from './key-paths.ts';
+import { type LayoutLookup, possiblePaths, rawPath, type VaultLayout } from './key-paths.ts';
 import { parseKey, parsePath } from './names.ts';
 import { keysOverlap } from './pins.ts';
+import { withV2Property } from './stores/kv-v1.ts';
 import type { StoreSummary } from './stores/stores.ts';
 import { findUpdateBlocker, unsyncableReason, unverifiableReasons } from './sync/rules.ts';
 
@@ -45,7 +46,7 @@ export function resolveSecret(
     const raw = rawPath(reference, layout, mount);
     if (raw === undefined) continue;
     const path = parsePath(raw);
-    if (path !== undefined) reads.push(toSecretRead(reference, path));
+    if (path !== undefined) reads.push(toSecretRead(withV2Property(reference, layout, mount), path));
     if (reference.how === 'find') finds.push(...searchesOf(reference, layout, mount));
     else if (path === undefined) unsupportedPaths += 1;
   }
@@ -128,17 +129,24 @@ export function mayReferTo(
   const layouts: readonly VaultLayout[] =
     store?.vault === undefined ? [{ path: mount, version: 'v2' }, { version: 'v2' }] : [store.vault];
   return layouts.some((layout) => {
-    // A mount may be written with its Vault namespace as a prefix: `team/kv`.
-    const written = layout.path === undefined ? mount : trimSlashes(layout.path);
-    if (written !== mount && !written.endsWith(`/${mount}`)) return false;
+    const written = mountAsWritten(layout, mount);
+    if (written === undefined) return false;
     const raw = rawPath(reference, layout, written);
     if (raw === undefined) return false;
     // Another provider's `find` doesn't search Vault, and would match almost every path.
     return reference.how === 'find'
       ? store?.isOtherProvider !== true &&
           searchesOf(reference, layout, written).some((search) => findMayMatch(search, path))
-      : raw === path;
+      : possiblePaths(reference, layout, written).includes(path);
   });
+}
+
+/** A store's path may have a Vault namespace before the mount (`team/kv`), or a folder after it (`kv/data/apps`). */
+function mountAsWritten({ path }: VaultLayout, mount: string): string | undefined {
+  const written = path === undefined ? mount : trimSlashes(path);
+  const at = `/${written}/`.indexOf(`/${mount}/data/`);
+  if (at >= 0) return written.slice(0, at + mount.length);
+  return `/${written}`.endsWith(`/${mount}`) ? written : undefined;
 }
 
 /** Whether a reference may read one of these keys from its path. Undefined stands for every key. */

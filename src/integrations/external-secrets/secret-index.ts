@@ -31,6 +31,7 @@ import {
   valueReferences,
   withFound,
 } from './resolve-secret.ts';
+import { hasUnsupportedProperty } from './stores/kv-v1.ts';
 import {
   type Generator,
   layoutInOwnVault,
@@ -46,6 +47,8 @@ interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
   readonly server: string;
   /** The credentials that the generator reads, if they come from the bot's own Vault. */
   readonly login: EngineLogin | undefined;
+  /** The path that it requests, if that may be in the bot's Vault and `login` doesn't account for it. */
+  readonly otherPath: string | undefined;
 }
 
 /** A store or generator that an ExternalSecret uses in its own namespace. */
@@ -121,12 +124,14 @@ export class SecretIndex {
   putGenerator(generator: Generator): void {
     const key = generatorKey(generator.namespace, generator.name);
     const isOurs = layoutInOwnVault(generator, this.#identity) !== undefined;
-    const { name, isAsApplied } = generator;
+    const { name, isAsApplied, path } = generator;
+    const login = isOurs ? parseLogin(path) : undefined;
     this.#generators.set(key, {
       name,
       isAsApplied,
       server: generator.vault.server,
-      login: isOurs ? parseLogin(generator.path) : undefined,
+      login,
+      otherPath: login || mountThrough(generator, this.#identity) === undefined ? undefined : path,
     });
     this.#storeChanged(key);
   }
@@ -190,7 +195,7 @@ export class SecretIndex {
     const logins = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
     const resolved = resolveSecret(summary, layoutOf, { mount: this.#identity.mount, generated: logins });
     const generated = this.generatedValues(summary);
-    const unknown = this.unknownFieldsReason(summary);
+    const unknown = this.unsupportedReason(summary);
     if (resolved === undefined || (generated.length === 0 && unknown === undefined)) return resolved;
     const unverifiable = [...resolved.secret.unverifiable, ...(unknown === undefined ? [] : [unknown])];
     return {
@@ -204,11 +209,15 @@ export class SecretIndex {
     return this.#layouts.get(storeKey(store, namespace));
   }
 
-  /** Names the fields of an ExternalSecret or its stores that the bot doesn't know. Undefined if there are none. */
-  unknownFieldsReason({ name, references, unknownFields }: SecretSummary): SyncDoubt | undefined {
+  /** Names the settings of an ExternalSecret or its stores that the bot doesn't support. Undefined if there are none. */
+  unsupportedReason({ name, references, unknownFields }: SecretSummary): SyncDoubt | undefined {
     if (unknownFields !== undefined) return { code: 'unknown-fields', fields: [...unknownFields] };
-    for (const { store } of references) {
-      const fields = this.#stores.get(storeKey(store, name.namespace))?.unknownFields;
+    for (const reference of references) {
+      const { store } = reference;
+      const key = storeKey(store, name.namespace);
+      if (hasUnsupportedProperty(reference, this.#layouts.get(key), this.mount))
+        return { code: 'kv-v1-property', storeKind: store.kind, store: store.name };
+      const fields = this.#stores.get(key)?.unknownFields;
       if (fields !== undefined) return { code: 'unknown-fields', fields: [...fields], storeKind: store.kind };
     }
     return undefined;
@@ -341,7 +350,7 @@ export class SecretIndex {
         const reference = valueReferences(summary, () => store?.vault).find(
           (each) =>
             storeKey(each.store, summary.name.namespace) === key &&
-            mayTakeKeys(each, write.keys) &&
+            (store?.vault?.version === 'v1' || mayTakeKeys(each, write.keys)) &&
             this.#mayRead(each, store, write.path),
         );
         // If the store is missing and the ExternalSecret has never synced, its Secret can't hold the value.
@@ -387,6 +396,30 @@ export class SecretIndex {
   #mayRead(reference: Reference, store: StoreSummary | undefined, path: VaultPath): boolean {
     const mount = mountThrough(store, this.#identity);
     return mount !== undefined && mayReferTo(reference, store, { mount, path });
+  }
+
+  /** Each store that reads Kubernetes Secrets or may be the bot's Vault under another URL, with its users. */
+  indirectStores(): readonly { readonly store: StoreSummary; readonly users: readonly SecretSummary[] }[] {
+    return [...this.#stores]
+      .filter(([key]) => this.#layouts.get(key) === undefined)
+      .filter(([, store]) => store.kubernetes !== undefined || mayBeOwnVault(store, this.#identity))
+      .map(([key, store]) => ({ store, users: this.#usersOf(key) }));
+  }
+
+  /** The ExternalSecrets whose generators request a matching path, other than known database credentials. */
+  generatorUsers(matches: (path: string) => boolean): readonly SecretSummary[] {
+    return [...this.#generators].flatMap(([key, { otherPath }]) =>
+      otherPath !== undefined && matches(otherPath) ? this.#usersOf(key) : [],
+    );
+  }
+
+  /** The ExternalSecrets that take a template from this Secret. */
+  templateUsers({ namespace, name }: ObjectName): readonly SecretSummary[] {
+    return this.#usersOf(templateKey(namespace, name));
+  }
+
+  #usersOf(source: string): readonly SecretSummary[] {
+    return [...this.#byStore.get(source)].toSorted().flatMap((key) => this.#summaries.get(key) ?? []);
   }
 
   /** The annotations for other tools that ExternalSecrets put on this Secret. */
@@ -466,7 +499,12 @@ function storesOf(summary: SecretSummary): ReadonlySet<string> {
   return new Set([
     ...stores.map((store) => storeKey(store, name.namespace)),
     ...generators.map((each) => generatorKey(name.namespace, each)),
+    ...(summary.templateSecrets ?? []).map((each) => templateKey(name.namespace, each.name)),
   ]);
+}
+
+function templateKey(namespace: string, name: string): string {
+  return `${namespace}/template/${name}`;
 }
 
 function generatorKey(namespace: string, name: string): string {

@@ -75,7 +75,7 @@ export const externalSecretFields: FieldTable = {
         literal: modelled,
         target: modelled,
         configMap: templateObject,
-        secret: templateObject,
+        secret: { name: modelled, items: { key: modelled, templateAs: irrelevant } },
         valuesDecodingStrategy: irrelevant,
       },
     },

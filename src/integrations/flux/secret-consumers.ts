@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { boundedText, Conditions, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
-import { Namespace, ResourceName } from '../../core/names/names.ts';
+import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
@@ -27,6 +27,8 @@ export interface FluxConsumer {
    * key.
    */
   readonly secrets: ReadonlyMap<string, readonly string[]>;
+  /** The Secrets that a Kustomization applies, and probably fills by substitution. */
+  readonly substitutedSecrets: readonly ObjectName[];
   /** The name of a HelmRelease's chart, or of the object that supplies it. */
   readonly chart: string;
   /** The Secret keys that each set one Helm value. */
@@ -71,11 +73,12 @@ const Source = z.object({
   targetPath: z.string().max(250).optional().catch(undefined),
 });
 
-/** Skips ConfigMaps, and names that aren't valid for a Secret. */
+/** Skips ConfigMaps, and names that aren't valid for a Secret. Cutting a long list would hide a use, so it is rejected. */
 const Sources = z
   .array(z.unknown())
   .nullish()
-  .transform((all) => (all ?? []).flatMap((each) => Source.safeParse(each).data ?? []));
+  .transform((all) => (all ?? []).flatMap((each) => Source.safeParse(each).data ?? []))
+  .refine(({ length }) => length <= maxSources);
 
 const Chart = z
   .object({
@@ -123,23 +126,45 @@ export function readFluxConsumer(kind: ReconciledKind, object: unknown): FluxCon
   return {
     ...identity,
     secrets: kind === 'Kustomization' ? substituteFromSecrets(manifest) : valuesFromSecrets(manifest),
+    substitutedSecrets: manifest.spec.postBuild?.substituteFrom.length ? plaintextSecretsOf(object) : [],
     chart: Chart.safeParse(object).data ?? '',
-    helmValues: manifest.spec.valuesFrom
-      .slice(0, maxSources)
-      .flatMap(({ name, valuesKey, targetPath }) =>
-        targetPath ? { secret: name, key: valuesKey, targetPath } : [],
-      ),
+    helmValues: manifest.spec.valuesFrom.flatMap(({ name, valuesKey, targetPath }) =>
+      targetPath ? { secret: name, key: valuesKey, targetPath } : [],
+    ),
     mark,
     progress: progressOf(kind, manifest, mark),
   };
 }
 
+const Inventory = z.object({
+  spec: z.object({ decryption: z.unknown().optional() }),
+  status: z.object({ inventory: z.object({ entries: listOf(z.object({ id: z.string() })) }) }),
+});
+
+const SecretName = z.object({ namespace: Namespace, name: ResourceName });
+
+/**
+ * Lists the Secrets that a Kustomization applies without decryption. With decryption, they are nearly always SOPS files
+ * that have their own values.
+ */
+function plaintextSecretsOf(object: unknown): readonly ObjectName[] {
+  const parsed = Inventory.safeParse(object).data;
+  if (parsed === undefined || parsed.spec.decryption != null) return [];
+  return parsed.status.inventory.entries
+    .filter(({ id }) => id.endsWith('__Secret'))
+    .slice(0, maxSources)
+    .flatMap(({ id }) => {
+      const [namespace, name] = id.split('_');
+      return SecretName.safeParse({ namespace, name }).data ?? [];
+    });
+}
+
 function substituteFromSecrets({ spec: { postBuild } }: Manifest): FluxConsumer['secrets'] {
-  return new Map(postBuild?.substituteFrom.slice(0, maxSources).map(({ name }) => [name, []]));
+  return new Map(postBuild?.substituteFrom.map(({ name }) => [name, []]));
 }
 
 function valuesFromSecrets({ spec }: Manifest): FluxConsumer['secrets'] {
-  const bySecret = Map.groupBy(spec.valuesFrom.slice(0, maxSources), ({ name }) => name);
+  const bySecret = Map.groupBy(spec.valuesFrom, ({ name }) => name);
   return new Map([...bySecret].map(([name, all]) => [name, all.map(({ valuesKey }) => valuesKey)]));
 }
 

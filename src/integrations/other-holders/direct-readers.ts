@@ -17,7 +17,11 @@ import type { HolderSource } from './list-holders.ts';
  * Whether a Vault request path reads one of the given KV paths or database roles. The request path may start with a
  * Vault namespace, and may omit `data/`.
  */
-function readsLocation(request: string, mount: string, { paths = [], roles = [] }: ValueLocations): boolean {
+export function readsLocation(
+  request: string,
+  mount: string,
+  { paths = [], roles = [] }: ValueLocations,
+): boolean {
   const [withoutQuery = ''] = request.trim().split('?', 1);
   const read = posix.resolve('/', withoutQuery);
   return (

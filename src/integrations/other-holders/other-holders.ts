@@ -8,10 +8,12 @@ import type { UnverifiableHolder } from '../../ports/other-holders.ts';
 import type { HolderSearch } from '../../ports/workloads.ts';
 import type { HoldersContext } from './context.ts';
 import { flaggerPrimaries, secretCopies } from './copies.ts';
+import { derivedHolders } from './derived-secrets.ts';
 import { agentWorkloads, directReaderSources } from './direct-readers.ts';
 import { type HolderSource, listHolders } from './list-holders.ts';
 import { pushSecretSource } from './push-secrets.ts';
 import { explainUnusedSecrets } from './secret-users.ts';
+import { uncachedSources } from './uncached-objects.ts';
 import { podSource } from './unwatched-pods.ts';
 
 /**
@@ -38,6 +40,7 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
     const namespaces = new Set(locations.secrets.map(({ namespace }) => namespace));
     const sources = [
       ...directReaderSources(context, locations),
+      ...context.cacheGaps().flatMap((gap) => uncachedSources(gap, locations)),
       ...[...namespaces].flatMap((namespace) => [
         pushSecretSource(namespace, locations),
         podSource(context, namespace, locations),
@@ -50,6 +53,7 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
         ...secretCopies(context, secret),
         ...flaggerPrimaries(context, secret),
       ]),
+      ...derivedHolders(context, locations),
       ...agentWorkloads(context, locations),
       ...listed.flat(),
     ];

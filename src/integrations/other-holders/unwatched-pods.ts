@@ -1,4 +1,4 @@
-/** Finds the running pods that keep a value, and that don't belong to a workload that the bot watches. */
+/** Finds the running pods that keep a value, and that no watched workload accounts for. */
 
 import { z } from 'zod';
 import { listOf, StringMap } from '../../clients/kubernetes/fields.ts';
@@ -43,10 +43,7 @@ interface PodFacts {
   readonly rollout: WorkloadSummary | undefined;
 }
 
-/**
- * Describes how to search a namespace for pods that keep the old value and belong to no watched workload. A pod that
- * only mounts the Secret as a volume isn't reported, because the kubelet updates its files.
- */
+/** Describes how to search a namespace for such pods. */
 export function podSource(
   context: HoldersContext,
   namespace: QualifiedNamespace,
@@ -55,8 +52,9 @@ export function podSource(
   const secrets = locations.secrets.filter((each) => each.namespace === namespace);
   function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): Reason | undefined {
     const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));
-    if (keepsValue(WithSpec.parse(object).spec, createdAt, unwatched)) return { code: 'unwatched-pods' };
-    return rollout?.agent === undefined ? explainAgent(context, { namespace, agent }, locations) : undefined;
+    const use = explainUse(object, createdAt, unwatched);
+    if (use?.code === 'unwatched-pods' || rollout?.agent !== undefined) return use;
+    return explainAgent(context, { namespace, agent }, locations) ?? use;
   }
   return {
     kind: 'Pod',
@@ -69,25 +67,45 @@ export function podSource(
       // Don't match a Rollout's pod to a Deployment by name, because an Argo Rollout often has the same name as the
       // Deployment from which it takes its pod template.
       const isRollout = labels?.[rolloutHashLabel] !== undefined;
-      if (deletionTimestamp != null || (owner && !isRollout && isWatched(context, namespace, owner)))
-        return undefined;
-      const reason = explain(object, {
-        createdAt: Date.parse(creationTimestamp ?? ''),
-        agent: agentReadsOf(annotations),
-        rollout: isRollout ? rolloutOf(context, namespace, owner) : undefined,
-      });
+      if (deletionTimestamp != null) return undefined;
+      const createdAt = Date.parse(creationTimestamp ?? '');
+      const workload = isRollout ? undefined : watchedOwnerOf(context, namespace, owner);
+      const rollout = isRollout ? rolloutOf(context, namespace, owner) : undefined;
+      const reason = workload
+        ? explainUse(object, createdAt, missingFromTemplate(workload, secrets))
+        : explain(object, { createdAt, agent: agentReadsOf(annotations), rollout });
       if (reason === undefined) return undefined;
       return { reason, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };
     },
   };
 }
 
-function keepsValue(spec: PodSpec, createdAt: number, secrets: readonly SecretLocation[]): boolean {
-  const references = secretReferencesOf(spec).filter(isFixedAtStart);
-  return secrets.some(
-    ({ name, keys, currentSince = Number.POSITIVE_INFINITY }) =>
-      !(createdAt > currentSince) &&
-      references.some((each) => each.secret === name && readsAnyKey(each, keys)),
+function explainUse(
+  object: unknown,
+  createdAt: number,
+  secrets: readonly SecretLocation[],
+): Reason | undefined {
+  const changed = secrets.filter(
+    ({ currentSince = Number.POSITIVE_INFINITY }) => !(createdAt > currentSince),
+  );
+  // Searching the text is much faster than parsing the spec of every pod in the namespace.
+  const text = changed.length === 0 ? '' : JSON.stringify((object as { readonly spec?: unknown }).spec ?? {});
+  if (!changed.some(({ name }) => text.includes(`"${name}"`))) return undefined;
+  const references = secretReferencesOf(WithSpec.parse(object).spec).filter((each) =>
+    changed.some(({ name, keys }) => each.secret === name && readsAnyKey(each, keys)),
+  );
+  if (references.some(isFixedAtStart)) return { code: 'unwatched-pods' };
+  const isMounted = references.some(({ use, isUnmounted }) => use === 'volume' && !isUnmounted);
+  return isMounted ? { code: 'unwatched-mount' } : undefined;
+}
+
+/** A pod can use more Secrets than its workload's template: a webhook may inject them, or the template may be newer. */
+function missingFromTemplate(
+  { references, reloader }: WorkloadSummary,
+  secrets: readonly SecretLocation[],
+): readonly SecretLocation[] {
+  return secrets.filter(
+    ({ name }) => !references.some(({ secret }) => secret === name) && !reloader?.listed.includes(name),
   );
 }
 
@@ -120,9 +138,14 @@ const watchedOwners = new Map<string, { readonly kind: WorkloadKind; readonly su
   ['batch/v1 Job', { kind: 'CronJob', suffix: /-\d+$/ }],
 ]);
 
-function isWatched({ workloads }: HoldersContext, namespace: QualifiedNamespace, owner: Owner): boolean {
+function watchedOwnerOf(
+  { workloads }: HoldersContext,
+  namespace: QualifiedNamespace,
+  owner: Owner | undefined,
+): WorkloadSummary | undefined {
+  if (owner === undefined) return undefined;
   const watched = watchedOwners.get(`${owner.apiVersion} ${owner.kind}`);
-  if (watched === undefined || watched.suffix?.test(owner.name) === false) return false;
+  if (watched === undefined || watched.suffix?.test(owner.name) === false) return undefined;
   const name = ResourceName.safeParse(owner.name.replace(watched.suffix ?? '', '')).data;
-  return name !== undefined && workloads.summary({ kind: watched.kind, namespace, name }) !== undefined;
+  return name && workloads.summary({ kind: watched.kind, namespace, name });
 }

@@ -12,11 +12,22 @@ export function withTemplateOf(
   deployment: WorkloadSummary | undefined,
 ): WorkloadSummary {
   if (deployment === undefined) return rollout;
-  const { references, imagePullAccount, setsPassword, agent, images, ownPasswords } = deployment;
+  const { references, imagePullAccount, setsPassword, agent, images, ownPasswords, encryptionKeys } =
+    deployment;
   // Prefer the Deployment's Reloader settings. When Reloader changes the Deployment's template, that starts an update
   // of the Rollout.
   const reloader = deployment.reloader ?? rollout.reloader;
-  return { ...rollout, references, imagePullAccount, setsPassword, agent, images, ownPasswords, reloader };
+  return {
+    ...rollout,
+    references,
+    imagePullAccount,
+    setsPassword,
+    agent,
+    images,
+    ownPasswords,
+    encryptionKeys,
+    reloader,
+  };
 }
 
 /**

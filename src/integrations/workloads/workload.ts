@@ -5,7 +5,7 @@ import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
-import { Namespace, ResourceName } from '../../core/names/names.ts';
+import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import {
   isReconciled,
@@ -53,6 +53,7 @@ export interface WorkloadSummary {
   readonly argo?: ArgoRollout;
   /** Present only for a Flux object, which has no pods. */
   readonly flux?: FluxProgress;
+  readonly substitutedSecrets?: readonly ObjectName[];
 }
 
 /** The numbers that show the progress of a rollout. Those of a DaemonSet are mapped to the same names. */
@@ -237,6 +238,7 @@ function summariseFluxConsumer(kind: ReconciledKind, object: unknown): WorkloadS
     mark,
     rollout: { ...noPods, generation, observedGeneration: generation },
     flux: progress,
+    ...(consumer.substitutedSecrets.length > 0 && { substitutedSecrets: consumer.substitutedSecrets }),
     ...protectedHelmValues(consumer),
   };
 }

@@ -91,7 +91,9 @@ function checkNotLockedOut({ target, source: { databases, existing } }: KeyRotat
   // because the new database is waiting for it. Replacing an existing one is refused, because the database would keep
   // the old password. For the root password, that would lock out mariadb-operator as well as the apps.
   const key = atStart.readOnce.find((each) => existing.includes(each));
-  return key && { code: 'password-read-once', target, key };
+  if (key !== undefined) return { code: 'password-read-once', target, key };
+  const unchecked = atStart.mayBeReadOnce?.find((each) => existing.includes(each));
+  return unchecked && { code: 'password-may-be-read-once', target, key: unchecked };
 }
 
 /**

@@ -460,3 +460,21 @@ test('an ExternalSecret with creationPolicy CreateOrMerge claims the name of its
     { secret: 'shared' },
   ]);
 });
+
+test.each([
+  ['data.token', 'token', []],
+  ['data', undefined, []],
+  ['data.smtp.password', undefined, ['kv-v1-property']],
+  [undefined, undefined, ['kv-v1-property']],
+])('a v1 store with a prefix in the v2 mount reads the property %s as %s', (written, property, doubts) => {
+  const made = index(
+    secretSummary('notes/app', {
+      spec: { data: [{ secretKey: 'k', remoteRef: { key: 'notes', property: written } }] },
+    }),
+  );
+  made.putStore(store('vault', { path: 'kv/data/sites', version: 'v1' }));
+  const [reader] = made.readersOf(path('sites/notes'));
+  expect(reader?.reads).toMatchObject([{ property }]);
+  expect(reader?.unverifiable.map(({ code }) => code)).toEqual(doubts);
+  expect(made.possibleReadersOf(path('sites/notes'))).toEqual([name('notes/app')]);
+});

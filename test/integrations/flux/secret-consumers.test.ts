@@ -206,7 +206,7 @@ describe('user-supplied content in these objects', () => {
     const secrets = [
       { kind: 'Secret', name: 'NOT a name' },
       { kind: 'ConfigMap', name: 'other' },
-      ...Array.from({ length: 5_000 }, (_, index) => ({ kind: 'Secret', name: `s${index}` })),
+      ...Array.from({ length: 100 }, (_, index) => ({ kind: 'Secret', name: `s${index}` })),
     ];
     const { references, flux } = readWorkload('HelmRelease', {
       metadata,
@@ -215,6 +215,8 @@ describe('user-supplied content in these objects', () => {
     });
     expect(references.slice(0, 2).map(({ secret }) => secret)).toEqual(['s0', 's1']);
     expect(references.length).toBe(100);
+    const valuesFrom = [...secrets, { kind: 'Secret', name: 'one-more' }];
+    expect(() => readWorkload('HelmRelease', { metadata, spec: { valuesFrom } })).toThrow(/valuesFrom/);
     expect(flux).toMatchObject({ values: undefined, interval: undefined, succeededAt: undefined });
   });
 });

@@ -3,7 +3,7 @@ import { listAt, objectsAt } from '../../../playground/kubernetes/api/kube-objec
 import { systemClock } from '../../../src/core/clock.ts';
 import { RoleName, VaultMount, VaultPath } from '../../../src/core/names/names.ts';
 import { reasonSaying } from '../../support/reasons.ts';
-import { call, manifest, name, startCluster, type TestCluster } from '../cluster.ts';
+import { call, manifest, name, startCluster, type TestCluster, until } from '../cluster.ts';
 import { deployment, namesFound, ownedBy, podUsing, search } from './objects.ts';
 
 function clusterWith(...objects: readonly object[]) {
@@ -118,8 +118,17 @@ describe('pods', () => {
     expect(await namesFound(cluster)).toEqual([
       'Pod media/bare',
       'StrimziPodSet media/kafka',
+      'Pod media/mounts',
       'ReplicaSet media/web-77d9',
     ]);
+  });
+
+  test('count if they use a Secret that their workload’s template doesn’t name', async () => {
+    const cluster = await clusterWith(
+      deployment('media/web', podUsing('unrelated')),
+      pod('media/web-5f6c-a', uses, ownedBy('apps/v1', 'ReplicaSet', 'web-5f6c')),
+    );
+    expect(await namesFound(cluster)).toEqual(['ReplicaSet media/web-5f6c']);
   });
 
   test('don’t count if they were created after the Secret got the value', async () => {
@@ -127,6 +136,32 @@ describe('pods', () => {
     expect(await namesFound(cluster, { currentSince: Date.now() - 600_000 })).toEqual([]);
     expect(await namesFound(cluster, { currentSince: Date.now() + 600_000 })).toEqual(['Pod media/bare']);
   });
+});
+
+test('finds the objects that the cache can’t parse, if they mention the value', async () => {
+  const release = (at: string, secret: string, suspend: unknown = 'no') =>
+    builderOf('helm.toolkit.fluxcd.io/v2', 'HelmRelease')(at, {
+      suspend,
+      valuesFrom: [{ kind: 'Secret', name: secret }],
+    });
+  const reader = (at: string, key: string) =>
+    manifest(at, { target: { immutable: 'no' }, data: [], dataFrom: [{ extract: { key } }] });
+  const cluster = await clusterWith(
+    release('media/odd', 'jellyfin'),
+    release('media/later', 'jellyfin', false),
+    release('media/other-secret', 'sonarr'),
+    release('shop/other-namespace', 'jellyfin'),
+    reader('shop/odd', 'media/jellyfin'),
+    reader('shop/other-path', 'shop/web'),
+  );
+  expect(await namesFound(cluster)).toEqual(['ExternalSecret shop/odd', 'HelmRelease media/odd']);
+
+  cluster.standIn.put(release('media/later', 'jellyfin'));
+  cluster.standIn.put(release('media/odd', 'jellyfin', false));
+  const { namespace, name: secret } = name('media/jellyfin');
+  const cached = () => cluster.adapter.workloads.workloadsUsing(namespace, secret).map((each) => each.name);
+  await until(() => cached().join() === 'odd', 'both changes');
+  expect(await namesFound(cluster)).toEqual(['ExternalSecret shop/odd', 'HelmRelease media/later']);
 });
 
 describe('a kind that the bot may not list', () => {
@@ -151,6 +186,22 @@ describe('a kind that the bot may not list', () => {
     expect(await search(cluster)).toEqual([
       { kind: '', name: label, reason: reasonSaying(`add \`list\` on \`${resource}\``) },
     ]);
+  });
+
+  test.each([
+    ['helmreleases', 'HelmRelease objects'],
+    ['kustomizations', 'Kustomization objects'],
+    ['vaultdynamicsecrets', 'VaultDynamicSecret objects'],
+  ])('is reported although the cache works without it: %s', async (resource, label) => {
+    const cluster = await clusterWith();
+    revoke(cluster, resource);
+    const adapter = await cluster.connect();
+    await adapter.ready(call().signal);
+    expect(await search({ ...cluster, adapter })).toContainEqual({
+      kind: '',
+      name: label,
+      reason: reasonSaying(`add \`list\` on \`${resource}\``),
+    });
   });
 
   test('is reported if it declares database users', async () => {

@@ -9,6 +9,7 @@ import type { GeneratorSource, Reference, SecretSummary } from '../external-secr
 import { rawPath, type VaultLayout } from '../key-paths.ts';
 import { parsePath } from '../names.ts';
 import type { SecretIndex } from '../secret-index.ts';
+import { withV2Property } from '../stores/kv-v1.ts';
 import { mayChangeMetadata, traceSecretData } from '../template/keys.ts';
 import {
   pinOf,
@@ -114,7 +115,7 @@ function findDoubt({ summary, index }: Subject, { isRead, values, data }: Trace)
   if (data.change === 'yes') return undefined;
   if (data.change === 'maybe') return explainMaybe(summary, values);
   if (mayChangeMetadata(summary.templateTexts, values)) return { code: 'value-in-metadata' };
-  return index.unknownFieldsReason(summary) ?? (isRead ? outdatedSpecReason(summary) : undefined);
+  return index.unsupportedReason(summary) ?? (isRead ? outdatedSpecReason(summary) : undefined);
 }
 
 function outdatedSpecReason({ isCurrent, syncedResourceVersion }: SecretSummary): SyncDoubt | undefined {
@@ -153,7 +154,8 @@ async function traceEntries(subject: Subject, write: TracedWrite): Promise<reado
   const trace = (source: Entry['source']): TracedValue | Promise<TracedValue> => {
     if (!('how' in source)) return traceGenerator(source, index.generatesLogin(summary, source));
     const layout = layoutOf(subject, source);
-    return source.how === 'data' ? traceData(source, layout, write) : traceDataFrom(source, layout, write);
+    const entry = withV2Property(source, layout, write.mount);
+    return entry.how === 'data' ? traceData(entry, layout, write) : traceDataFrom(entry, layout, write);
   };
   const relevant = first < 0 ? [] : sources.slice(first);
   return Promise.all(relevant.map(async (source) => ({ source, value: await trace(source) })));

@@ -4,7 +4,7 @@ import type { VaultPath } from '../../../core/names/names.ts';
 import { readLogin } from '../engine-logins.ts';
 import type { GeneratorSource, Reference } from '../external-secret.ts';
 import { type FindSearch, findMayMatch, foundName, isExact, searchesOf } from '../find.ts';
-import { rawPath, type VaultLayout } from '../key-paths.ts';
+import { possiblePaths, rawPath, type VaultLayout } from '../key-paths.ts';
 import { parsePath } from '../names.ts';
 import { applyRenaming, hasMerge } from './rewrite.ts';
 import {
@@ -112,13 +112,16 @@ async function traceExtracted(
   if (readLogin(reference, layout) !== undefined) return withKeys(loginKeys);
   const path = parsePath(rawPath(reference, layout, write.mount) ?? '');
   if (path === undefined) return unchanged;
-  if (readsMetadata(reference, layout)) {
-    const tags = await write.outline.tags(path);
-    return withKeys(tags && Object.keys(tags));
-  }
+  if (readsMetadata(reference, layout))
+    return possiblePaths(reference, layout, write.mount).length > 1 ? unchanged : traceMetadata(path, write);
   const pin = pinOf(reference);
   if (pin !== undefined && !/^\d{1,9}$/.test(pin)) return unchanged;
   return traceOtherSecret(path, pin === undefined ? 'current' : Number(pin), write);
+}
+
+async function traceMetadata(path: VaultPath, { outline }: TracedWrite): Promise<TracedValue> {
+  const tags = await outline.tags(path);
+  return withKeys(tags && Object.keys(tags));
 }
 
 async function traceOtherSecret(

@@ -26,6 +26,8 @@ export interface StoreSummary extends StoreRef {
   readonly isAsApplied: boolean;
   /** The fields of a Vault store's spec that the bot doesn't know. Absent if there are none. */
   readonly unknownFields?: readonly string[];
+  /** Set for the `kubernetes` provider, which reads the Secrets of one namespace, possibly in another cluster. */
+  readonly kubernetes?: { readonly namespace: string; readonly mayBeRemote: boolean };
   /** Absent for a store of another provider. */
   readonly vault?: VaultLayout & { readonly server: string; readonly namespace: string };
 }
@@ -37,6 +39,18 @@ const Provider = z.object({
   namespace: boundedText().default(''),
 });
 
+const KubernetesProvider = z
+  .object({
+    remoteNamespace: boundedText().default('default'),
+    server: z.object({ url: boundedText().optional() }).nullish(),
+    authRef: z.unknown().optional(),
+  })
+  .transform(({ remoteNamespace, server, authRef }) => ({
+    namespace: remoteNamespace,
+    mayBeRemote:
+      authRef != null || !/^(?:https:\/\/)?kubernetes\.default\b/.test(server?.url || 'kubernetes.default'),
+  }));
+
 const Manifest = z.object({
   metadata: Ownership.extend({ name: z.string(), namespace: Namespace.optional() }),
   spec: z.object({
@@ -44,6 +58,7 @@ const Manifest = z.object({
       .object({
         vault: Provider.optional(),
         openBao: Provider.optional(),
+        kubernetes: KubernetesProvider.optional(),
       })
       .optional(),
   }),
@@ -53,7 +68,7 @@ const Manifest = z.object({
 /** Throws a ZodError for anything but a store. */
 export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary {
   const { metadata, spec, status } = parseManifest(Manifest, object);
-  const { openBao } = spec.provider ?? {};
+  const { openBao, kubernetes } = spec.provider ?? {};
   const vault =
     spec.provider?.vault ?? (openBao && { ...openBao, path: openBao.path ?? 'kv', isOpenBao: true as const });
   return {
@@ -64,6 +79,7 @@ export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary
     namespace: metadata.namespace,
     ready: readyCondition(status?.conditions ?? []),
     ...(kind === 'ClusterSecretStore' && readStoreConditions(object)),
+    kubernetes,
     ...(vault && { vault, unknownFields: unknownStoreFields(object) }),
   };
 }
@@ -173,7 +189,10 @@ export function mayBeOwnVault(store: StoreSummary, identity: VaultIdentity): boo
  * Returns the path by which a store would reach the bot's mount. Returns undefined if it can't, because it reads
  * another configured Vault, or a Vault namespace that doesn't contain the mount.
  */
-export function mountThrough(store: StoreSummary | undefined, identity: VaultIdentity): string | undefined {
+export function mountThrough(
+  store: Pick<StoreSummary, 'vault' | 'unknownFields'> | undefined,
+  identity: VaultIdentity,
+): string | undefined {
   if (isOfOtherVault(store, identity)) return undefined;
   // A field that the bot doesn't know, such as a header, may select any namespace.
   if (store?.vault === undefined || store.unknownFields !== undefined) return identity.mount;

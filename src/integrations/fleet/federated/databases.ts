@@ -49,13 +49,16 @@ export function federateDatabases(members: Members): Databases {
       const found = await askOwners(change, (member, own) =>
         member.request(({ databases }) => databases.passwordsSetAtStart(own, call)),
       );
-      const union = (group: keyof PasswordsSetAtStart) => [...new Set(found.flatMap((each) => each[group]))];
+      const union = (group: keyof PasswordsSetAtStart) => [
+        ...new Set(found.flatMap((each) => each[group] ?? [])),
+      ];
       return {
         setByApps: union('setByApps'),
         readByServers: union('readByServers'),
         needManualRestart: union('needManualRestart'),
         superuser: union('superuser'),
         readOnce: union('readOnce'),
+        mayBeReadOnce: union('mayBeReadOnce'),
       };
     },
     seenSecret: async (user, call) =>

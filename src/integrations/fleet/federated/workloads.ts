@@ -33,7 +33,8 @@ export function federateWorkloads(members: Members): Workloads {
           members.candidates(namespace).includes(member),
         );
         if (!members.all.includes(member) && !hasRoles && secrets.length === 0) return [];
-        return holdersIn(member, { ...locations, secrets: secrets.map(unqualify) }, call);
+        const remoteSecrets = locations.secrets.filter((each) => !secrets.includes(each)).map(unqualify);
+        return holdersIn(member, { ...locations, secrets: secrets.map(unqualify), remoteSecrets }, call);
       });
       return (await Promise.all(found)).flat();
     },

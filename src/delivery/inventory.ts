@@ -2,7 +2,7 @@
 
 import { formatObjectName } from '../core/names/names.ts';
 import { isPodReason } from '../core/reasons/pods.ts';
-import { reasonOf } from '../core/reasons/reason.ts';
+import { type Reason, reasonOf } from '../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../core/reasons/workloads.ts';
 import { isReconciled } from '../ports/workloads.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
@@ -72,13 +72,20 @@ export function consumerHolder(consumer: ConsumerProgress): Holder {
   };
 }
 
+const keepsOldPods: ReadonlySet<Reason['code'] | undefined> = new Set([
+  'restart-reverted',
+  'restart-denied',
+  'old-pod-running',
+  'update-paused',
+] as const);
+
 export function consumerState(consumer: ConsumerProgress): HolderState {
   const { by, state } = consumer;
   if (isFailingConsumer(consumer)) return 'failing';
   if (by === 'nobody') return stateWithoutRestart(consumer);
   if (state === 'ready') return hasNoPods(consumer) ? 'no-restart-needed' : 'verified';
   const code = isUnfinished(consumer) ? undefined : consumer.reason?.code;
-  return code === 'restart-reverted' || code === 'old-pod-running' ? 'stale' : findings[state].state;
+  return keepsOldPods.has(code) ? 'stale' : findings[state].state;
 }
 
 function stateWithoutRestart({ outdated, reason }: ConsumerProgress): HolderState {
@@ -88,7 +95,7 @@ function stateWithoutRestart({ outdated, reason }: ConsumerProgress): HolderStat
 
 /** Whether a restart failed or timed out, and the pods don't show why. */
 export function isUnready({ state, reason }: ConsumerProgress): boolean {
-  return (state === 'failed' || state === 'late') && !isPodReason(reason);
+  return (state === 'failed' || state === 'late') && !isPodReason(reason) && !keepsOldPods.has(reason?.code);
 }
 
 /** Earlier releases stored no reason, and left out `why` for a finished rollout without pods. */

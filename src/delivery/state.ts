@@ -57,6 +57,8 @@ export const ConsumerProgress = z.strictObject({
   by: z.enum(['bot', 'reloader', 'flux', 'nobody']),
   state: z.enum(['waiting', 'working', 'ready', 'failed', 'late', 'gone', 'skipped']),
   reason: StoredReason,
+  /** The operator's resource that owns the workload. */
+  controller: z.string().optional(),
   before: PodBaseline.optional(),
   newPods: NewPods.optional(),
   why: z.string().optional(),

@@ -107,6 +107,7 @@ const reads: PortMethods = {
     'workloadsUsing',
     'otherHolders',
     'explainUnusedSecrets',
+    'tryRestart',
     'pods',
     'watchRollout',
     'awaitRollout',

@@ -38,6 +38,11 @@ export interface Workloads {
    */
   restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
   /**
+   * Tests the restart of a workload that runs pods, with a server-side dry run. Returns undefined unless admission
+   * control or RBAC rejects it: the real restart outlasts or reports any other failure.
+   */
+  tryRestart(workload: WorkloadName, call: Call): Promise<RestartDenial | undefined>;
+  /**
    * Records a workload's current state, so that `awaitRollout` can recognise the rollout that Reloader or Flux will
    * start. Call it before the Secret changes.
    */
@@ -47,6 +52,12 @@ export interface Workloads {
    * state 'late' if the call times out first.
    */
   awaitRollout(ticket: RolloutBaseline, call: Call): Promise<RolloutOutcome>;
+}
+
+/** The API client's description of a rejected restart. */
+export interface RestartDenial {
+  readonly error: string;
+  readonly advice: string;
 }
 
 export interface WorkloadName extends ObjectName {
@@ -154,10 +165,19 @@ export interface Workload extends WorkloadName {
   readonly setsPassword?: true;
   /** Set if applying its manifest again would undo a restart by the bot, and keep the old pods. */
   readonly isRestartReset?: true;
+  /** The operator's resource that owns it, such as `Backstage portal`. */
+  readonly controller?: string;
   /** Its containers' images. Absent for Flux objects. */
   readonly images?: readonly string[];
   /** The Secret's keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly string[];
+}
+
+/** Whether Reloader restarts the workload, or runs the CronJob, when any key of the Secret changes. */
+export function isWatchedByReloader({ restartedBy }: Workload): boolean {
+  return restartedBy.who === 'no'
+    ? restartedBy.reason.code === 'run-by-reloader'
+    : restartedBy.who === 'reloader';
 }
 
 /**

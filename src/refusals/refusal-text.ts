@@ -225,6 +225,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `the template of ${reader} puts ${quoteIfWord(key)} into a URL without escaping it, and the new value ${value === 'format' ? 'could contain' : 'contains'} characters that would break the URL`,
     next: `${value === 'format' ? 'Rotate this key with `--kind password --alphabet url-safe`, `--kind hex` or `--kind base64url`' : 'Enter a value without slashes, question marks, number signs or spaces'}, or pass the value through \`urlquery\` in the template.`,
   }),
+  'value-breaks-yaml': ({ key }) => ({
+    problem: `a Flux Kustomization substitutes ${quoteIfWord(key)} into YAML without escaping it, so a value in this format could break the build or arrive changed`,
+    next: 'Rotate this key with `--kind password --alphabet alphanumeric`.',
+  }),
   'password-decoded': ({ reader }) => ({
     problem: `${reader} decodes the password as base64, so the new password could be corrupted`,
     next: `To rotate this password, ${stopDecoding}.`,
@@ -265,6 +269,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   'restart-would-revert': ({ names }) => ({
     problem: `Argo CD would undo the restart of ${names === undefined ? 'a Deployment that you don’t have access to' : `Deployment ${names.workload} (Application ${names.application})`}, so its pods would keep the old value`,
     next: 'Self-heal resets the pod template’s annotations if the manifest in Git has an empty `annotations:` key, or sets `chatelaine.dev/restarted-by`. Remove that key. To go ahead anyway, add `--no-restart` and delete the pods yourself afterwards.',
+  }),
+  'restart-denied': ({ workload = 'a workload that you don’t have access to', error, advice }) => ({
+    problem: `Chatelaine can’t restart ${workload}, so its pods would keep the old value. In a dry run, ${error}`,
+    next: `${advice} To go ahead anyway, add \`--no-restart\` and restart the workload yourself afterwards.`,
   }),
   'reader-failing': ({ reader }) => ({
     problem: `External Secrets can’t sync ${reader}, so its workloads would not get the new database password`,

@@ -9,7 +9,7 @@ import type { UpdateBlocker } from '../core/reasons/update-blockers.ts';
 import type { DatabaseUser } from '../ports/databases.ts';
 import type { Decoding, GeneratedValue } from '../ports/secret-sync.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
-import type { WorkloadKind } from '../ports/workloads.ts';
+import type { RestartDenial, WorkloadKind } from '../ports/workloads.ts';
 
 /** Whether the bot generates the new value, or a person enters it. */
 export type WriteAction = 'rotate' | 'set';
@@ -96,10 +96,12 @@ export interface RefusalParameters {
     readonly value: 'format' | 'length' | 'key-pair' | 'entered';
   };
   'value-breaks-url': OfReader & { readonly key: KeyName; readonly value: 'format' | 'entered' };
+  'value-breaks-yaml': { readonly key: KeyName };
   'password-decoded': OfReader;
 
   // The workloads. `names` is absent if the user may not see the workload.
   'restart-would-revert': { readonly names?: { readonly workload: string; readonly application: string } };
+  'restart-denied': RestartDenial & { readonly workload?: string };
 
   // The database.
   'key-is-username': { readonly user: DatabaseUser };

@@ -97,14 +97,18 @@ export function scopeLine(inventory: Inventory): string {
 
 /** Explains a success in which the workloads weren't seen running with the value. Returns no lines otherwise. */
 export function unconfirmedLines(inventory: Inventory): readonly string[] {
-  if (verdictOf(inventory).verifiedWorkloads > 0) return [];
-  if (inventory.some(({ state }) => state === 'no-restart-needed'))
-    return [
-      'The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.',
-    ];
-  return inventory.some(({ type, state }) => type === 'other' && state === 'verified')
+  const throughFlux = inventory.some(({ type, state }) => type === 'other' && state === 'verified')
     ? ['Chatelaine can’t see which running workloads get the value through Flux.']
     : [];
+  if (
+    verdictOf(inventory).verifiedWorkloads === 0 &&
+    inventory.some(({ state }) => state === 'no-restart-needed')
+  )
+    return [
+      'The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.',
+      ...throughFlux,
+    ];
+  return throughFlux;
 }
 
 /** Names every visible Secret that no workload uses, with what is known about its users. */

@@ -1,3 +1,4 @@
+import { deployment, podUsing } from '../integrations/other-holders/objects.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
@@ -17,13 +18,27 @@ function rollout(name: string) {
   };
 }
 
+/** Reloader changes the Deployment that has this Rollout's pod template, which starts a canary. */
+const canary = {
+  ...rollout('canary'),
+  spec: {
+    replicas: 5,
+    strategy: { canary: { steps: [{ setWeight: 20 }, { pause: {} }] } },
+    workloadRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'canary' },
+  },
+};
+
+const template = deployment('media/canary', podUsing('canary-secret'), {
+  metadata: { annotations: { 'reloader.stakater.com/auto': 'true' } },
+});
+
 let world: BotWorld;
 
 beforeAll(async () => {
-  const { seed, ...options } = withApps(names.map((name) => ({ name, uses: 'nothing' })));
+  const { seed, ...options } = withApps([...names, 'canary'].map((name) => ({ name, uses: 'nothing' })));
   world = await startBotWorld({
     ...options,
-    seed: { objects: [...seed.objects, ...names.map(rollout)] },
+    seed: { objects: [...seed.objects, ...names.map(rollout), { ...template, spec: { ...template.spec, replicas: 0 } }, canary] },
     // A restart starts at the next whole second of the API server's clock. A faster clock would time out
     // first.
     clock: systemClock,
@@ -63,4 +78,11 @@ test('a Rollout whose new pod isn’t ready stays unverified, and a later sync f
   stuckRollouts.clear();
   await expectCard(world, '/secret sync media/stuck', 'success');
   expect(restartAt('stuck')).toBe(first);
+});
+
+test('a canary that Reloader starts is reported as waiting for promotion, not as unready', async () => {
+  const { state, text } = await ask(world, '/secret rotate media/canary');
+  expect(state, text).toBe('warning');
+  expect(text).toMatch(/Rollout media\/canary still uses the old api-key.*Promote the Rollout/s);
+  expect(text).not.toMatch(/not ready|0 of 5/);
 });

@@ -124,3 +124,33 @@ test('a password isn’t rotated while the bot can’t see whether it initialize
   expect(text).toContain('can’t list CloudNativePG Clusters');
   expect(world.vault.versions('wiki/db')).toHaveLength(1);
 });
+
+test('uses and rotate say that Reloader runs a CronJob at once', async () => {
+  const metadata = {
+    namespace: 'billing',
+    name: 'invoices',
+    annotations: { 'reloader.stakater.com/auto': 'true' },
+  };
+  const spec = {
+    schedule: '0 0 1 * *',
+    jobTemplate: { spec: { template: { spec: podUsing('app', 'other-key') } } },
+  };
+  await addSecret('billing/app', {}, [{ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec }]);
+  expect((await world.say('/secret uses billing/app')).text).toContain('Reloader starts an extra Job');
+  const { text } = await world.say('/secret rotate billing/app api-key --location vault-only');
+  expect(text).toMatch(/✅.*CronJob billing\/invoices has a Reloader annotation/s);
+});
+
+test('a restart that an operator reverts isn’t blamed on Git', async () => {
+  const metadata = ownedBy('example.org/v1', 'Portal', 'main');
+  await addSecret('portal/app', {}, [deployment('portal/app', podUsing('app'), { metadata })]);
+  await waitFor(
+    () => world.kubernetes.object('Deployment', 'portal', 'app')?.status?.['readyReplicas'] === 1,
+    'the first pod',
+    20_000,
+  );
+  world.kubernetes.setBehavior('portal/app', { revertsRestarts: true });
+  const { text } = await world.say('/secret rotate portal/app api-key --location vault-only');
+  expect(text).toContain('Portal main owns app, and its operator restores the pod template');
+  expect(text).not.toMatch(/✅|Argo CD/);
+});

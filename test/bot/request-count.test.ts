@@ -46,6 +46,7 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
     'GET pods': 2,
     'GET pushsecrets': 2,
     'PATCH externalsecrets': 2,
-    'PATCH deployments': 1,
+    // The dry run and the restart.
+    'PATCH deployments': 2,
   });
 });

@@ -195,6 +195,7 @@ export class Replica {
       workloadsUsing: () => [],
       otherHolders: async () => [],
       explainUnusedSecrets: async () => [],
+      tryRestart: async () => undefined,
       stores: () => [],
       failures: () => this.#call('failures', () => []),
       reconnect: async () => undefined,

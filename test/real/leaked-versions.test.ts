@@ -1,3 +1,4 @@
+import { addWebhook } from './admission-webhook.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
@@ -55,6 +56,56 @@ function readable(name: string, count: number): Promise<readonly boolean[]> {
   return Promise.all(Array.from({ length: count }, (_, index) => isReadable(index + 1)));
 }
 
+async function inSecret(name: string): Promise<string> {
+  return atob((await cluster().adminApi.need('GET', `/api/v1/namespaces/shop/secrets/${name}`)).data.value);
+}
+
+async function addToken(name: string, reads = byName(name, 'token')): Promise<void> {
+  await put(name, 0, { token: 'leaked' });
+  await setMetadata(name);
+  await addReader(name, reads);
+}
+
+const stores = '/apis/external-secrets.io/v1/clustersecretstores';
+
+/** Returns the spec of an ExternalSecret that reads through the new store. */
+async function addStore(name: string, provider: object, remoteRef: object): Promise<object> {
+  const { adminApi } = cluster();
+  const kind = 'ClusterSecretStore';
+  await adminApi.need('POST', stores, { apiVersion: 'external-secrets.io/v1', kind, metadata: { name }, spec: { provider } });
+  const isReady = async () => (await adminApi.need('GET', `${stores}/${name}`)).status?.conditions?.[0]?.status === 'True';
+  await until(isReady, { what: `store ${name}` });
+  return { secretStoreRef: { kind, name }, data: [{ secretKey: 'value', remoteRef }] };
+}
+
+async function addUnusualStores(): Promise<void> {
+  const { adminApi, url, ca } = cluster();
+  const { provider } = (await adminApi.need('GET', `${stores}/vault`)).spec;
+  const vault = { ...provider.vault, path: 'kv/data/shop', version: 'v1' };
+  await addToken('notes', await addStore('prefixed', { vault }, { key: 'notes', property: 'data.token' }));
+
+  const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/shop';
+  const metadata = { namespace: 'shop', name: 'copier' };
+  await adminApi.need('POST', '/api/v1/namespaces/shop/serviceaccounts', { metadata });
+  await adminApi.need('POST', `${rbac}/roles`, { metadata, rules: [{ apiGroups: [''], resources: ['secrets'], verbs: ['get'] }] });
+  await adminApi.need('POST', `${rbac}/rolebindings`, {
+    metadata,
+    roleRef: { kind: 'Role', name: 'copier' },
+    subjects: [{ kind: 'ServiceAccount', ...metadata }],
+  });
+  const kubernetes = { remoteNamespace: 'shop', server: { url, caBundle: btoa(ca) }, auth: { serviceAccount: metadata } };
+  await addToken('login');
+  await addReader('portal', await addStore('copy', { kubernetes }, { key: 'login', property: 'value' }));
+}
+
+const addLabel = [{ op: 'add', path: '/spec/template/metadata/labels/injected', value: 'yes' }];
+
+const webhooks = [
+  { name: 'gatekeeper', type: 'Validating', response: { allowed: false, status: { code: 403, message: 'no' } }, says: 'webhook “gatekeeper.policy.example” denied' },
+  { name: 'kyverno', type: 'Validating', response: { allowed: false, status: { message: 'no' } }, says: 'webhook “kyverno.policy.example” denied' },
+  { name: 'injector', type: 'Mutating', response: { allowed: true, patchType: 'JSONPatch', patch: btoa(JSON.stringify(addLabel)) }, says: 'A mutating webhook may have' },
+] as const;
+
 describe('secret leaked on real servers', () => {
   let site: BotSite;
 
@@ -80,6 +131,12 @@ describe('secret leaked on real servers', () => {
     await setMetadata('whole');
     await addReader('whole', { dataFrom: [{ extract: { key: 'shop/whole' } }] });
     await put('whole', 1, { token: 'leaked' });
+
+    await addUnusualStores();
+    for (const { name } of webhooks) {
+      await addToken(name);
+      await cluster().adminApi.patch('merge', `/apis/apps/v1/namespaces/shop/deployments/${name}`, { spec: { replicas: 1 } });
+    }
 
     await policyInForce(await cluster().apiOf(bot));
     site = await startSite({
@@ -108,6 +165,35 @@ describe('secret leaked on real servers', () => {
     expect(await readable('web', 3)).toEqual([true, false, true]);
     const { data } = await cluster().adminApi.need('GET', '/api/v1/namespaces/shop/secrets/mailer');
     expect(Buffer.from(data.value, 'base64').toString()).toBe('only-copy');
+  });
+
+  test('replaces the key that a v1 store with a prefix reads as data.token', async () => {
+    expect(await say('/secret leaked shop/notes --confirm')).toContain('✅');
+    expect((await asRoot('GET', 'kv/data/shop/notes')).body.data.data).toEqual({ token: await inSecret('notes') });
+    expect(await readable('notes', 2)).toEqual([false, true]);
+    expect(await say('/secret status shop/notes')).not.toContain('missing');
+  });
+
+  test('keeps the version that a copy through the kubernetes provider still has', async () => {
+    for (const command of ['uses shop/login', 'leaked shop/login --confirm', 'status shop/login']) {
+      const said = await say(`/secret ${command}`);
+      expect(said).toMatch(/ExternalSecret shop\/portal.*Deployment shop\/portal/s);
+      expect(said).not.toContain('✅');
+    }
+    expect(await inSecret('portal')).toBe('leaked');
+    expect(await readable('login', 2)).toEqual([true, true]);
+  });
+
+  test.each(webhooks)('goes ahead if the $name webhook stops the restart, unlike a rotation', async (webhook) => {
+    const { name, says } = webhook;
+    await addWebhook(cluster(), { ...webhook, namespace: 'shop' });
+    expect(await say(`/secret rotate shop/${name} token`)).toContain(says);
+    expect(await readable(name, 2)).toEqual([true, false]);
+
+    const said = await say(`/secret leaked shop/${name} --confirm`);
+    expect(said).toContain(says);
+    expect(said).not.toMatch(/✅|not ready/);
+    expect(await readable(name, 2)).toEqual([true, true]);
   });
 
   test('keeps the only copy of a key that was read with extract', async () => {

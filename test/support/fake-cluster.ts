@@ -241,6 +241,10 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   /** The holders that the bot can detect but not verify. */
   unverifiable: readonly UnverifiableHolder[] = [];
 
+  async tryRestart() {
+    return undefined;
+  }
+
   async otherHolders() {
     return this.unverifiable;
   }

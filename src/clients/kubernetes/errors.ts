@@ -17,7 +17,7 @@ export interface RequestSummary {
 
 const nothingChanged = 'Nothing was changed.';
 
-/** Builds the error for an unsuccessful response. The body is only searched for a policy name, and is never shown. */
+/** Builds the error for an unsuccessful response. The body is only searched for the name of a policy or webhook, and is never shown. */
 export function refusalError(request: RequestSummary, answer: HttpResponse, now: number): ChatelaineError {
   const { status } = answer;
   const denial = policyDenial(answer);
@@ -29,12 +29,60 @@ export function refusalError(request: RequestSummary, answer: HttpResponse, now:
       code: 'kubernetes-refused-by-policy',
       problem: `the admission policy ${denial.policy} denied the request`,
       state: nothingChanged,
-      next: 'Compare the policy in the cluster with the one in manifests/chart/templates.',
+      next: ownPolicy.test(denial.policy) ? ownPolicyAdvice : exemptionAdvice,
       candidates: [denial.policy],
     });
   }
-  const words = describeRefusal(request, status);
+  const words = describeWebhook(answer) ?? describeRefusal(request, status);
   return new ChatelaineError({ ...at, state: nothingChanged, ...words });
+}
+
+const ownPolicy = /-(?:annotations|job)-only$/;
+
+/** The policy sees a request after mutation, and the API server doesn't say which webhook changed it. */
+const ownPolicyAdvice =
+  'A mutating webhook may have added a change that the bot isn’t allowed to make. Find it with `kubectl get mutatingwebhookconfigurations`, and exempt the bot’s ServiceAccount. If there is none, compare the policy in the cluster with the one in manifests/chart/templates.';
+
+const exemptionAdvice =
+  'Change the object so that it complies with the policy, or exempt the bot’s ServiceAccount.';
+
+const WebhookMessage = z.object({ message: z.string() });
+
+/**
+ * Recognises an admission webhook by the API server's prefix, because each webhook chooses its own status code. The rest
+ * of the message is never shown, because it can quote the object. The candidate ends in a quotation mark, so that a
+ * webhook can't pass for the bot's own policy.
+ */
+function describeWebhook({
+  body,
+}: HttpResponse): (RefusalText & { readonly candidates: readonly string[] }) | undefined {
+  const message = WebhookMessage.safeParse(body).data?.message ?? '';
+  const denier = /^admission webhook "([\w.-]{1,253})" denied the request/.exec(message)?.[1];
+  const name =
+    denier ?? /^Internal error occurred: failed calling webhook "([\w.-]{1,253})"/.exec(message)?.[1];
+  if (name === undefined) return undefined;
+  const webhook = `webhook “${name}”`;
+  return denier === undefined
+    ? {
+        code: 'kubernetes-unreachable',
+        problem: `the API server couldn’t call the admission ${webhook}`,
+        next: 'Check that the webhook is running, then try again.',
+        candidates: [webhook],
+      }
+    : {
+        code: 'kubernetes-refused-by-policy',
+        problem: `the admission ${webhook} denied the request`,
+        next: exemptionAdvice,
+        candidates: [webhook],
+      };
+}
+
+/** Whether an admission policy or webhook stopped the request. */
+export function isAdmissionError(error: ChatelaineError): boolean {
+  return (
+    error.code === 'kubernetes-refused-by-policy' ||
+    (error.code === 'kubernetes-unreachable' && Boolean(error.candidates?.length))
+  );
 }
 
 interface Denial {

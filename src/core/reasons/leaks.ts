@@ -10,6 +10,9 @@ export const leakReasons = {
   'mounts-leaked-value': {
     it: 'mounts the Secret as a file and may have read the leaked value at startup. Chatelaine couldn’t restart it. Ask someone with access to restart it',
   },
+  'passes-on-leaked-value': {
+    it: 'puts the value into manifests, and Chatelaine can’t see which workloads get it from there. Check that they have restarted',
+  },
   /** `unit` is the Kustomization or Application. */
   'applied-from-git': withParameters(
     { deployer: z.string(), unit: z.string(), isEncrypted: z.boolean() },

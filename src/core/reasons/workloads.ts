@@ -17,6 +17,9 @@ const workloadDoubts = {
 export const workloadReasons = {
   // It needs no restart.
   'reads-on-next-run': { verb: 'reads the new value on its next run' },
+  'run-by-reloader': {
+    it: 'has a Reloader annotation, so Reloader starts an extra Job as soon as the Secret changes',
+  },
   'reads-at-pod-start': { verb: 'reads the value when a pod starts' },
   'file-updates': { verb: 'doesn’t need a restart, because its mounted file updates within a few minutes' },
   'keys-unchanged': { verb: 'doesn’t use the keys that changed' },
@@ -53,6 +56,9 @@ export const workloadReasons = {
     { error: z.string() },
     ({ error }) => `Chatelaine can’t monitor the restart, because ${error}`,
   ),
+  'restart-denied': withParameters({ error: z.string(), advice: z.string() }, ({ error, advice }) => ({
+    was: `not restarted because ${error}. ${advice}`,
+  })),
   'workload-deleted': { it: 'was deleted during the operation' },
 
   ...workloadDoubts,

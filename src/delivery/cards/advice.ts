@@ -18,7 +18,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...(notReady
       ? ['Some pods may still be using the old value. Check the workload’s pods and events.']
       : []),
-    ...(restarted.some(({ reason }) => reason?.code === 'restart-reverted') ? [revertedRestartAdvice] : []),
+    ...[...new Set(restarted.flatMap(oldPodAdvice))].slice(0, 3),
     ...(skippedUser === undefined
       ? []
       : [
@@ -49,7 +49,22 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
   ];
 }
 
-export const revertedRestartAdvice: Text = [
+function oldPodAdvice({ reason, controller, name }: ConsumerProgress): readonly Text[] {
+  if (reason?.code === 'update-paused') return [pausedUpdateAdvice];
+  if (reason?.code !== 'restart-reverted') return [];
+  if (controller === undefined) return [revertedRestartAdvice];
+  return [
+    `${controller} owns ${name}, and its operator restores the pod template. Delete the old pods yourself, or restart the app through that resource.`,
+  ];
+}
+
+const pausedUpdateAdvice: Text = [
+  'Promote the Rollout to replace its stable pods. To make Reloader restart all pods instead of starting an update, annotate the Rollout with ',
+  { code: 'reloader.stakater.com/rollout-strategy: restart' },
+  '.',
+];
+
+const revertedRestartAdvice: Text = [
   'A GitOps controller restores the pod template. Argo CD’s self-heal does that if the template in Git has an empty ',
   { code: 'annotations:' },
   ' key. Remove that key, or write ',

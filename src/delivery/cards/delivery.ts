@@ -215,7 +215,9 @@ function concludeSuccess(
 ): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
   const verdict = verdictOf(inventory);
   const { lines = [], ...complete } = wording.complete(verdict);
-  const noted = deliveryInventory(state).filter((each) => each.state === 'unaffected' || isMountOnly(each));
+  const noted = deliveryInventory(state).filter(
+    (each) => each.state === 'unaffected' || isMountOnly(each) || each.reason?.code === 'run-by-reloader',
+  );
   const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
   return {
     ...complete,

@@ -2,7 +2,7 @@
 
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
-import { readsAnyKey, type Workload } from '../../ports/workloads.ts';
+import { isWatchedByReloader, readsAnyKey, type Workload } from '../../ports/workloads.ts';
 import type { PlanContext } from './context.ts';
 
 /** The effect of a new value on the Secret that an ExternalSecret creates. */
@@ -30,7 +30,7 @@ export function narrowToKeys(workload: Workload, keys: readonly string[] | undef
   if (workload.references === undefined) return workload;
   const references = workload.references.filter((each) => readsAnyKey(each, keys));
   if (references.length === 0)
-    return workload.restartedBy.who === 'reloader' ? { ...workload, isUnaffected: true } : undefined;
+    return isWatchedByReloader(workload) ? { ...workload, isUnaffected: true } : undefined;
   const uses = workload.uses.filter((use) => references.some((each) => each.use === use));
   return { ...workload, uses, references };
 }

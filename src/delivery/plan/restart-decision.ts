@@ -53,6 +53,7 @@ export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRul
       .map(({ workload }) => planConsumer(workload, rules))
       .reduce((chosen, plan) => (precedenceOf(plan) > precedenceOf(chosen) ? plan : chosen)),
     uses: secretUses.filter((use) => group.some(({ workload }) => workload.uses.includes(use))),
+    ...(group[0]?.workload.controller && { controller: group[0].workload.controller }),
     readers: [...new Set(group.map(({ reader }) => formatObjectName(reader)))],
   }));
 }
@@ -62,7 +63,8 @@ export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRul
  * so the workload restarts if any Secret requires it. A restart by the bot outranks one by Reloader, because
  * Reloader's restart may begin before a Secret that Reloader ignores has changed.
  */
-function precedenceOf({ by, outdated }: ConsumerProgress): number {
+function precedenceOf({ by, outdated, reason }: ConsumerProgress): number {
+  if (reason?.code === 'run-by-reloader') return 1;
   if (by === 'nobody') return outdated === true ? 4 : 0;
   if (by === 'bot') return 3;
   return outdated === false ? 1 : 2;

@@ -107,7 +107,11 @@ async function restartOrWatch(restart: Restart, planned: ConsumerProgress): Prom
   const failed = (error: unknown): ConsumerProgress => {
     context.call.signal.throwIfAborted();
     if (!isRecoverable(error, context.call)) throw error;
-    return { ...restarted, state: 'failed', ...withClause(errorReason(error)) };
+    const reason: Reason =
+      error.code === 'kubernetes-refused-by-policy' && runsPods(consumer.kind)
+        ? { code: 'restart-denied', error: error.problem, advice: error.next }
+        : errorReason(error);
+    return { ...restarted, state: 'failed', ...withClause(reason) };
   };
   const verify = await rollOut(restart, restarted).catch((error: unknown): Verification => {
     const result = failed(error);
@@ -187,7 +191,10 @@ function describeRollout(outcome: RolloutOutcome): Pick<ConsumerProgress, 'state
       return { state: 'failed', ...withClause(outcome.reason) };
     case 'late': {
       const { ready, wanted, progress } = outcome;
-      const reason: Reason = wanted === 0 ? progress : { code: 'rollout-timed-out', ready, wanted, progress };
+      const reason: Reason =
+        wanted === 0 || progress.code === 'update-paused'
+          ? progress
+          : { code: 'rollout-timed-out', ready, wanted, progress };
       return { state: 'late', ...withClause(reason) };
     }
     case 'gone':

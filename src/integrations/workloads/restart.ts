@@ -1,10 +1,13 @@
 /** Restarts a workload by annotating it, or an Argo Rollout by setting its `restartAt`. */
 
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
+import { restartAnnotation } from '../../clients/kubernetes/api.ts';
+import { isAdmissionError } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { RolloutBaseline, WorkloadName } from '../../ports/workloads.ts';
+import type { RestartDenial, RolloutBaseline, WorkloadName } from '../../ports/workloads.ts';
 import { restartArgoRollout } from './argo-rollouts/restart.ts';
 import type { RolloutContext } from './context.ts';
 
@@ -30,6 +33,32 @@ export async function restart(
     generation: metadata.generation ?? 0,
     ...(kind === 'Kustomization' ? { mark } : {}),
   };
+}
+
+/** Implements `Workloads.tryRestart`. */
+export async function tryRestart(
+  { api, clock }: RolloutContext,
+  { kind, namespace, name }: WorkloadName,
+  call: Call,
+): Promise<RestartDenial | undefined> {
+  const spec =
+    kind === 'Rollout'
+      ? { restartAt: new Date(clock.now()).toISOString().replace(/\.\d+Z$/, 'Z') }
+      : { template: { metadata: { annotations: { [restartAnnotation]: 'dry-run' } } } };
+  try {
+    await api.tryPatch(
+      { kind, namespace, name },
+      { spec },
+      `testing a restart of ${kind} ${namespace}/${name}`,
+      call,
+    );
+    return undefined;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return isAdmissionError(error) || error.status === 403
+      ? { error: error.problem, advice: error.next }
+      : undefined;
+  }
 }
 
 function notRestartable(kind: 'CronJob' | 'HelmRelease', activity: string): ChatelaineError {

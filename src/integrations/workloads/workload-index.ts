@@ -7,6 +7,7 @@ import { MultiMap } from '../../core/multi-map.ts';
 import { type QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import { parseDuration } from '../../core/time.ts';
 import {
+  isWatchedByReloader,
   type SecretReference,
   secretUses,
   type Workload,
@@ -147,7 +148,7 @@ export class WorkloadIndex {
     return [...keys].toSorted().flatMap((key) => {
       const summary = this.#summaries.get(key);
       const view = summary && this.#toWorkload(summary, secret);
-      return view !== undefined && (view.uses.length > 0 || view.restartedBy.who === 'reloader') ? view : [];
+      return view !== undefined && (view.uses.length > 0 || isWatchedByReloader(view)) ? view : [];
     });
   }
 
@@ -170,12 +171,15 @@ export class WorkloadIndex {
       appliedAt: lastApplied(summary, this.#clock.now()),
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
       ...(summary.isRestartReset && { isRestartReset: true }),
+      ...(summary.controller && { controller: summary.controller }),
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
     };
   }
 
   #restartedBy(summary: WorkloadSummary, secret: ResourceName): Workload['restartedBy'] {
+    if (summary.workload.kind === 'CronJob' && this.#isReloaded(summary, secret))
+      return { who: 'no', reason: { code: 'run-by-reloader' } };
     if (summary.notRestartedReason !== undefined) return { who: 'no', reason: summary.notRestartedReason };
     const { kind, namespace } = summary.workload;
     if (kind === 'HelmRelease') {
@@ -183,15 +187,15 @@ export class WorkloadIndex {
         ? { who: 'flux' }
         : { who: 'no', reason: { code: 'upgraded-at-interval', interval: summary.flux?.interval } };
     }
+    return { who: this.#isReloaded(summary, secret) ? 'reloader' : 'bot' };
+  }
+
+  #isReloaded(summary: WorkloadSummary, secret: ResourceName): boolean {
     const mounted = summary.references.some(
       (each) => each.secret === secret && each.use !== 'image pull' && each.isUnmounted !== true,
     );
-    const annotations = this.#secrets.annotationsOf(namespace, secret);
-    return {
-      who: isRestartedByReloader(summary.reloader, { name: secret, mounted, annotations })
-        ? 'reloader'
-        : 'bot',
-    };
+    const annotations = this.#secrets.annotationsOf(summary.workload.namespace, secret);
+    return isRestartedByReloader(summary.reloader, { name: secret, mounted, annotations });
   }
 }
 

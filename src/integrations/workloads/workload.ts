@@ -7,6 +7,7 @@ import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import {
   isReconciled,
   type ReconciledKind,
@@ -40,6 +41,7 @@ export interface WorkloadSummary {
   readonly mark?: string;
   readonly setsPassword?: true;
   readonly isRestartReset?: true;
+  readonly controller?: string;
   /** Set if a Flagger Canary owns the workload. */
   readonly isFlaggerPrimary?: true;
   /** Present if the Vault Agent Injector reads secrets for its pods. */
@@ -92,7 +94,14 @@ const Manifest = z.object({
     generation: Count,
     creationTimestamp: z.iso.datetime().optional().catch(undefined),
     annotations: StringMap,
-    ownerReferences: listOf(z.object({ apiVersion: z.string().default('') })),
+    ownerReferences: listOf(
+      z.object({
+        apiVersion: z.string().default(''),
+        kind: z.string().default(''),
+        name: z.string().default(''),
+        controller: z.boolean().nullish(),
+      }),
+    ),
   }),
   spec: z.object({
     replicas: z.number().int().default(1),
@@ -214,12 +223,14 @@ function summariseArgoRollout(object: unknown): WorkloadSummary {
 function traitsOf(
   { ownerReferences }: Manifest['metadata'],
   { metadata, spec: pod }: z.infer<typeof Template>,
-): Pick<WorkloadSummary, 'setsPassword' | 'isFlaggerPrimary' | 'agent'> {
+): Pick<WorkloadSummary, 'setsPassword' | 'isFlaggerPrimary' | 'agent' | 'controller'> {
+  const owner = ownerReferences.find(({ controller }) => controller);
   const agent = agentReadsOf(metadata.annotations);
   const isFlaggerPrimary = ownerReferences.some(({ apiVersion }) => apiVersion.startsWith('flagger.app/'));
   return {
     ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) && { setsPassword: true }),
     ...(isFlaggerPrimary && { isFlaggerPrimary }),
+    ...(owner && { controller: oneLine(`${owner.kind} ${owner.name}`.replace(/[^\w .-]/g, ''), 120) }),
     ...(agent && { agent }),
   };
 }

@@ -4,7 +4,7 @@ import type { HolderSearch, Workloads } from '../../ports/workloads.ts';
 import { awaitRollout, watchRollout } from './await-rollout.ts';
 import type { RolloutContext } from './context.ts';
 import { listPods } from './list-pods.ts';
-import { restart } from './restart.ts';
+import { restart, tryRestart } from './restart.ts';
 
 export interface WorkloadsOptions extends RolloutContext {
   /** Throws cache-not-ready until the index has every workload. */
@@ -21,6 +21,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
     ...options.holderSearch,
     pods: (scope, call) => listPods(options, scope, call),
     restart: (workload, mark, call) => restart(options, workload, mark, call),
+    tryRestart: (workload, call) => tryRestart(options, workload, call),
     watchRollout: (workload, call) => watchRollout(options, workload, call),
     awaitRollout: (baseline, call) => awaitRollout(options, baseline, call),
   };

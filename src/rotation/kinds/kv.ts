@@ -10,11 +10,13 @@ import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { singlePath } from '../../permissions/visible-secrets.ts';
+import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { chooseKey, KeyChoice } from '../../secrets/keys/nested.ts';
 import type { CustomMetadata, MetadataPatch } from '../../secrets/metadata/lists.ts';
 import { locationsPatch, readLocations, rotationLocations } from '../../secrets/metadata/locations.ts';
 import { recipesPatch } from '../../secrets/metadata/recipes.ts';
 import { alphabets, generate, valueKinds } from '../../secrets/values/generate.ts';
+import { checkRecipesFitYaml } from '../../secrets/values/substitution.ts';
 import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
 import { touchedByVersion, versionFacts, versionFields } from '../../secrets/write/state.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
@@ -123,6 +125,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     rollback: request.rollback,
   };
   checkPermission({ ...context, state });
+  assertNoRefusal([checkRecipesFitYaml(state, state.properties)], `rotating ${secret.name}`);
   return state;
 }
 

@@ -11,11 +11,11 @@ import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { type DeliveryState, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { VaultWrite } from '../../ports/secret-sync.ts';
-import type { Workload } from '../../ports/workloads.ts';
+import { isReconciled, type Workload } from '../../ports/workloads.ts';
 
 /**
  * Finds the workloads that may still have the leaked value: those that started using the Secret during the rotation,
- * and those that mount it as a file and weren't restarted. An ordinary rotation trusts an app to reload a mounted
+ * those that get it through Flux, and those that mount it as a file and weren't restarted. An ordinary rotation trusts an app to reload a mounted
  * file. After a leak that isn't enough, because the app may have read the file only at startup. `write` is absent for
  * a database password that Vault generates.
  */
@@ -36,6 +36,10 @@ export async function findUnrestartedWorkloads(
       const progress = planned.get(formatWorkload(workload));
       if (progress === undefined)
         return [{ ...holder, ...withSentence({ code: 'appeared-during-rotation' }) }];
+      if (isReconciled(kind))
+        return progress.state === 'ready'
+          ? [{ ...holder, ...withSentence({ code: 'passes-on-leaked-value' }) }]
+          : [];
       const isTrusted = progress.by === 'nobody' && progress.outdated !== true;
       return isTrusted && workload.uses.includes('volume')
         ? [{ ...holder, ...withSentence({ code: 'mounts-leaked-value' }) }]
@@ -68,7 +72,7 @@ async function currentConsumers(
 }
 
 function mayHoldValue({ kind, replicas, isUnaffected }: Workload): boolean {
-  return kind !== 'CronJob' && replicas > 0 && isUnaffected !== true;
+  return kind !== 'CronJob' && (replicas > 0 || isReconciled(kind)) && isUnaffected !== true;
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
+import type { DeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import type { DeliveryRequest } from '../../delivery/plan/plan.ts';
 import type { Recipients } from '../../delivery/plan/recipients.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
@@ -68,6 +69,8 @@ export interface PlannedChange<Source extends VaultChange = VaultChange> {
   readonly request: DeliveryRequest;
   readonly recipients: Recipients;
   readonly delivery: DeliveryState;
+  /** `planChange` looks them up, unless its caller already has. */
+  readonly deniedRestarts?: DeniedRestarts;
 }
 
 /** Returns the reason to refuse a change, or undefined if this check has none. Changes nothing. */

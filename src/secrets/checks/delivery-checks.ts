@@ -19,6 +19,7 @@ export const deliveryChecks: readonly ChangeCheck[] = [
   checkNothingFailing,
   checkPasswordArrives,
   checkRestartsHold,
+  checkRestartsAdmitted,
   // Last, so that the user doesn't agree to lose generated values for a delivery that is then refused.
   ({ delivery, request }, context) => checkRegeneration(context, delivery.readers, request),
 ];
@@ -129,6 +130,22 @@ async function checkRestartsHold(
     const isVisible = context.permissions.allows(context.actor, 'read', { namespace: workload.namespace });
     const names = { workload: formatObjectName(workload), application };
     return { code: 'restart-would-revert', ...(isVisible && { names }) };
+  }
+  return undefined;
+}
+
+/** Refuses a write if the cluster rejects a restart that it needs. The same urgent writes go ahead as above. */
+function checkRestartsAdmitted(
+  { source, delivery, deniedRestarts }: PlannedChange,
+  { permissions, actor }: PlanContext,
+): Refusal | undefined {
+  if (isUndo(source)) return undefined;
+  for (const consumer of delivery.consumers.filter(({ by }) => by === 'bot')) {
+    const workload = formatWorkload(consumer);
+    const denial = deniedRestarts?.get(workload);
+    if (denial === undefined) continue;
+    const isVisible = permissions.allows(actor, 'read', { namespace: consumer.namespace });
+    return { code: 'restart-denied', ...denial, ...(isVisible && { workload }) };
   }
   return undefined;
 }

@@ -1,6 +1,7 @@
 /** Runs every check on a change to a value, whichever command, batch or schedule asked for it. */
 
 import type { PlanContext } from '../../delivery/plan/context.ts';
+import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { previewDelivery } from '../../delivery/plan/plan.ts';
 import { confirmRegeneration } from '../../delivery/plan/regeneration.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
@@ -30,8 +31,11 @@ export async function planChange(
   change: Omit<PlannedChange, 'delivery'>,
 ): Promise<DeliveryState> {
   const { recipients, request } = change;
-  const delivery = await previewDelivery(context, recipients, request);
+  const [delivery, deniedRestarts] = await Promise.all([
+    previewDelivery(context, recipients, request),
+    change.deniedRestarts ?? findDeniedRestarts(context, recipients, request),
+  ]);
   for (const check of checks)
-    assertNoRefusal([await check({ ...change, delivery }, context)], request.activity);
+    assertNoRefusal([await check({ ...change, delivery, deniedRestarts }, context)], request.activity);
   return { ...delivery, readers: confirmRegeneration(context, delivery.readers, request) };
 }

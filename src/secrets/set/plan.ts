@@ -20,6 +20,7 @@ import { chooseKey, findLeaves, type SecretStructure } from '../keys/nested.ts';
 import { checkValueFitsUrls } from '../keys/template-uses.ts';
 import { isConfirmedRotatable, readLocations, locations as validLocations } from '../metadata/locations.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../values/decoding.ts';
+import { substitutionWarnings } from '../values/substitution.ts';
 import { planVersion, type VersionContext } from '../write/plan.ts';
 import { SetState } from './state.ts';
 
@@ -88,6 +89,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     warnings: [
       ...encryptionWarnings(custom, changed, suspected),
       ...locationWarnings(custom, secret.name, replaced),
+      ...(options.isRestore ? [] : substitutionWarnings(state)),
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };

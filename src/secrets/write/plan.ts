@@ -7,6 +7,7 @@ import { findOtherHolders } from '../../delivery/other-holders.ts';
 import { findUncheckedClusters } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { type DatabaseUsage, findDatabaseUsage, passwordKeys } from '../../delivery/plan/database-usage.ts';
+import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { assertEditKeepsValues } from '../../delivery/plan/regeneration.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
@@ -91,9 +92,10 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const keys = request.isRestore ? [...properties, ...expected] : properties;
   const recipients = await recipientsOfKeys(context, { path, keys, tree });
   const unchecked = findUncheckedClusters(context, recipients);
-  const [databases, holders] = await Promise.all([
+  const [databases, holders, deniedRestarts] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, properties }, context.call),
     findOtherHolders(context, recipients.locations),
+    findDeniedRestarts(context, recipients, { mode }),
   ]);
   const isRestore = request.isRestore === true;
   const facts = { path, keys: properties, existing, tree, metadata, databases, unchecked };
@@ -101,6 +103,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
     recipients: { ...recipients, databases, holders },
+    deniedRestarts,
     request: {
       mode,
       isPassword: isCheckedElsewhere(properties, databases, metadata.custom),

@@ -14,3 +14,30 @@ test.each([
   );
   expect(error.suggestions).toEqual([command]);
 });
+
+test.each([
+  [
+    403,
+    'admission webhook "a.b-annotations-only" denied the request: hunter2',
+    'kubernetes-refused-by-policy',
+  ],
+  [
+    400,
+    'admission webhook "a.b-annotations-only" denied the request without explanation',
+    'kubernetes-refused-by-policy',
+  ],
+  [
+    500,
+    'Internal error occurred: failed calling webhook "a.b-annotations-only": hunter2',
+    'kubernetes-unreachable',
+  ],
+])(
+  'a webhook’s %i names it, without quoting it or taking it for the bot’s policy',
+  (status, message, code) => {
+    const request = { verb: 'patch', where: { kind: 'Deployment' }, activity: 'restarting' } as const;
+    const error = refusalError(request, { status, body: { message } } as never, 0);
+    expect(error).toMatchObject({ code, problem: expect.stringContaining('webhook “a.b-annotations-only”') });
+    expect(error.message).not.toContain('hunter2');
+    expect(error.candidates?.[0]).not.toMatch(/-annotations-only$/);
+  },
+);

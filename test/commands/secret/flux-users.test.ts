@@ -147,3 +147,26 @@ test('disabling restarts also disables reconciliation', async () => {
   );
   expect(harness.cluster.restarted).toEqual([]);
 });
+
+test.each(['--alphabet symbols', '--kind digits'])(
+  '%s is refused for a value that Flux pastes into YAML',
+  async (flag) => {
+    const harness = withFlux(apps);
+    expect(shownText(await harness.ask(`${rotation} ${flag}`))).toContain('into YAML without escaping it');
+    expect(harness.vault.writes).toEqual([]);
+    expect((await withFlux().ask(`${rotation} ${flag}`)).state).toBe('success');
+  },
+);
+
+test('set warns that Flux pastes the value into YAML', async () => {
+  expect(shownText(await withFlux(apps).ask('secret set media/sonarr token'))).toContain(
+    'into YAML without escaping it',
+  );
+});
+
+test.each([apps, release])('a leak isn’t resolved just because a $kind was reconciled', async (user) => {
+  const harness = withFlux(user);
+  const card = await harness.ask('secret leaked media/sonarr --location vault-only --confirm');
+  expect(card.state).not.toBe('success');
+  expect(shownText(card)).toContain('can’t see which workloads get it from there');
+});

@@ -44,6 +44,11 @@ test.each<readonly [string, string, (harness: Harness) => void]>([
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
+    'the key of the setting starts with the mount',
+    'depends on the External Secrets version',
+    ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, otherPath: path, logins: [] } })),
+  ],
+  [
     'the template does more than choose',
     'its template doesn’t use the active setting to select one of them in a supported way',
     ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: [] } })),

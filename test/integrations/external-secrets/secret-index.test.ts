@@ -237,7 +237,7 @@ describe('dual logins are detected', () => {
   const choosing = (
     template: object,
     more: readonly object[] = [],
-    { dataFrom, ...rest }: { readonly dataFrom?: readonly object[]; readonly [key: string]: unknown } = {},
+    { dataFrom, key = 'apps/db', ...rest }: { readonly dataFrom?: readonly object[]; readonly [key: string]: unknown } = {},
   ) =>
     secretSummary('home/app', {
       spec: {
@@ -249,7 +249,7 @@ describe('dual logins are detected', () => {
           { secretKey: 'b', remoteRef: { key: 'static-creds/app-b', property: 'password' } },
           {
             secretKey: 'active',
-            remoteRef: { key: 'apps/db', metadataPolicy: 'Fetch', property: 'active' },
+            remoteRef: { key, metadataPolicy: 'Fetch', property: 'active' },
             sourceRef: { storeRef: { kind: 'ClusterSecretStore', name: 'vault' } },
           },
           ...more,
@@ -273,6 +273,13 @@ describe('dual logins are detected', () => {
   ])('if the template has the %s', (_what, template, texts) => {
     const logins = roles.map((each, at) => ({ ...each, text: texts[at] }));
     expect(turnsOf(choosing(template))).toEqual({ path: 'apps/db', logins });
+  });
+
+  test('but not if the version of External Secrets decides which path has the setting', () => {
+    const summary = choosing({ password }, [], { key: 'kv/db' });
+    expect(turnsOf(summary)).toEqual({ path: 'db', otherPath: 'kv/db', logins: [] });
+    for (const each of ['db', 'kv/db']) expect(index(summary).possibleReadersOf(path(each))).toHaveLength(1);
+    expect(turnsOf(choosing({ password }, [], { key: '/kv/db' }))).toMatchObject({ path: 'kv/db', logins: roles });
   });
 
   test('if Vault also provides the username', () => {

@@ -61,6 +61,11 @@ export function federateWorkloads(members: Members): Workloads {
       });
     },
     restart: (workload, mark, call) => baselineOf(workload, (port, name) => port.restart(name, mark, call)),
+    async tryRestart(workload, call) {
+      const member = members.of(workload.namespace);
+      if (member.firstProblem() !== undefined) return undefined;
+      return member.request(({ workloads }) => workloads.tryRestart(unqualify(workload), call));
+    },
     watchRollout: (workload, call) => baselineOf(workload, (port, name) => port.watchRollout(name, call)),
     async awaitRollout(ticket, call) {
       const member = members.of(ticket.workload.namespace);

@@ -158,6 +158,8 @@ export interface SyncedSecret extends ObjectName {
   readonly templateKeys?: readonly string[];
   /** Set if the Secret holds exactly the values that are read, under their own keys, with no template or rewrite. */
   readonly isPlain?: true;
+  /** Set if it reads the KV v2 mount through a store with `version: v1`. */
+  readonly hasV1Store?: true;
   readonly refreshPolicy: 'Periodic' | 'OnChange' | 'CreatedOnce';
   /** As written: `1h`, `0`. */
   readonly refreshInterval: string;

@@ -197,6 +197,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
       ...(isAllowed ? { argument: 'regenerate' } : {}),
     };
   },
+  'edit-of-v1-store': ({ reader }) => ({
+    problem: `${reader} reads the KV v2 mount through a store with \`version: v1\`, and Chatelaine can’t edit entries for such a store`,
+    next: 'Edit the ExternalSecret in Git yourself, or switch it to a store with `version: v2`.',
+  }),
   'edit-would-regenerate': ({ reader, values }) => ({
     code: 'would-regenerate',
     problem: `changing ${reader} would also replace its generated values (${describeGenerated(values)})`,

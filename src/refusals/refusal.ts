@@ -88,6 +88,7 @@ export interface RefusalParameters {
     readonly isOnlyCredentials: boolean;
     readonly isAllowed: boolean;
   };
+  'edit-of-v1-store': OfReader;
   'edit-would-regenerate': OfReader & { readonly values: readonly GeneratedValue[] };
   /** `value` says what would have to be different for the value to arrive intact. */
   'value-decoded': OfReader & {

@@ -12,7 +12,7 @@ import { type FindSearch, findMayMatch, searchesOf } from './find.ts';
 import { type LayoutLookup, possiblePaths, rawPath, type VaultLayout } from './key-paths.ts';
 import { parseKey, parsePath } from './names.ts';
 import { keysOverlap } from './pins.ts';
-import { withV2Property } from './stores/kv-v1.ts';
+import { readsResponse, withV2Property } from './stores/kv-v1.ts';
 import type { StoreSummary } from './stores/stores.ts';
 import { findUpdateBlocker, unsyncableReason, unverifiableReasons } from './sync/rules.ts';
 
@@ -58,6 +58,7 @@ export function resolveSecret(
       ...rolesOf(logins),
       ...(dualLogin && { dualLogin }),
       ...passwordDecoding(summary, layoutOf),
+      ...storeVersion(summary, layoutOf, mount),
     },
     finds: compactList(finds),
     unsupportedPaths,
@@ -77,6 +78,11 @@ export function valueReferences(
       (each) => each.how === 'find' || each.isMetadata !== true || layoutOf(each.store)?.isOpenBao === true,
     ) ?? references
   );
+}
+
+function storeVersion({ name, references }: SecretSummary, layoutOf: LayoutLookup, mount: string): Pick<SyncedSecret, 'hasV1Store'> {
+  const isV1 = references.some((each) => readsResponse(each, layoutOf(each.store, name.namespace), mount));
+  return isV1 ? { hasV1Store: true } : {};
 }
 
 function passwordDecoding(

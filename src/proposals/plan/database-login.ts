@@ -1,5 +1,6 @@
 /** Plans the changes that let a database operator set a user's password from a Secret. */
 
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { z } from 'zod';
 import { commandExample, say, suggest, type Wording } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -12,7 +13,6 @@ import {
   ResourceName,
   type VaultPath,
 } from '../../core/names/names.ts';
-import { assertEditKeepsValues } from '../../delivery/plan/regeneration.ts';
 import type { Database } from '../../ports/databases.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { keyTemplate } from '../manifests/build-external-secret.ts';
@@ -98,7 +98,7 @@ export async function planLogin(
       throw manualEditError(error, login, reader, context.secretSync.externalSecret(target));
     });
   if (adopted.files.some((each) => each.path === adopted.object.path))
-    assertEditKeepsValues(context.secretSync.externalSecret(target), `adopting ${formatObjectName(target)}`);
+    assertReaderEditable(context.secretSync.externalSecret(target), `adopting ${formatObjectName(target)}`);
   const { secret } = adopted.object;
   return {
     files: [...new Map([...files, ...adopted.files].map((each) => [each.path, each])).values()],

@@ -1,9 +1,9 @@
 /** Plans a pull request that converts a static role's secret to a dual login. */
 
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, manifestName, RoleName, VaultPath } from '../../core/names/names.ts';
 import { listInProse } from '../../core/text.ts';
-import { assertEditKeepsValues } from '../../delivery/plan/regeneration.ts';
 import { activeLogin } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import type { DualLoginRequest, DualLoginUser } from '../manifests/manifests.ts';
@@ -38,7 +38,7 @@ export async function planDualLoginAdoption(
   const target = manifestName(reader);
   const path = paths[0] ?? VaultPath.parse(formatObjectName(target));
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
-  assertEditKeepsValues(reader, `adding a second login to ${name}`);
+  assertReaderEditable(reader, `adding a second login to ${name}`);
   const users = await findUsers(context, name, { role, path });
   const { commit, snapshot } = await readBase(context, gitops, target);
   const plan = await gitops.manifests.convertToDualLogin(snapshot, { target, path, role: role.name, users });

@@ -1,12 +1,12 @@
 /** Plans a pull request that removes a secret, or some of its keys. */
 
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { isInFocus, locate } from '../../core/names/locate.ts';
 import { formatObjectName, type KeyName, type PlainObjectName, VaultPath } from '../../core/names/names.ts';
 import { count, listInProse, plural } from '../../core/text.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
-import { assertEditKeepsValues } from '../../delivery/plan/regeneration.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { visibleNamespaces } from '../../permissions/permissions.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
@@ -49,7 +49,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     path: ownPath,
   });
   if (ownPath !== undefined && request.properties.length > 0)
-    assertEditKeepsValues(secretSync.externalSecret(target), `removing keys from ${request.target}`);
+    assertReaderEditable(secretSync.externalSecret(target), `removing keys from ${request.target}`);
   const base = await readBase(context, gitops, target);
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)

@@ -1,5 +1,6 @@
 /** Plans the write of a new KV version, or refuses it. */
 
+import { assertReaderEditable } from '../checks/edit-checks.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, KeyName, type VaultPath } from '../../core/names/names.ts';
@@ -9,7 +10,6 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { type DatabaseUsage, findDatabaseUsage, passwordKeys } from '../../delivery/plan/database-usage.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
-import { assertEditKeepsValues } from '../../delivery/plan/regeneration.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import type { Secret } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
@@ -185,5 +185,5 @@ export async function assertCanAdd(
     checkSomeReaderUpdates(context, [reader], ({ updateBlocker }) => updateBlocker),
   ];
   assertNoRefusal(refusals, activity);
-  assertEditKeepsValues(reader, activity);
+  assertReaderEditable(reader, activity);
 }

@@ -74,6 +74,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Sync: /secret sync media/sonarr
+      Roll back: /secret undo media/sonarr --path media/sonarr
       Request ID
     "
   `);
@@ -159,7 +160,9 @@ test.each(['--alphabet symbols', '--kind digits'])(
 );
 
 test('set warns that Flux pastes the value into YAML', async () => {
-  expect(shownText(await withFlux(apps).ask('secret set media/sonarr token'))).toContain(
+  const harness = openHarness({ page: true });
+  harness.cluster.run(apps, 'sonarr');
+  expect(shownText(await harness.ask('secret set media/sonarr token'))).toContain(
     'into YAML without escaping it',
   );
 });

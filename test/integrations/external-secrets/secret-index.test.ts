@@ -481,7 +481,7 @@ test.each([
   );
   made.putStore(store('vault', { path: 'kv/data/sites', version: 'v1' }));
   const [reader] = made.readersOf(path('sites/notes'));
-  expect(reader?.reads).toMatchObject([{ property }]);
+  expect(reader).toMatchObject({ reads: [{ property }], hasV1Store: true });
   expect(reader?.unverifiable.map(({ code }) => code)).toEqual(doubts);
   expect(made.possibleReadersOf(path('sites/notes'))).toEqual([name('notes/app')]);
 });

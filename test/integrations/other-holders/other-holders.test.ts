@@ -145,7 +145,7 @@ test('finds the objects that the cache can’t parse, if they mention the value'
       valuesFrom: [{ kind: 'Secret', name: secret }],
     });
   const reader = (at: string, key: string) =>
-    manifest(at, { target: { immutable: 'no' }, data: [], dataFrom: [{ extract: { key } }] });
+    manifest(at, { target: { manifest: {} }, data: [], dataFrom: [{ extract: { key } }] });
   const cluster = await clusterWith(
     release('media/odd', 'jellyfin'),
     release('media/later', 'jellyfin', false),

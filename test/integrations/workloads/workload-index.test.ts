@@ -275,7 +275,7 @@ describe('who restarts a workload', () => {
   });
 
   test.each<[WorkloadKind, Parts, RegExp]>([
-    ['CronJob', {}, /next run/],
+    ['CronJob', {}, /extra Job/],
     ['Deployment', { spec: { paused: true } }, /paused/],
     ['Deployment', { spec: { replicas: 0 } }, /scaled to 0/],
     ['StatefulSet', { spec: { updateStrategy: { type: 'OnDelete' } } }, /OnDelete/],

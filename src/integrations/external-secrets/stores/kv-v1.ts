@@ -9,7 +9,7 @@ import { normaliseKey, type VaultLayout } from '../key-paths.ts';
 /** A longer expression such as `data.a.b` can select another key than `a.b` does in a v2 store. */
 const supportedProperty = /^data(?:\.([\w-]+))?$/;
 
-function readsResponse(
+export function readsResponse(
   reference: Reference,
   layout: VaultLayout | undefined,
   mount: string,

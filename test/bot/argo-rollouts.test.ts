@@ -1,6 +1,6 @@
-import { deployment, podUsing } from '../integrations/other-holders/objects.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
+import { deployment, podUsing } from '../integrations/other-holders/objects.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { withApps } from './apps.ts';
 import { ask } from './ask.ts';
@@ -38,7 +38,14 @@ beforeAll(async () => {
   const { seed, ...options } = withApps([...names, 'canary'].map((name) => ({ name, uses: 'nothing' })));
   world = await startBotWorld({
     ...options,
-    seed: { objects: [...seed.objects, ...names.map(rollout), { ...template, spec: { ...template.spec, replicas: 0 } }, canary] },
+    seed: {
+      objects: [
+        ...seed.objects,
+        ...names.map(rollout),
+        { ...template, spec: { ...template.spec, replicas: 0 } },
+        canary,
+      ],
+    },
     // A restart starts at the next whole second of the API server's clock. A faster clock would time out
     // first.
     clock: systemClock,

@@ -17,14 +17,18 @@ interface Webhook {
   readonly response: object;
 }
 
-export async function addWebhook({ adminApi }: RealCluster, { type, namespace, name, response }: Webhook): Promise<void> {
+export async function addWebhook(
+  { adminApi }: RealCluster,
+  { type, namespace, name, response }: Webhook,
+): Promise<void> {
   const tls = makeCertificate('127.0.0.1');
   let wasCalled = false;
-  const server = createServer(tls, async (incoming, outgoing) => {
-    const { apiVersion, kind, request } = await json(incoming);
+  const server = createServer(tls, (incoming, outgoing) => {
+ void json(incoming).then(({ apiVersion, kind, request }) => {
     wasCalled = true;
     outgoing.setHeader('content-type', 'application/json');
     outgoing.end(JSON.stringify({ apiVersion, kind, response: { uid: request.uid, ...response } }));
+});
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const configurations = `/apis/admissionregistration.k8s.io/v1/${type.toLowerCase()}webhookconfigurations`;
@@ -36,7 +40,10 @@ export async function addWebhook({ adminApi }: RealCluster, { type, namespace, n
     name: `${name}.policy.example`,
     admissionReviewVersions: ['v1'],
     sideEffects: 'None',
-    clientConfig: { url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, caBundle: btoa(tls.cert) },
+    clientConfig: {
+      url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      caBundle: btoa(tls.cert),
+    },
     rules: [{ apiGroups: ['apps'], apiVersions: ['v1'], resources: ['deployments'], operations: ['UPDATE'] }],
     matchConditions: [{ name: 'one', expression: `object.metadata.name == '${name}'` }],
   };

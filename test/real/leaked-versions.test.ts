@@ -1,10 +1,10 @@
-import { addWebhook } from './admission-webhook.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
 import { bot } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { buildBundle } from '../support/bundle.ts';
+import { addWebhook } from './admission-webhook.ts';
 import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
 import { idleDeploymentOf } from './cluster-repositories.ts';
 import { policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
@@ -72,8 +72,14 @@ const stores = '/apis/external-secrets.io/v1/clustersecretstores';
 async function addStore(name: string, provider: object, remoteRef: object): Promise<object> {
   const { adminApi } = cluster();
   const kind = 'ClusterSecretStore';
-  await adminApi.need('POST', stores, { apiVersion: 'external-secrets.io/v1', kind, metadata: { name }, spec: { provider } });
-  const isReady = async () => (await adminApi.need('GET', `${stores}/${name}`)).status?.conditions?.[0]?.status === 'True';
+  await adminApi.need('POST', stores, {
+    apiVersion: 'external-secrets.io/v1',
+    kind,
+    metadata: { name },
+    spec: { provider },
+  });
+  const isReady = async () =>
+    (await adminApi.need('GET', `${stores}/${name}`)).status?.conditions?.[0]?.status === 'True';
   await until(isReady, { what: `store ${name}` });
   return { secretStoreRef: { kind, name }, data: [{ secretKey: 'value', remoteRef }] };
 }
@@ -87,13 +93,20 @@ async function addUnusualStores(): Promise<void> {
   const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/shop';
   const metadata = { namespace: 'shop', name: 'copier' };
   await adminApi.need('POST', '/api/v1/namespaces/shop/serviceaccounts', { metadata });
-  await adminApi.need('POST', `${rbac}/roles`, { metadata, rules: [{ apiGroups: [''], resources: ['secrets'], verbs: ['get'] }] });
+  await adminApi.need('POST', `${rbac}/roles`, {
+    metadata,
+    rules: [{ apiGroups: [''], resources: ['secrets'], verbs: ['get'] }],
+  });
   await adminApi.need('POST', `${rbac}/rolebindings`, {
     metadata,
     roleRef: { kind: 'Role', name: 'copier' },
     subjects: [{ kind: 'ServiceAccount', ...metadata }],
   });
-  const kubernetes = { remoteNamespace: 'shop', server: { url, caBundle: btoa(ca) }, auth: { serviceAccount: metadata } };
+  const kubernetes = {
+    remoteNamespace: 'shop',
+    server: { url, caBundle: btoa(ca) },
+    auth: { serviceAccount: metadata },
+  };
   await addToken('login');
   await addReader('portal', await addStore('copy', { kubernetes }, { key: 'login', property: 'value' }));
 }
@@ -101,9 +114,24 @@ async function addUnusualStores(): Promise<void> {
 const addLabel = [{ op: 'add', path: '/spec/template/metadata/labels/injected', value: 'yes' }];
 
 const webhooks = [
-  { name: 'gatekeeper', type: 'Validating', response: { allowed: false, status: { code: 403, message: 'no' } }, says: 'webhook “gatekeeper.policy.example” denied' },
-  { name: 'kyverno', type: 'Validating', response: { allowed: false, status: { message: 'no' } }, says: 'webhook “kyverno.policy.example” denied' },
-  { name: 'injector', type: 'Mutating', response: { allowed: true, patchType: 'JSONPatch', patch: btoa(JSON.stringify(addLabel)) }, says: 'A mutating webhook may have' },
+  {
+    name: 'gatekeeper',
+    type: 'Validating',
+    response: { allowed: false, status: { code: 403, message: 'no' } },
+    says: 'webhook “gatekeeper.policy.example” denied',
+  },
+  {
+    name: 'kyverno',
+    type: 'Validating',
+    response: { allowed: false, status: { message: 'no' } },
+    says: 'webhook “kyverno.policy.example” denied',
+  },
+  {
+    name: 'injector',
+    type: 'Mutating',
+    response: { allowed: true, patchType: 'JSONPatch', patch: btoa(JSON.stringify(addLabel)) },
+    says: 'A mutating webhook may have',
+  },
 ] as const;
 
 describe('secret leaked on real servers', () => {
@@ -135,7 +163,9 @@ describe('secret leaked on real servers', () => {
     await addUnusualStores();
     for (const { name } of webhooks) {
       await addToken(name);
-      await cluster().adminApi.patch('merge', `/apis/apps/v1/namespaces/shop/deployments/${name}`, { spec: { replicas: 1 } });
+      await cluster().adminApi.patch('merge', `/apis/apps/v1/namespaces/shop/deployments/${name}`, {
+        spec: { replicas: 1 },
+      });
     }
 
     await policyInForce(await cluster().apiOf(bot));
@@ -169,7 +199,9 @@ describe('secret leaked on real servers', () => {
 
   test('replaces the key that a v1 store with a prefix reads as data.token', async () => {
     expect(await say('/secret leaked shop/notes --confirm')).toContain('✅');
-    expect((await asRoot('GET', 'kv/data/shop/notes')).body.data.data).toEqual({ token: await inSecret('notes') });
+    expect((await asRoot('GET', 'kv/data/shop/notes')).body.data.data).toEqual({
+      token: await inSecret('notes'),
+    });
     expect(await readable('notes', 2)).toEqual([false, true]);
     expect(await say('/secret status shop/notes')).not.toContain('missing');
   });
@@ -184,17 +216,20 @@ describe('secret leaked on real servers', () => {
     expect(await readable('login', 2)).toEqual([true, true]);
   });
 
-  test.each(webhooks)('goes ahead if the $name webhook stops the restart, unlike a rotation', async (webhook) => {
-    const { name, says } = webhook;
-    await addWebhook(cluster(), { ...webhook, namespace: 'shop' });
-    expect(await say(`/secret rotate shop/${name} token`)).toContain(says);
-    expect(await readable(name, 2)).toEqual([true, false]);
+  test.each(webhooks)(
+    'goes ahead if the $name webhook stops the restart, unlike a rotation',
+    async (webhook) => {
+      const { name, says } = webhook;
+      await addWebhook(cluster(), { ...webhook, namespace: 'shop' });
+      expect(await say(`/secret rotate shop/${name} token`)).toContain(says);
+      expect(await readable(name, 2)).toEqual([true, false]);
 
-    const said = await say(`/secret leaked shop/${name} --confirm`);
-    expect(said).toContain(says);
-    expect(said).not.toMatch(/✅|not ready/);
-    expect(await readable(name, 2)).toEqual([true, true]);
-  });
+      const said = await say(`/secret leaked shop/${name} --confirm`);
+      expect(said).toContain(says);
+      expect(said).not.toMatch(/✅|not ready/);
+      expect(await readable(name, 2)).toEqual([true, true]);
+    },
+  );
 
   test('keeps the only copy of a key that was read with extract', async () => {
     const said = await say('/secret leaked shop/whole --confirm');

@@ -80,7 +80,11 @@ export function valueReferences(
   );
 }
 
-function storeVersion({ name, references }: SecretSummary, layoutOf: LayoutLookup, mount: string): Pick<SyncedSecret, 'hasV1Store'> {
+function storeVersion(
+  { name, references }: SecretSummary,
+  layoutOf: LayoutLookup,
+  mount: string,
+): Pick<SyncedSecret, 'hasV1Store'> {
   const isV1 = references.some((each) => readsResponse(each, layoutOf(each.store, name.namespace), mount));
   return isV1 ? { hasV1Store: true } : {};
 }

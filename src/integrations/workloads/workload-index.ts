@@ -171,7 +171,7 @@ export class WorkloadIndex {
       appliedAt: lastApplied(summary, this.#clock.now()),
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
       ...(summary.isRestartReset && { isRestartReset: true }),
-      ...(summary.controller && { controller: summary.controller }),
+      controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
     };

@@ -1,6 +1,5 @@
 /** Plans the changes that let a database operator set a user's password from a Secret. */
 
-import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { z } from 'zod';
 import { commandExample, say, suggest, type Wording } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../core/names/names.ts';
 import type { Database } from '../../ports/databases.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { keyTemplate } from '../manifests/build-external-secret.ts';
 import { HelmRefusal } from '../manifests/errors.ts';
 import { escapeSnippet } from '../manifests/helm-chart.ts';

@@ -1,11 +1,11 @@
 /** Plans a pull request that converts a static role's secret to a dual login. */
 
-import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, manifestName, RoleName, VaultPath } from '../../core/names/names.ts';
 import { listInProse } from '../../core/text.ts';
 import { activeLogin } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import type { DualLoginRequest, DualLoginUser } from '../manifests/manifests.ts';
 import type { ProposeState } from '../proposal.ts';
 import { type ProposalContext, requireProposalServices } from '../services.ts';

@@ -1,6 +1,5 @@
 /** Plans a pull request that removes a secret, or some of its keys. */
 
-import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { isInFocus, locate } from '../../core/names/locate.ts';
@@ -12,6 +11,7 @@ import { visibleNamespaces } from '../../permissions/permissions.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Workload } from '../../ports/workloads.ts';
+import { assertReaderEditable } from '../../secrets/checks/edit-checks.ts';
 import { type Category, kindByCategory, type Plan, type RepositorySnapshot } from '../manifests/manifests.ts';
 import { describeNote } from '../manifests/notes.ts';
 import { isSearchable, maxFilesSearched, mentions } from '../manifests/references.ts';

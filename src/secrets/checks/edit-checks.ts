@@ -7,6 +7,7 @@ import { RefusalError } from '../../refusals/refusal-error.ts';
 
 /** Throws a `RefusalError`. The bot writes entries for KV v2 stores, and in any other they would break the sync. */
 export function assertReaderEditable(reader: SyncedSecret | undefined, activity: string): void {
-  if (reader?.hasV1Store) throw new RefusalError({ code: 'edit-of-v1-store', reader: formatObjectName(reader) }, activity);
+  if (reader?.hasV1Store)
+    throw new RefusalError({ code: 'edit-of-v1-store', reader: formatObjectName(reader) }, activity);
   assertEditKeepsValues(reader, activity);
 }

@@ -1,6 +1,5 @@
 /** Plans the write of a new KV version, or refuses it. */
 
-import { assertReaderEditable } from '../checks/edit-checks.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, KeyName, type VaultPath } from '../../core/names/names.ts';
@@ -16,6 +15,7 @@ import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata } from '../../ports/vault.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import type { KvWrite, PathMetadata } from '../checks/change.ts';
+import { assertReaderEditable } from '../checks/edit-checks.ts';
 import { checkManager, checkPinsSurvive, checkSomeReaderUpdates } from '../checks/path-checks.ts';
 import { planChange } from '../checks/plan-change.ts';
 import { existingKeys } from '../keys/existing.ts';

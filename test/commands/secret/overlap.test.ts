@@ -46,7 +46,10 @@ test.each<readonly [string, string, (harness: Harness) => void]>([
   [
     'the key of the setting starts with the mount',
     'depends on the External Secrets version',
-    ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, otherPath: path, logins: [] } })),
+    ({ cluster }) =>
+      cluster.add(
+        externalSecret(path, [], { staticRoles, dualLogin: { path, otherPath: path, logins: [] } }),
+      ),
   ],
   [
     'the template does more than choose',

@@ -237,7 +237,11 @@ describe('dual logins are detected', () => {
   const choosing = (
     template: object,
     more: readonly object[] = [],
-    { dataFrom, key = 'apps/db', ...rest }: { readonly dataFrom?: readonly object[]; readonly [key: string]: unknown } = {},
+    {
+      dataFrom,
+      key = 'apps/db',
+      ...rest
+    }: { readonly dataFrom?: readonly object[]; readonly [key: string]: unknown } = {},
   ) =>
     secretSummary('home/app', {
       spec: {
@@ -279,7 +283,10 @@ describe('dual logins are detected', () => {
     const summary = choosing({ password }, [], { key: 'kv/db' });
     expect(turnsOf(summary)).toEqual({ path: 'db', otherPath: 'kv/db', logins: [] });
     for (const each of ['db', 'kv/db']) expect(index(summary).possibleReadersOf(path(each))).toHaveLength(1);
-    expect(turnsOf(choosing({ password }, [], { key: '/kv/db' }))).toMatchObject({ path: 'kv/db', logins: roles });
+    expect(turnsOf(choosing({ password }, [], { key: '/kv/db' }))).toMatchObject({
+      path: 'kv/db',
+      logins: roles,
+    });
   });
 
   test('if Vault also provides the username', () => {

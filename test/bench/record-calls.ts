@@ -129,8 +129,12 @@ function stepsOf(calls: readonly Recorded[], seen: readonly { url: string; at: n
     })),
     ...seen.map(({ url, at }) => ({
       began:
-        calls.find(({ received }) => received.method === 'PATCH' && received.url.startsWith(`${url}?`))
-          ?.ended ?? at,
+        calls.find(
+          ({ received }) =>
+            received.method === 'PATCH' &&
+            received.url.startsWith(`${url}?`) &&
+            !received.url.includes('dryRun'),
+        )?.ended ?? at,
       ended: at,
       isAside: false,
       toStep: (after: readonly number[]) => ({ kind: 'see' as const, url, after }),

@@ -75,8 +75,8 @@ class Run {
     const text = await response.body.text();
     // A freeze that isn't there is asked for as well.
     const isMissing = method === 'GET' && response.statusCode === 404;
-    if (isMissing) return;
-    if (response.statusCode >= 300 && !isRefusalOfProbe(path)) {
+    if (isMissing || isDryRun(path)) return;
+    if (response.statusCode >= 300) {
       throw new Error(`${method} ${path}: ${response.statusCode} ${text}`);
     }
     this.#learn(server, path, text);
@@ -122,8 +122,8 @@ class Run {
   }
 }
 
-/** The admission policy is tried by changes that it must refuse. */
-function isRefusalOfProbe(path: string): boolean {
+/** A dry run stores nothing, and the admission policy must refuse some of them. */
+function isDryRun(path: string): boolean {
   return path.includes('dryRun=All');
 }
 

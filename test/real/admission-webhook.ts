@@ -24,11 +24,11 @@ export async function addWebhook(
   const tls = makeCertificate('127.0.0.1');
   let wasCalled = false;
   const server = createServer(tls, (incoming, outgoing) => {
- void json(incoming).then(({ apiVersion, kind, request }) => {
-    wasCalled = true;
-    outgoing.setHeader('content-type', 'application/json');
-    outgoing.end(JSON.stringify({ apiVersion, kind, response: { uid: request.uid, ...response } }));
-});
+    void json(incoming).then(({ apiVersion, kind, request }) => {
+      wasCalled = true;
+      outgoing.setHeader('content-type', 'application/json');
+      return outgoing.end(JSON.stringify({ apiVersion, kind, response: { uid: request.uid, ...response } }));
+    });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const configurations = `/apis/admissionregistration.k8s.io/v1/${type.toLowerCase()}webhookconfigurations`;

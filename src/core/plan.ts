@@ -70,6 +70,7 @@ export const PlanStep = z.strictObject({
   user: optional('Database user'),
   restartedBy: z.enum(['bot', 'reloader', 'flux']).describe('What would restart the workload').optional(),
   settings: z.record(z.string(), z.string()).describe('Settings that would be saved, by flag').optional(),
+  isFrozen: z.boolean().describe('Set if the step only runs if a freeze ends before its turn').optional(),
   reason: optional('Code of the reason that `message` explains'),
   message: optional('Human-readable explanation. Its wording may change'),
 });

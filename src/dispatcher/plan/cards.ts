@@ -94,6 +94,7 @@ function detailsOf(step: PlanStep): readonly Detail[] {
     secret && `Secret ${secret}`,
     user && `user ${user}`,
     restartedBy === 'reloader' && 'by Reloader',
+    step.isFrozen && 'only if the freeze ends first',
     ...Object.entries(settings).map(([flag, value]) => `${flag}: ${value}`),
   ];
 }

@@ -34,7 +34,7 @@ async function batchSteps(context: CommandContext, work: PlannedWork): Promise<r
   return [
     ...(work.parts ?? []).flatMap((part) => {
       const viewer = viewerOf(context, part);
-      return frozenStep(frozen, part, viewer) ?? itemSteps(part, isLeak, viewer);
+      return behindFreeze(frozenStep(frozen, part, viewer), itemSteps(part, isLeak, viewer));
     }),
     ...left.map(({ what, next }): PlanStep => ({ action: 'manual', name: what, message: next })),
     // The batch's planner has already left out the objects that the requester may not see.
@@ -61,20 +61,25 @@ async function stagedSteps(context: CommandContext, work: PlannedWork): Promise<
   const { stages, request } = work.state as StagedState;
   const frozen = await context.freezes.readRecent();
   const steps: PlanStep[] = [];
+  let stop: PlanStep | undefined;
   for (const { view, target } of stages) {
     const viewer = context.inView(view);
     try {
       const planned = work.parts?.find((each) => each.target === target);
       const part = planned ?? { ...(await planStage(viewer, target, request)), target };
-      const stop = frozenStep(frozen, part, viewer);
-      if (stop !== undefined) return [...steps, stop];
-      steps.push(...stepsOfOperation(part, viewer));
+      stop ??= frozenStep(frozen, part, viewer);
+      steps.push(...behindFreeze(stop, stepsOfOperation(part, viewer)));
     } catch (error) {
       if (!isKnownError(error)) throw error;
       return [...steps, { action: 'skip', name: target, reason: error.code, message: error.problem }];
     }
   }
   return steps;
+}
+
+/** A freeze may end while earlier steps run, so the plan must still show what would then happen. */
+function behindFreeze(stop: PlanStep | undefined, steps: readonly PlanStep[]): readonly PlanStep[] {
+  return stop === undefined ? steps : [stop, ...steps.map((step) => ({ ...step, isFrozen: true }))];
 }
 
 /** A freeze only stops these operations when their turn comes, so it hasn't refused the command. */

@@ -71,7 +71,7 @@ async function open({ readers, apps, isFrozen, words: [command] }: Scenario): Pr
 }
 
 function predicted(steps: readonly PlanStep[]) {
-  const all = (action: string) => steps.filter((step) => step.action === action);
+  const all = (action: string) => steps.filter((step) => step.action === action && !step.isFrozen);
   const names = (some: readonly PlanStep[]) => new Set(some.map(({ name }) => name));
   return {
     versions: new Set([...all('write'), ...all('restore')].map(({ name, version }) => `${name} v${version}`)),

@@ -47,6 +47,13 @@ test('a dry run shows the keys, their format, each Secret and workload, and what
   expect(text).toMatch(/Can’t be verified:\n.*Secret media\/unused/s);
 });
 
+test('a plan shows what a batch would do if a freeze ended before its turn', async () => {
+  const harness = openHarness();
+  await harness.ask('secret freeze media/jellyfin --reason audit');
+  const text = shownText(await harness.ask('secret leaked media --dry-run'));
+  expect(text).toContain('kv/media/jellyfin (as v8, only if the freeze ends first)');
+});
+
 test('a plan only counts the objects that the requester may not see', async () => {
   const report = await runLine(openHarness(), 'secret rotate jellyfin --dry-run', mediaPerson);
   expect(report.result.plan?.hiddenSteps).toBe(2);

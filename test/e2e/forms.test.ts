@@ -138,7 +138,8 @@ it('requests a new secret by category, using only the keyboard', async (context)
     'media/jellyseerr',
   );
   await page.keyboard.press('Tab');
-  // Skip the field for additional user-provided keys.
+  // Skip the fields for additional user-provided keys and for the location.
+  await page.keyboard.press('Tab');
   await page.keyboard.press('Tab');
   await page.keyboard.type('API key for the new app');
   await page.setViewportSize({ width: 1280, height: 1200 });

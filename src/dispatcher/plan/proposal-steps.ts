@@ -6,7 +6,7 @@ import type { View } from '../../engine/operation.ts';
 import { shownVaultName } from '../../ports/fleet.ts';
 import type { ApplyState, ProposeState } from '../../proposals/proposal.ts';
 import type { Recipe } from '../../secrets/values/generate.ts';
-import { keyNamesOf, type ValueSource } from '../../secrets/values/sources.ts';
+import { keyNamesOf, locationsOf, type ValueSource } from '../../secrets/values/sources.ts';
 
 export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {
   const { progress, files, edit, sources } = state;
@@ -55,7 +55,18 @@ function vaultSteps(
   { fleet, view }: View,
 ): readonly PlanStep[] {
   if (where === undefined || (sources.length === 0 && action !== 'delete-after-merge')) return [];
-  return [{ action, name: where, vault: shownVaultName(fleet, view.vault), keys: sources.flatMap(keysOf) }];
+  const path = { name: where, vault: shownVaultName(fleet, view.vault) };
+  return [
+    { action, ...path, keys: sources.flatMap(keysOf) },
+    ...[...Map.groupBy(locationsOf(sources), ([, location]) => location)].map(
+      ([location, keys]): PlanStep => ({
+        action: 'save-metadata',
+        ...path,
+        keys: keys.map(([name]) => ({ name })),
+        settings: { location },
+      }),
+    ),
+  ];
 }
 
 function keysOf(source: ValueSource): readonly PlanKey[] {

@@ -24,6 +24,7 @@ const rules: readonly (readonly [RegExp, Location])[] = [
     'external',
   ],
   [/(?:PASSWORD|PASSWD|_PASS|_PWD)$/, 'shared'],
+  [/(?:^|_)(?:(?:WEBHOOK|OIDC|OAUTH|SHARED|HMAC)_(?:SECRET|TOKEN|KEY)|PSK)$/, 'shared'],
   [/(?:^|_)(?:SESSION|COOKIE|CSRF|NEXTAUTH)_(?:SECRET|KEY|SECRET_KEY)$/, 'vault-only'],
 ];
 
@@ -57,11 +58,8 @@ export function suggestLocation(
   );
 }
 
-const loginSystem =
-  /(?:^|_)(?:DB|DATABASE|PG|POSTGRES|MYSQL|MARIADB|MONGO|REDIS|MQTT|LDAP|ADMIN|ROOT|SUPERUSER)/;
-
 /** Whether a key is named like a credential that a vendor, a database or an app's user table also stores. */
 export function namesAnotherSystem(key: KeyName): boolean {
   const suggestion = suggestFromNames([key]);
-  return suggestion === 'external' || (suggestion === 'shared' && loginSystem.test(upperSnakeCase(key)));
+  return suggestion === 'external' || suggestion === 'shared';
 }

@@ -139,7 +139,7 @@ export function withLocations(
 }
 
 /** The location of each generated key that has one. */
-function locationsOf(sources: readonly ValueSource[]): ReadonlyMap<KeyName, GeneratedLocation> {
+export function locationsOf(sources: readonly ValueSource[]): ReadonlyMap<KeyName, GeneratedLocation> {
   return new Map(
     sources.flatMap((each) => {
       const location = each.by === 'person' ? undefined : each.location;

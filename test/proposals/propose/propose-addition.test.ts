@@ -104,6 +104,9 @@ describe('a new key for an existing secret', () => {
     [' --location shared', 'another-key=shared'],
   ])('gets a location with its value%s', async (flags, entry) => {
     const harness = openGitHarness();
+    expect(JSON.stringify(await harness.ask(`${ask}${flags} --dry-run`))).toContain(
+      `location: ${entry.split('=')[1]}`,
+    );
     await harness.ask(`${ask}${flags}`);
     harness.gitHost.merge(1);
     applied(harness);

@@ -5,14 +5,14 @@ import { readLocations } from '../../../src/secrets/metadata/locations.ts';
 import { valueSources, valueSourcesPatch, withLocations } from '../../../src/secrets/values/sources.ts';
 
 test('a generated value is vault-only, unless its name or its stored location says otherwise', () => {
-  const keys = KeyName.array().parse(['api-key', 'db-password', 'password', 'marked', 'entered']);
+  const keys = KeyName.array().parse(['api-key', 'webhook-secret', 'password', 'marked', 'entered']);
   const sources = withLocations(valueSources(keys.slice(0, -1), { kind: 'hex', typed: keys.slice(-1) }), {});
   const custom = { 'chatelaine-locations': 'marked=external' };
   const stored = readLocations(withPatch(custom, valueSourcesPatch(custom, sources)), keys);
   expect(keys.map((key) => stored.get(key))).toEqual([
     'vault-only',
     undefined,
-    'vault-only',
+    undefined,
     'external',
     undefined,
   ]);

@@ -160,8 +160,13 @@ function hasOneAppPerFolder(files: readonly AppFile[]): boolean {
   const workloads = files.filter(
     ({ kind, namespace }) => namespace !== undefined && workloadKinds.includes(kind),
   );
-  const named = workloads.filter(({ manifest, namespace: folder }) =>
-    `${textOf(valueAt(manifest, 'metadata', 'name'))}-`.startsWith(`${folder}-`),
+  // An app that only has a base has no directory under the root.
+  const folders = new Set(
+    files.filter(({ path, place }) => path === place).map(({ namespace }) => namespace),
+  );
+  const named = workloads.filter(
+    ({ manifest, namespace: folder }) =>
+      folders.has(folder) && `${textOf(valueAt(manifest, 'metadata', 'name'))}-`.startsWith(`${folder}-`),
   );
   return named.length > 1 && named.length > workloads.length / 2;
 }

@@ -4,6 +4,7 @@ import type { Command } from '../src/dispatcher/command.ts';
 import { activity } from './secret/activity/activity.ts';
 import { adopt } from './secret/adopt.ts';
 import { classify } from './secret/classify/classify.ts';
+import { dismiss } from './secret/dismiss.ts';
 import { freeze } from './secret/freeze/freeze.ts';
 import { get } from './secret/get.ts';
 import { history } from './secret/history.ts';
@@ -13,11 +14,13 @@ import { list } from './secret/list/list.ts';
 import { newSecret } from './secret/new/new.ts';
 import { policy } from './secret/policy/policy.ts';
 import { remove } from './secret/remove/remove.ts';
+import { revoked } from './secret/revoked.ts';
 import { rotate } from './secret/rotate.ts';
 import { set } from './secret/set.ts';
 import { status as secretStatus } from './secret/status/status.ts';
 import { sync } from './secret/sync.ts';
 import { thaw } from './secret/thaw/thaw.ts';
+import { todo } from './secret/todo.ts';
 import { undo } from './secret/undo.ts';
 import { uses } from './secret/uses/uses.ts';
 import { confirm } from './vault/confirm.ts';
@@ -45,6 +48,9 @@ export const commands: readonly Command[] = [
   sync,
   policy,
   classify,
+  todo,
+  revoked,
+  dismiss,
   lease,
   freeze,
   thaw,

@@ -40,7 +40,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
     [
       'Size of a secret value that a user enters in the bot’s web form',
-      'src/web/form.ts',
+      'src/secrets/values/entered.ts',
       'maxValueBytes',
       bytes,
     ],
@@ -135,7 +135,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ['Arguments in a command', 'src/dispatcher/arguments/parse-words.ts', 'maxWords', number],
     ['Options shown in a Slack menu', 'src/slack/forms/build.ts', 'maxOptions', number],
     [
-      'Secrets whose rotation status the bot checks for a user’s Home tab in Slack. Users with more secrets can run `/secret list --overdue` instead.',
+      'Secrets whose latest changes are shown on a user’s Home tab in Slack. Users with more secrets can run `/secret activity` instead.',
       'src/dispatcher/home/home.ts',
       'maxSecretsToRead',
       number,

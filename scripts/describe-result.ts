@@ -161,11 +161,12 @@ ${Object.entries(planActions)
 | \`secret rotate\` or \`secret status\` for a certificate | \`certificate\` |
 | \`secret rotate\` for several secrets, or \`secret leaked\` (which rotates secrets after a leak) | \`batch\` |
 | \`secret sync\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. Workloads that were already up to date are not listed. |
-| \`secret status\` | \`secret\`, \`upToDate\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
+| \`secret status\` | \`secret\`, \`upToDate\`, \`todo\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
 | \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. The entries have no \`state\` field. |
 | \`secret history\` | \`secret\`, \`paths\`. Each path includes a \`versions\` list. |
 | \`secret list\` | \`externalSecrets\`, \`keys\`, \`todo\`, \`unmanagedExternalSecrets\`, \`freezes\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
 | \`secret new\`, \`secret remove\`, \`secret adopt\` | \`pullRequest\` |
+| \`secret todo\`, \`secret revoked\`, \`secret dismiss\` | \`todo\` |
 | \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |
 | \`doctor\` | \`findings\` |

@@ -33,6 +33,7 @@ import { createShellFormatter } from './terminal/shell-commands.ts';
 import { stopSignal } from './terminal/stop-signal.ts';
 import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
+import { readValueFile } from './terminal/value-file.ts';
 import { version } from './version.ts';
 import { serveHealth } from './web/monitoring.ts';
 
@@ -250,7 +251,14 @@ async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Pro
   const progress = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
   const ownLogin = restoreWithOwnLogin(loaded.configuration, process.env);
   const runner = await startTerminal(
-    { loaded, clock: systemClock, log: terminalLog(), version, ownLogin },
+    {
+      loaded,
+      clock: systemClock,
+      log: terminalLog(),
+      version,
+      ownLogin,
+      readValueFile: (file, call) => readValueFile(file, process.stdin, call),
+    },
     createTerminalSurface({ ...progress, redraws: process.stdout.isTTY }),
   );
   const signal = abortOnStop(interrupted);

@@ -4,8 +4,11 @@ import { z } from 'zod';
 import type { Call } from '../../src/core/async/call.ts';
 import { type Answer, plainText } from '../../src/core/cards/card.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
+import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import { affectedFields } from '../../src/delivery/cards/workloads.ts';
 import { restartModeOf } from '../../src/delivery/plan/restart-decision.ts';
+import { expiresArgument } from '../../src/dispatcher/arguments/expiry.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import {
   keyArguments,
@@ -17,6 +20,8 @@ import { type CommandContext, defineCommand } from '../../src/dispatcher/command
 import { start } from '../../src/engine/start.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import { setByHand } from '../../src/secrets/set/by-hand.ts';
+import { setFromFile } from '../../src/secrets/set/from-file.ts';
+import { revocationWarnings } from '../../src/secrets/set/issued-values.ts';
 import { planSet, type SetOptions } from '../../src/secrets/set/plan.ts';
 import type { SetRequest } from '../../src/secrets/set/set.ts';
 import { type SetByHandState, type SetState, setType } from '../../src/secrets/set/state.ts';
@@ -41,7 +46,7 @@ export const set = defineCommand({
   guide: 'entering-values.md',
   examples: [
     'secret set media/plex claim-token',
-    'secret set media/jellyfin api-key --reason "vendor issued a new key"',
+    'secret set media/jellyfin api-key --expires 90d --reason "vendor issued a new key"',
   ],
   permission: 'set',
   writes: true,
@@ -49,6 +54,7 @@ export const set = defineCommand({
   args: z.object({
     target: secretTarget(),
     properties: keyArguments().default([]),
+    expires: expiresArgument(),
     restart: z.boolean().optional().meta({
       title: 'Restart',
       description:
@@ -62,11 +68,21 @@ export const set = defineCommand({
         'Allow replacing an encryption key. Data that was encrypted with the old key may become unreadable',
       isAskedLater: true,
     }),
+    fromFile: z.string().min(1).max(1_000).optional().meta({
+      title: 'File',
+      description:
+        'File that contains the value, or - for standard input. A single line loses its final line break. Only works in the CLI',
+      isAskedLater: true,
+    }),
     path: pathArgument(),
   }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties, restart, reason, regenerate, replaceEncryptionKey, path }) {
+  async handler(
+    context,
+    { target, properties, expires, fromFile, restart, reason, regenerate, replaceEncryptionKey, path },
+  ) {
     const mode = restartModeOf(restart);
+    const date = futureDate(expires, context.clock.now());
     const options: SetOptions = {
       target,
       properties,
@@ -75,18 +91,32 @@ export const set = defineCommand({
       regenerate,
       replaceEncryptionKey: replaceEncryptionKey || undefined,
       chosenPath: path,
+      expiryOf: () => date,
     };
     const planning = {
       ...context,
       approved: (call: Call) => approvedValues(context, call),
       assertApproved: createFirstValueCheck(context.gitops),
     };
+    if (fromFile !== undefined) return setFromFile(planning, options, fromFile);
     const state = await planSet(planning, options);
     return context.valueRequests === undefined
       ? byHand(context, state)
       : enterOnPage(context, options, { state, requests: context.valueRequests });
   },
 });
+
+function futureDate(typed: string | undefined, now: number): string | undefined {
+  const expiry = parseFutureExpiry(typed ?? 'never', now);
+  if ('date' in expiry) return expiry.date;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'checking the expiry date',
+    problem: `the expiry date ${expiry.problem}`,
+    state: 'Nothing was changed.',
+    next: 'Specify the date on which the new value expires.',
+  });
+}
 
 async function enterOnPage(
   context: CommandContext,
@@ -109,7 +139,8 @@ async function enterOnPage(
       })),
       ...(reason === undefined ? [] : [{ label: 'Reason', value: reason }]),
     ],
-    warnings: state.warnings,
+    warnings: [...state.warnings, ...revocationWarnings(state)],
+    expires: state.expiries?.[0]?.date ?? '',
   };
   // The target includes its namespace, because a short name may be ambiguous by the time the value is submitted.
   const again: SetRequest = {

@@ -39,6 +39,7 @@ import { staged } from '../rotation/staged/staged.ts';
 import { restoreOperation } from '../secrets/restore/restore.ts';
 import type { OwnLoginRestore } from '../secrets/restore/write.ts';
 import { setByHand } from '../secrets/set/by-hand.ts';
+import type { ValueFiles } from '../secrets/set/from-file.ts';
 import { handleSetValues, setOperation } from '../secrets/set/set.ts';
 import { sync } from '../secrets/sync/sync.ts';
 import { PendingValues } from '../secrets/values/pending.ts';
@@ -158,6 +159,7 @@ export async function assemble(
     operations,
     // Agents get no links to the one-time page. Threat: an agent opens the link and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
+    valueFiles: valueFilesOf(options, pendingValues),
     inspectors: createDoctorChecks(options, {
       fleet: connections,
       vault,
@@ -296,4 +298,8 @@ function createRecovery({ loaded }: StartOptions, { records, clock }: RecordPart
     maxAgeMs: maxSnapshotAge(configuration),
     docsUrl: configuration.docsUrl,
   };
+}
+
+function valueFilesOf({ readValueFile }: StartOptions, pendingValues: PendingValues): ValueFiles | undefined {
+  return readValueFile && { read: readValueFile, pendingValues };
 }

@@ -14,6 +14,7 @@ import type { Stage, ViewName } from '../ports/fleet.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import type { Recovery } from '../recovery/readiness.ts';
 import type { MetadataCache } from '../rotation/schedule/metadata-cache.ts';
+import type { ValueFiles } from '../secrets/set/from-file.ts';
 import type { ValueRequests } from '../secrets/values/request.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { isDryRun, planFlags } from './plan/flags.ts';
@@ -27,6 +28,7 @@ export interface CommandContext extends RequestContext {
   readonly records: RecordStore;
   /** Asks a user for values on a one-time web page. Absent if that page is not configured. */
   readonly valueRequests?: ValueRequests;
+  readonly valueFiles?: ValueFiles | undefined;
   /** The Vault role name of each person, by Slack user ID. */
   readonly peopleInVault: Readonly<Record<string, RoleName>>;
   readonly inspectors: readonly DoctorCheck[];

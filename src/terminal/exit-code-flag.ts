@@ -7,6 +7,7 @@ import type { Report } from './result.ts';
 const healthChecks: ReadonlyMap<string, (result: CommandResult) => boolean> = new Map([
   ['secret list', isListHealthy],
   ['secret status', ({ upToDate, certificate }) => (upToDate ?? certificate?.ready) === true],
+  ['secret todo', ({ todo }) => todo?.length === 0],
   ['vault status', ({ vault }) => vault?.healthy === true],
 ]);
 

@@ -19,7 +19,8 @@ fieldset fieldset { margin: .75rem 0 0; padding: .25rem .75rem .5rem; }
 fieldset fieldset legend { font-weight: 400; }
 label { display: block; margin: .5rem 0 .25rem; }
 .row { display: flex; gap: .5rem; }
-input[type=password], input[type=text], textarea { width: 100%; min-width: 0; font: 1rem ui-monospace, monospace; color: inherit; background: transparent; border: 1px solid var(--line); border-radius: .35rem; padding: .55rem .6rem; }
+input[type=password], input[type=text], input[type=date], textarea { width: 100%; min-width: 0; font: 1rem ui-monospace, monospace; color: inherit; background: transparent; border: 1px solid var(--line); border-radius: .35rem; padding: .55rem .6rem; }
+input[type=date] { max-width: 12rem; }
 input[type=file] { max-width: 100%; color: inherit; font: inherit; }
 .hint { color: var(--soft); font-size: .9rem; margin: .25rem 0; }
 .note { color: var(--warn); margin: .25rem 0; } .note:empty { margin: 0; }

@@ -5,16 +5,17 @@
  * about a value quotes any part of it.
  */
 
+import { parseFutureExpiry } from '../core/expiry-date.ts';
 import type { KeyName } from '../core/names/names.ts';
-import { containsAgeIdentity, isUnsealShare } from '../core/pasted-keys.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import type { SecretValues } from '../ports/vault.ts';
+import { decodeValue, findValueProblem, notTextProblem } from '../secrets/values/entered.ts';
 
 /**
- * The form parts for each value: a single-line field, a multi-line field, a file, and the choice about a final line
- * break.
+ * The form parts for each value: a single-line field, a multi-line field, a file, the choice about a final line
+ * break, and the expiry date.
  */
-const partsPerField = 4;
+const partsPerField = 5;
 
 /**
  * Parses a submitted form without validating its values. Returns undefined if the body isn't a multipart form, or has
@@ -63,11 +64,29 @@ export async function readValues(data: FormData, fields: readonly KeyName[]): Pr
   const problems = new Map<KeyName, string>();
   for (const [index, name] of fields.entries()) {
     const input = await readField(data, index);
-    const problem = 'problem' in input ? input.problem : findProblem(input.text);
+    const problem = 'problem' in input ? input.problem : findValueProblem(input.text, looksLike);
     if (problem !== undefined || 'problem' in input) problems.set(name, problem ?? '');
     else values.set(name, new SecretValue(input.text));
   }
   return problems.size === 0 ? { state: 'good', values } : { state: 'wrong', problems };
+}
+
+interface EnteredDates {
+  readonly expiries: ReadonlyMap<KeyName, string | undefined>;
+  readonly problems: ReadonlyMap<KeyName, string>;
+}
+
+/** A form from an older bot pod has no date fields, so its keys are missing from the result. */
+export function readExpiries(data: FormData, fields: readonly KeyName[], now: number): EnteredDates {
+  const expiries = new Map<KeyName, string | undefined>();
+  const problems = new Map<KeyName, string>();
+  for (const [index, name] of fields.entries()) {
+    if (!data.has(`expires-${index}`)) continue;
+    const expiry = parseFutureExpiry(toText(data.get(`expires-${index}`)).slice(0, 100) || 'never', now);
+    if ('date' in expiry) expiries.set(name, expiry.date);
+    else problems.set(name, 'needs an expiry date in the future, or none');
+  }
+  return { expiries, problems };
 }
 
 type FieldResult = { readonly text: string } | { readonly problem: string };
@@ -83,29 +102,13 @@ async function readField(data: FormData, index: number): Promise<FieldResult> {
   if (inputs === 0) return { problem: 'is empty' };
   if (inputs > 1) return { problem: 'was entered in more than one field. Use only one' };
   if (line !== '') return { text: line };
-  const text = upload === undefined ? lines : await readFileText(upload);
-  if (text === undefined)
-    return {
-      problem:
-        'is not a UTF-8 text file. For binary data, enter it as base64 and decode it in the ExternalSecret',
-    };
+  const text = upload === undefined ? lines : decodeValue(new Uint8Array(await upload.arrayBuffer()));
+  if (text === undefined) return { problem: notTextProblem };
   return applyLineBreakChoice(text, toText(data.get(`end-${index}`)));
 }
 
 function toText(entry: ReturnType<FormData['get']>): string {
   return typeof entry === 'string' ? entry : '';
-}
-
-export const maxValueBytes = 256 * 1024;
-
-/** The exact text of a file, including a byte order mark. Undefined if the file isn't UTF-8. */
-async function readFileText(file: File): Promise<string | undefined> {
-  if (file.size > maxValueBytes) return 'x'.repeat(maxValueBytes + 1);
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(await file.arrayBuffer());
-  } catch {
-    return undefined;
-  }
 }
 
 /**
@@ -116,14 +119,6 @@ function applyLineBreakChoice(text: string, end: string): FieldResult {
   if (!text.endsWith('\n') || end === 'keep') return { text };
   if (end === 'remove') return { text: text.replace(/\r?\n$/, '') };
   return { problem: 'ends with a line break. Choose below whether to keep it, and enter the value again' };
-}
-
-function findProblem(text: string): string | undefined {
-  if (text === '') return 'is empty';
-  if (Buffer.byteLength(text) > maxValueBytes) return `is longer than ${maxValueBytes / 1024} KiB`;
-  if (isUnsealShare(text)) return looksLike('an unseal key', 'rekey Vault');
-  if (containsAgeIdentity(text)) return looksLike('an age private key', 'generate a new key');
-  return undefined;
 }
 
 function looksLike(what: string, remedy: string): string {

@@ -1,7 +1,9 @@
 /** Renders the HTML of the one-time page. */
 
 import { commandExample } from '../core/cards/message.ts';
+import { utcDate } from '../core/expiry-date.ts';
 import type { KeyName } from '../core/names/names.ts';
+import { dayMs } from '../core/time.ts';
 import type { ValueOutcome } from '../secrets/values/request.ts';
 import { pageScript, pageStyle } from './assets.ts';
 import type { FoundRequest } from './one-time-links.ts';
@@ -40,7 +42,7 @@ ${subject.warnings.map(
   (warning) => html`<p class="box warn">${warning}</p>
 `,
 )}<form method="post" action="/value/${token}" enctype="multipart/form-data" autocomplete="off">
-${fields.map((name, index) => renderField(name, index, problems.get(name)))}
+${fields.map((name, index) => renderField(name, index, problems.get(name), renderExpiry(name, index, subject.expires, now)))}
 <button type="submit">${isFile ? 'Encrypt and open pull request' : 'Write to Vault'}</button>
 <p id="sending" class="hint" role="status" aria-live="polite"></p>
 <p class="hint">Nothing is written until you submit this form. Chatelaine saves the value only to ${isFile ? 'the encrypted file' : 'Vault'}, and never logs it or sends it to Slack.</p>
@@ -92,7 +94,15 @@ function escapeText(text: string): string {
     .replaceAll("'", '&#39;');
 }
 
-function renderField(name: KeyName, index: number, problem: string | undefined): Markup {
+function renderExpiry(name: KeyName, index: number, date: string | undefined, now: number): Markup {
+  if (date === undefined) return html``;
+  const id = `expires-${index}`;
+  return html`<label for="${id}">Expiry date of ${name} (optional)</label>
+<input id="${id}" name="${id}" type="date" min="${utcDate(now + dayMs)}" max="9999-12-31" value="${date}" aria-describedby="${id}-hint">
+<p class="hint" id="${id}-hint">The value appears on the to-do list 30 days before it expires.</p>`;
+}
+
+function renderField(name: KeyName, index: number, problem: string | undefined, expiry: Markup): Markup {
   const at = String(index);
   const described = problem === undefined ? `hint-${at} note-${at}` : `problem-${at} hint-${at} note-${at}`;
   return html`<fieldset><legend>${name}</legend>
@@ -111,7 +121,7 @@ ${problem === undefined ? html`` : html`<p class="problem" id="problem-${at}">${
 <fieldset><legend>If the value ends with a line break</legend>
 <label><input type="radio" name="end-${at}" value="remove"> Remove it</label>
 <label><input type="radio" name="end-${at}" value="keep"> Keep it</label></fieldset>
-</details></fieldset>
+</details>${expiry}</fieldset>
 `;
 }
 

@@ -56,6 +56,7 @@ const StoredRequest = z.strictObject({
     into: z.enum(['vault', 'git']).optional(),
     fields: z.array(z.strictObject({ label: z.string(), value: z.string() })),
     warnings: z.array(z.string()),
+    expires: z.string().max(10).optional(),
   }),
   fields: z.array(KeyName).min(1),
   actor: StoredActor,

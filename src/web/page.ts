@@ -11,9 +11,8 @@ import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { KeyName } from '../core/names/names.ts';
-import type { SecretValues } from '../ports/vault.ts';
-import type { ValueHandler, ValueOutcome, ValueRequest } from '../secrets/values/request.ts';
-import { readForm, readValues } from './form.ts';
+import type { EnteredValues, ValueHandler, ValueOutcome, ValueRequest } from '../secrets/values/request.ts';
+import { readExpiries, readForm, readValues } from './form.ts';
 import { pageTexts, renderForm, renderMessage, renderOutcome } from './html.ts';
 import { listen } from './listen.ts';
 import type { FoundRequest, RequestStore } from './one-time-links.ts';
@@ -151,12 +150,16 @@ class Page {
     const form = body.state === 'read' ? await readForm(body.bytes, type, fields.length) : undefined;
     if (form === undefined) return this.textPage(400, 'broken');
     const entered = await readValues(form, fields);
-    if (entered.state === 'wrong') return this.#form(token, found, entered.problems);
-    return this.#submit(token, found.request, entered.values);
+    const { expiries, problems } = readExpiries(form, fields, this.#options.clock.now());
+    if (entered.state === 'wrong')
+      return this.#form(token, found, new Map([...problems, ...entered.problems]));
+    if (problems.size > 0) return this.#form(token, found, problems);
+    return this.#submit(token, { request: found.request, values: entered.values, expiries });
   }
 
   /** Marks the link as used before handling the values, so that only one of two concurrent submissions proceeds. */
-  async #submit(token: string, request: ValueRequest, values: SecretValues): Promise<Reply> {
+  async #submit(token: string, entered: EnteredValues): Promise<Reply> {
+    const { request } = entered;
     const { handlers, store, log, clock } = this.#options;
     const handler = handlers.get(request.kind);
     if (handler === undefined) return this.textPage(503, 'unsupported');
@@ -170,7 +173,7 @@ class Page {
     const fields = { requestId: request.requestId, actor: request.actor.id, properties: request.fields };
     const started = clock.monotonic();
     log.info(fields, 'values entered');
-    const outcome = await handler({ request, values }, call).catch((error: unknown): ValueOutcome => {
+    const outcome = await handler(entered, call).catch((error: unknown): ValueOutcome => {
       if (isKnownError(error)) {
         return { state: 'refused', title: `Not written: ${error.problem}`, lines: [error.state, error.next] };
       }

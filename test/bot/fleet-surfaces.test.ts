@@ -96,6 +96,32 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
       expect(appState(cluster)).toMatchObject({ synced: true, restarts: 1 });
   });
 
+  test('a leaked token stays on the to-do list across a restart, until every cluster has its replacement', async () => {
+    const world = await start(shape);
+    const name = isShared ? 'media/jellyfin' : 'staging:media/jellyfin';
+    const tool = (command: string, args = {}) =>
+      startAgent(world).run(
+        commands.find((each) => each.name === command)!,
+        args,
+        new AbortController().signal,
+      );
+    await ask(world, `/secret policy ${name} api-key --location external`);
+    await ask(world, `/secret leaked ${name} --confirm`);
+    await world.restart();
+    await untilLoaded(world);
+    expect((await tool('secret todo', { kind: 'leaked' })).result.todo).toMatchObject([
+      { secret: name, next: 'revoke' },
+    ]);
+    const listed = await ask(world, '/secret todo');
+    await pressAndSee(world, listed.entry, `I revoked api-key in ${name}`);
+    const link = await ask(world, '/secret set staging:media/jellyfin api-key');
+    await enter(world, link.entry, 'from-the-vendor');
+    const isListed = async () => (await ask(world, '/secret todo')).text.includes('has leaked');
+    expect(await isListed()).toBe(isShared);
+    await ask(world, `/secret sync ${name}`);
+    expect(await isListed()).toBe(false);
+  });
+
   test('a value from the one-time page, and its undo, reach only the named cluster', async () => {
     const world = await start(shape);
     const [before, inProduction] = [valueIn(world.staging), valueIn(world.production)];

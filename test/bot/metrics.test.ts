@@ -5,6 +5,7 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import { homelab } from '../../playground/vault/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { errorCodes } from '../../src/core/errors.ts';
+import { workKinds } from '../../src/rotation/todo/kinds.ts';
 import { type BotWorld, startBotWorld, startReplicaOf } from '../support/bot-world.ts';
 import { fastClock } from '../support/fast-clock.ts';
 import { parseMetrics, type Sample } from '../support/parse-metrics.ts';
@@ -139,6 +140,7 @@ describe('metrics', () => {
     const known: Readonly<Record<string, readonly string[]>> = {
       command: commands.map(({ name }) => name),
       kind: [
+        ...workKinds,
         'rotate',
         'renew',
         'sync',
@@ -187,7 +189,7 @@ describe('metrics', () => {
 });
 
 function leadersOwn(seen: readonly Sample[]): readonly string[] {
-  const pattern = /_(?:sealed|serving|failing|overdue|frozen|waiting|missing|timestamp_seconds)$/;
+  const pattern = /_(?:sealed|serving|failing|overdue|items|frozen|waiting|missing|timestamp_seconds)$/;
   return seen.map(({ name }) => name).filter((name) => pattern.test(name));
 }
 

@@ -27,6 +27,8 @@ export interface Shell {
 
 export interface RunOptions {
   readonly over?: object;
+  /** Standard input. */
+  readonly input?: string | undefined;
   /** The raw text of the configuration file. */
   readonly config?: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -43,13 +45,14 @@ export async function openShell(options: WorldOptions): Promise<Shell> {
   return {
     world,
     printed,
-    async run(words, { over = {}, config, env = {}, interruptAt } = {}) {
+    async run(words, { over = {}, config, env = {}, interruptAt, input } = {}) {
       runs += 1;
       const file = join(folder, `${runs}.yaml`);
       await writeFile(file, config ?? stringify({ ...world.configuration, ...over }));
       const ran = await runProgram(bundle, ['--config', file, ...words], {
         env: { ...world.env, ...env },
         interruptAt,
+        input,
       });
       printed.push(ran.out, ran.err);
       return ran;
@@ -65,13 +68,14 @@ export async function openShell(options: WorldOptions): Promise<Shell> {
 function runProgram(
   bundle: Bundle,
   words: readonly string[],
-  { env, interruptAt }: RunOptions,
+  { env, interruptAt, input }: RunOptions,
 ): Promise<Ran> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [bundle.program, ...words], {
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
       env: { PATH: process.env['PATH'] ?? '', HOME: tmpdir(), ...bundle.env, ...env },
     });
+    child.stdin?.end(input);
     let out = '';
     let err = '';
     let interrupted = false;
@@ -80,11 +84,11 @@ function runProgram(
       interrupted = true;
       child.kill('SIGINT');
     };
-    child.stdout.on('data', (chunk: Buffer) => {
+    child.stdout?.on('data', (chunk: Buffer) => {
       out += chunk.toString();
       look();
     });
-    child.stderr.on('data', (chunk: Buffer) => {
+    child.stderr?.on('data', (chunk: Buffer) => {
       err += chunk.toString();
       look();
     });

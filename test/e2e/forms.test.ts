@@ -242,6 +242,10 @@ it('accepts a value using only the keyboard, and reports it as live', async (con
   await page.keyboard.press('Tab');
   expect(await page.locator('summary:focus').count()).toBe(1);
   await page.keyboard.press('Tab');
+  expect(await page.locator(':focus').getAttribute('type')).toBe('date');
+  // The date field has a stop for each of its parts.
+  while ((await page.locator('input[type=date]:focus-within').count()) === 1)
+    await page.keyboard.press('Tab');
   expect(await page.locator(':focus').textContent()).toBe('Write to Vault');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: /api-key in media\/jellyfin was written as v\d+/ }).waitFor();

@@ -14,7 +14,8 @@ import { openProcesses, type Processes } from '../servers/processes.ts';
 import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { until } from '../servers/until.ts';
 import { startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
-import { openHarness } from '../support/harness.ts';
+import type { FakeVault } from '../support/fake-vault.ts';
+import { openHarness, shownText } from '../support/harness.ts';
 import { followRestoreRunbook } from './restore-runbook.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
@@ -77,6 +78,33 @@ describe.each([
     return (await work).stdout;
   }
 
+  test('the to-do list follows a leaked token in the metadata, with only the bot’s policy', async () => {
+    const { address } = await cluster.active();
+    const admin = vaultCall(address, cluster.rootToken);
+    await admin('POST', 'kv/data/media/jellyfin', { data: { 'api-key': 'old' } });
+    onTestFinished(async () => void (await admin('DELETE', 'kv/metadata/media/jellyfin')));
+    const { vault } = await connectAsBot(cluster, address);
+    const harness = openHarness({
+      page: true,
+      over: { ...openHarness(), vault: vault as FakeVault },
+      watches: false,
+    });
+    const say = async (line: string) => shownText(await harness.ask(`secret ${line}`));
+    await say('policy media/jellyfin api-key --location external');
+    await say('leaked media/jellyfin --confirm');
+    expect(await say('status media/jellyfin')).toContain('has leaked. First revoke it');
+    const { links } = await harness.ask('secret set media/jellyfin api-key --expires 7d');
+    const { request } = (await harness.store.find(links![0]!.url.split('/').at(-1)!, call))!;
+    await harness.take({ request, values: new Map([[request.fields[0]!, new SecretValue('new')]]) }, call);
+    await until(async () => (await say('status media/jellyfin')).includes('last verified version was v2'), {
+      what: 'the verification',
+    });
+    expect(await say('todo')).toMatch(/Revoke the leaked value.*expires in/s);
+    await say('revoked media/jellyfin');
+    expect(await say('dismiss media/jellyfin --reason später,\u00a0閉鎖')).toContain('Dismissed 1 item');
+    expect(await say('todo')).toContain('No open items');
+  });
+
   test('a namespace is classified, scheduled and listed, although the quota on values is used up', async () => {
     const { address } = await cluster.active();
     const admin = vaultCall(address, cluster.rootToken);
@@ -89,7 +117,7 @@ describe.each([
       what: 'the quota to be used up',
     });
     const harness = openHarness({
-      over: { ...openHarness(), vault: await connectAsBot(cluster, address) },
+      over: { ...openHarness(), vault: (await connectAsBot(cluster, address)).vault },
       watches: false,
     });
     const answers = ['api-key=vault-only', ...settings.map((key) => `${key}=not-secret`)];

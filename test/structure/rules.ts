@@ -317,6 +317,9 @@ const greenWithoutVerdict = [
   'commands/secret/policy/one-secret.ts',
   'commands/secret/policy/scope.ts',
   'commands/secret/policy/changes.ts',
+  // A person's word was recorded.
+  'commands/secret/dismiss.ts',
+  'commands/secret/revoked.ts',
   'playground',
 ];
 

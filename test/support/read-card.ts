@@ -16,3 +16,8 @@ export function expectUntouched(harness: Harness): void {
   expect(harness.cluster.restarted).toEqual([]);
   expect(harness.messages).toEqual([]);
 }
+
+/** The writes to Vault, apart from those that only put a leak on the to-do list. */
+export function writesBesideLeakRecords({ vault }: Harness): readonly string[] {
+  return vault.writes.filter((write) => !/^annotate \S+ chatelaine-values,chatelaine-leaked$/.test(write));
+}

@@ -390,7 +390,7 @@ describe('a command that changes things exits with 0 only if it did what was ask
   test.each([
     ['secret rotate media/vaultwarden --location vault-only', encryptionKey, 1, 'not-started'],
     ['secret policy media/vaultwarden encryption-key --location vault-only', encryptionKey, 1, 'not-started'],
-    ['secret leaked media/sonarr --confirm', nothing, 1, 'not-started'],
+    ['secret leaked media/sonarr --confirm', nothing, 1, 'failed'],
     ['secret rotate media/son* --confirm', nothing, 1, 'not-started'],
     ['secret leaked media/jellyfin media/sonarr --confirm', nothing, 3, 'partial'],
     ['secret policy media/sonarr token --location vault-only --shared-database', nothing, 3, 'partial'],

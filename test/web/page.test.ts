@@ -379,3 +379,17 @@ test('the page for a file in Git says that values are encrypted, and doesn’t m
     '<button type="submit">Write to Vault</button>',
   );
 });
+
+test('asks for each expiry date, and keeps the link valid if one is in the past', async () => {
+  const { url } = await store.ask({ ...asked, subject: { ...asked.subject, expires: '2027-03-01' } }, call);
+  const path = url.slice(publicUrl.length);
+  expect(await (await fetch(at(path))).text()).toMatch(
+    /name="expires-1" type="date"[^>]* value="2027-03-01"/,
+  );
+  expect((await send(path, { ...both, 'expires-0': '2026-11-25' })).status).toBe(422);
+  expect((await send(path, { ...both, 'expires-0': '2027-04-01', 'expires-1': '' })).status).toBe(200);
+  expect([...(entered[0]?.expiries ?? [])]).toEqual([
+    ['api-key', '2027-04-01'],
+    ['tls.key', undefined],
+  ]);
+});

@@ -225,15 +225,16 @@ function missingKeys({ target }: Secret, path: VaultPath, keys: readonly KeyName
   return [...new Set(named.filter((each) => !keys.includes(each)))];
 }
 
-function dueField({ property, days, last, by, due, isPaused }: RotationPolicy, now: number): Field {
+function dueField({ property, days, last, by, due, isPaused, autoBy }: RotationPolicy, now: number): Field {
   const left = Date.parse(due) - now;
   const when = left > 0 ? `due in ${describeDuration(left)}` : `overdue for ${describeDuration(-left)}`;
+  const mode = autoBy === undefined ? 'Reminder only' : 'Rotates automatically';
   const who = by === undefined ? '' : ` by ${by}`;
   return {
     label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
     value: mentionActor(
       by,
-      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}${isPaused ? '. Automatic rotation is paused after a rollback' : ''}`,
+      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}. ${isPaused ? 'Automatic rotation is paused after a rollback' : mode}`,
     ),
   };
 }

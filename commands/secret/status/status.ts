@@ -5,14 +5,17 @@ import { showCertificate } from '../../../src/certificates/status-cards.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
+import { readWorkOn } from '../../../src/dispatcher/open-work.ts';
 import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
 import { findSecretOrCertificate } from '../../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
+import { workFacts } from '../../../src/rotation/todo/wording.ts';
 import { readActiveLogin } from '../../../src/secrets/active-login.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
+import { withWork } from './work.ts';
 
 /** Reads only Vault metadata, the cluster cache, pods and the Certificate. It never reads a value. */
 export const status = defineCommand({
@@ -46,7 +49,8 @@ export const status = defineCommand({
       if (isKnownError(error)) return undefined;
       throw error;
     });
-    const paths = await Promise.all([
+    const [work, ...paths] = await Promise.all([
+      readWorkOn(context, secret),
       ...secret.paths.map((path) => readPath(context, secret, path)),
       ...secret.staticRoles.map((role) => readStaticRole(context, role, activeLogin)),
       ...secret.dynamicRoles.map((role) => readDynamicRole(context, secret, role)),
@@ -56,11 +60,13 @@ export const status = defineCommand({
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
     const inventory = await takeInventory(context, secret, paths);
     const card = isWaiting ? awaitingValueCard(secret, paths) : statusCard(context, secret, paths, inventory);
+    const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];
     return {
-      card: { ...card, lines: [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))] },
+      card: withWork(context, secret, { ...card, lines }, work),
       jsonParts: () => jsonPartsOf(visibleSecret(context, secret), paths, context.clock.now()),
       facts: () => ({
         upToDate: card.state === 'success',
+        todo: work.open.map(workFacts),
         ...statusFacts(context, secret, paths, inventory),
       }),
     };

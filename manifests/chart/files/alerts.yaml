@@ -79,6 +79,28 @@
       Changes since the last successful snapshot can't be restored if the cluster is lost.
       Run `/vault snapshot` in Slack to take a snapshot or see why it fails.
     runbook_url: missing-snapshots.md
+- alert: ChatelaineSecretExpiring
+  expr: min(chatelaine_next_expiry_timestamp_seconds) - time() < 7 * 86400
+  for: 15m
+  labels:
+    severity: warning
+  annotations:
+    summary: A secret expires within a week, or has expired
+    description: >-
+      Apps that use the value will fail once it has expired.
+      Run `/secret todo` in Slack to see which value to replace.
+    runbook_url: expiring-or-leaked-value.md
+- alert: ChatelaineLeakUnresolved
+  expr: max(chatelaine_todo_items{kind="leaked"}) > 0
+  for: 1h
+  labels:
+    severity: warning
+  annotations:
+    summary: 'Leaked values that are still in use or not revoked: {{ $value }}'
+    description: >-
+      Whoever has a leaked value can use it until it is revoked or replaced.
+      Run `/secret todo --kind leaked` in Slack to see what is left to do.
+    runbook_url: expiring-or-leaked-value.md
 # The bot sends its own alerts to Slack, so it can't report this problem itself.
 - alert: ChatelaineSilent
   expr: (max(chatelaine_leader) or vector(0)) == 0 or max(chatelaine_slack_connections) == 0

@@ -30,6 +30,7 @@ import { createManifests } from '../../proposals/manifests/plan/plan.ts';
 import { proposalRecords } from '../../proposals/proposal.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
 import type { OwnLoginRestore } from '../../secrets/restore/write.ts';
+import type { ValueFiles } from '../../secrets/set/from-file.ts';
 
 export interface StartOptions {
   readonly loaded: LoadedConfiguration;
@@ -38,6 +39,8 @@ export interface StartOptions {
   readonly version: string;
   /** Only the CLI has it. */
   readonly ownLogin?: OwnLoginRestore;
+  /** Only in the CLI. */
+  readonly readValueFile?: ValueFiles['read'];
 }
 
 /**

@@ -68,6 +68,12 @@ const gaugesOfState: readonly GaugeOfState[] = [
     read: ({ readings }) => readings.overdue,
   },
   {
+    name: 'chatelaine_next_expiry_timestamp_seconds',
+    help: 'Earliest expiry date on the to-do list. Absent if no value has expired or expires within 30 days. Leader only.',
+    read: ({ readings: { nextExpiry } }) =>
+      nextExpiry === undefined ? undefined : Date.parse(nextExpiry) / 1000,
+  },
+  {
     name: 'chatelaine_frozen',
     help: 'Number of active freezes. A freeze stops the bot from changing some or all secrets until someone lifts it. Leader only.',
     read: ({ readings }) => readings.freezes,
@@ -144,6 +150,12 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
     labelNames: ['replica'],
     registers,
   });
+  const work = new Gauge({
+    name: 'chatelaine_todo_items',
+    help: 'Number of open items on the to-do list, by kind. Updated together with chatelaine_secrets_overdue. Leader only.',
+    labelNames: ['kind'],
+    registers,
+  });
   const gauges = gaugesOfState.map(({ name, help, read }) => ({
     gauge: new Gauge({ name, help, registers }),
     read,
@@ -181,6 +193,8 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
         if (value === undefined) gauge.remove();
         else gauge.set(value);
       }
+      work.reset();
+      for (const [kind, items] of state.readings.work ?? []) work.set({ kind }, items);
       sealed.reset();
       for (const [replica, isSealed] of sealsOf(state.readings.replicas))
         sealed.set({ replica }, Number(isSealed));

@@ -13,9 +13,9 @@ import { resyncPortOf } from '../../incidents/resync/mounts.ts';
 import { SealWatch, type WatchSealsOptions } from '../../incidents/seal/watch.ts';
 import { SnapshotWatch, type WatchSnapshotsOptions } from '../../incidents/snapshot/watch.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
-import { OverdueCount } from '../../rotation/schedule/overdue-count.ts';
-import { type ReminderOptions, remindOfOverdueRotations } from '../../rotation/schedule/reminder.ts';
+import { type ReminderOptions, remindOfOpenWork } from '../../rotation/schedule/reminder.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
+import { WorkCount, workReadings } from '../../rotation/todo/count.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
 /** The options that differ between mounts. */
@@ -38,8 +38,8 @@ export interface AlertOptions
   readonly isQuiet: () => boolean;
   /** How long an ExternalSecret must fail, or a cluster be unavailable, before it is reported. */
   readonly failingMs: number;
-  /** Whether to count overdue rotations continuously for metrics, and not only for the weekly reminder. */
-  readonly countsOverdue?: boolean;
+  /** Whether to count the open work continuously for metrics, and not only for the weekly reminder. */
+  readonly countsWork?: boolean;
   /** Absent if the configuration names no CronJob for snapshots. */
   readonly snapshots?: Pick<WatchSnapshotsOptions, 'snapshots' | 'rules' | 'pollMs'>;
   readonly fleet: FleetLayout;
@@ -72,7 +72,7 @@ export function watchAlerts(options: AlertOptions): Watcher {
       }),
   );
   const snapshots = snapshotWatches(options);
-  const overdue = options.countsOverdue === true ? mounts.map((mount) => new OverdueCount(mount)) : [];
+  const counts = options.countsWork === true ? mounts.map((mount) => new WorkCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) =>
     each.nightly ? [{ ...each, ...each.nightly }] : [],
   );
@@ -80,19 +80,17 @@ export function watchAlerts(options: AlertOptions): Watcher {
   return {
     loops: () => [
       ...incidents.flatMap((each) => each.loops()),
-      ...mounts.map((mount) =>
-        remindOfOverdueRotations({ ...mount, role: unlessQuiet(role, options.isQuiet) }),
-      ),
+      ...mounts.map((mount) => remindOfOpenWork({ ...mount, role: unlessQuiet(role, options.isQuiet) })),
       ...(nightly === undefined ? [] : [runScheduledRotations(nightly, ...laterNightly)]),
       announceFreezes(options),
-      ...overdue.map((each) => each.loop()),
+      ...counts.map((each) => each.loop()),
     ],
     problems: () => incidents.flatMap((each) => each.problems()),
     readings: () => ({
       ...seals.get(fleet.main.vault)?.readings(),
       ...snapshots[0]?.readings(),
       failing: sumOfKnown(failures.map((each) => each.readings().failing)),
-      overdue: sumOfKnown(overdue.map((each) => each.readings().overdue)),
+      ...workReadings(counts),
       freezes: role() === 'leader' ? countFreezes(options.freezes.known) : undefined,
       ...fleetReadings({ ...fleet, clusters: visibleClusters(fleet, mounts) }, seals, failures),
     }),

@@ -154,7 +154,7 @@ function alertOptions(
     pollMs: alerts.pollSeconds * 1000,
     calmMs: alerts.calmSeconds * 1000,
     failingMs: alerts.failingSeconds * 1000,
-    countsOverdue: web?.metrics !== undefined,
+    countsWork: web?.metrics !== undefined,
     ...snapshotOptions(loaded.configuration, parts),
     clock,
     log,

@@ -7,7 +7,7 @@ import type { ObservedReplica } from '../../incidents/seal/state.ts';
 import type { SealWatch } from '../../incidents/seal/watch.ts';
 import type { SnapshotWatch } from '../../incidents/snapshot/watch.ts';
 import type { ProposalWatch } from '../../proposals/watch/watch.ts';
-import type { OverdueCount } from '../../rotation/schedule/overdue-count.ts';
+import type { WorkReadings } from '../../rotation/todo/count.ts';
 
 /**
  * The values that the watchers have measured, for the metrics. Only the leader pod has them. `replicas` are the nodes
@@ -16,7 +16,7 @@ import type { OverdueCount } from '../../rotation/schedule/overdue-count.ts';
 export type Readings = ReturnType<SealWatch['readings']> &
   ReturnType<FailureWatch['readings']> &
   ReturnType<SnapshotWatch['readings']> &
-  ReturnType<OverdueCount['readings']> &
+  WorkReadings &
   ReturnType<ProposalWatch['readings']> & {
     /**
      * The number of active freezes. It is 1 while the record of freezes is unreadable, because the bot then treats

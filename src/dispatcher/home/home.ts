@@ -1,11 +1,11 @@
 /** Builds each user's home page. */
 
 import { type Call, within } from '../../core/async/call.ts';
-import { type Action, type Card, sentence, type Text } from '../../core/cards/card.ts';
+import type { Action, Card, Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { quoted } from '../../core/cards/message.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { type Actor, formatObjectName } from '../../core/names/names.ts';
+import type { Actor } from '../../core/names/names.ts';
 import { count, plural } from '../../core/text.ts';
 import type { RecordListing, RecordStore } from '../../engine/records/records.ts';
 import { mountViews } from '../../engine/views.ts';
@@ -14,10 +14,11 @@ import { type FreezeViewer, maySeeFreeze } from '../../freeze/visible-freezes.ts
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { describeWritesFirst } from '../../permissions/freeze-scope.ts';
 import type { Permission } from '../../permissions/permissions.ts';
-import { pathsOf, secretsIn } from '../../permissions/visible-secrets.ts';
+import { secretsIn } from '../../permissions/visible-secrets.ts';
 import type { ProposalRecord } from '../../proposals/proposal.ts';
 import { scanProposals } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord, visibleProposals } from '../../proposals/views.ts';
+import { showAllWork } from '../../rotation/todo/cards.ts';
 import { userProvidedNames } from '../../secrets/values/sources.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../activity.ts';
 import type { Homes } from '../dispatcher-interface.ts';
@@ -33,7 +34,8 @@ import {
   vaultCards,
 } from './mounts.ts';
 import { OpenHomePages } from './open-homes.ts';
-import { overdueTask, reviewTask, type Task } from './tasks.ts';
+import { reviewTask, type Task } from './tasks.ts';
+import { failingSyncCards, type HomeWork, qualifyHealthyVault, readHomeWork } from './work.ts';
 import { workloadCards } from './workloads.ts';
 
 export interface HomeOptions extends HomeMountOptions {
@@ -71,52 +73,74 @@ export class HomePages implements Homes {
     // An unavailable cluster gets its own warning card.
     const loaded = readable.filter(({ view }) => view.cluster.health().ready);
     const mounts = loaded.length > 0 ? loaded : readable;
+    const reading = readHomeWork(actor, mounts, this.#options.clock.now(), call);
     const [vault = [], ...rest] = await Promise.all(
       [
         vaultCards(readable).then((cards) => [...unavailableClusterCards(readable), ...cards]),
-        this.#waitingCards(actor, mounts, call),
-        this.#failingCards(actor, mounts),
+        reading.then(failingSyncCards),
         workloadCards(actor, mounts),
         this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
     );
+    // An error is already shown in place of the failing syncs.
+    const work = await reading.catch(() => undefined);
+    const isCalm = [...vault, ...rest.flat()].every(({ state }) => state === 'success');
+    const others = [...(await this.#waitingCards(actor, work, isCalm)), ...rest.flat()];
     // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
     const isHealthy = vault.every(({ state }) => state === 'success');
-    const now = isHealthy ? [...rest.flat(), ...vault] : [...vault, ...rest.flat()];
+    const now = isHealthy
+      ? [...others, ...vault.map((card) => qualifyHealthyVault(card, work))]
+      : [...vault, ...others];
     return [...now, ...(await this.#latestCards(actor, mounts, call).catch(unavailableCards))];
   }
 
-  async #waitingCards(actor: Actor, mounts: readonly HomeMount[], call: Call): Promise<readonly Card[]> {
-    const [proposals, overdue] = await Promise.all([
-      this.#proposals(),
-      Promise.all(mounts.map((mount) => this.#overdueTasks(actor, mount, call))),
-    ]);
-    const tasks = [
-      ...visibleProposals(this.#options, actor, proposals.readable).flatMap((record) =>
+  /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
+  async #tasks(
+    actor: Actor,
+    work: HomeWork | undefined,
+  ): Promise<{ readonly tasks: readonly Task[]; readonly notes: readonly Text[] }> {
+    const { urgent = [], other = [] } = Object.groupBy(work?.tasks ?? [], ({ isUrgent }) =>
+      isUrgent ? 'urgent' : 'other',
+    );
+    const gaps = work?.isComplete
+      ? []
+      : ['Couldn’t check every secret for leaked, expiring or overdue values.'];
+    try {
+      const { readable, rejected } = await this.#proposals();
+      const reviews = visibleProposals(this.#options, actor, readable).flatMap((record) =>
         this.#taskOf(record, actor),
-      ),
-      ...overdue.flatMap((each) => each.tasks),
-    ];
-    const notes = [
-      ...new Set(overdue.flatMap(({ note }) => (note === undefined ? [] : [note]))),
-      ...(proposals.rejected.length === 0 ? [] : [rejectedRecordsNote(proposals.rejected.length)]),
-    ];
+      );
+      return {
+        tasks: [...urgent, ...reviews, ...other],
+        notes: [...gaps, ...(rejected.length === 0 ? [] : [rejectedRecordsNote(rejected.length)])],
+      };
+    } catch (error) {
+      if (!isKnownError(error)) throw error;
+      return {
+        tasks: [...urgent, ...other],
+        notes: [...gaps, `Couldn’t check the pull requests: ${error.problem}.`],
+      };
+    }
+  }
+
+  /** `isCalm` means that the rest of the page has only good news. */
+  async #waitingCards(actor: Actor, work: HomeWork | undefined, isCalm: boolean): Promise<readonly Card[]> {
+    const { tasks, notes } = await this.#tasks(actor, work);
     const more = tasks.length - maxTasks;
-    const isEmpty = tasks.length === 0;
-    const emptyTitle = notes.length === 0 ? 'Nothing needs your attention' : 'No tasks found';
+    const actions = new Map(
+      tasks.flatMap(({ action }) => (action ? [[action.command, action] as const] : [])),
+    );
     return [
       {
-        state: isEmpty ? (notes.length === 0 ? 'success' : 'info') : 'waiting',
-        title: isEmpty
-          ? emptyTitle
-          : `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,
+        ...taskHeadline(tasks, isCalm && notes.length === 0),
         lines: [
           ...tasks.slice(0, maxTasks).map(({ text }) => text),
           ...(more > 0 ? [`And ${more} more.`] : []),
           ...notes,
         ],
         actions: [
-          ...tasks.flatMap(({ action }) => action ?? []).slice(0, maxTaskButtons),
+          ...[...actions.values()].slice(0, maxTaskButtons),
+          ...(tasks.length > maxTaskButtons ? [showAllWork] : []),
           ...this.#commandButtons(actor),
         ],
         links: tasks.flatMap(({ link }) => link ?? []).slice(0, maxTaskButtons),
@@ -165,75 +189,6 @@ export class HomePages implements Homes {
       return isOwn ? reviewTask(progress, 'Merge') : [];
     const mayApprove = !isOwn && this.#options.gitops?.people.has(actor.id) === true;
     return mayApprove ? reviewTask(progress, 'Approve', [' Requested by ', { person: requester }, '.']) : [];
-  }
-
-  /** Lists the overdue rotations that the user may perform. `note` explains why the list may be incomplete. */
-  async #overdueTasks(
-    actor: Actor,
-    { view, rotations, replicas }: HomeMount,
-    call: Call,
-  ): Promise<{ readonly tasks: readonly Task[]; readonly note?: Text }> {
-    const { permissions } = view;
-    const own = secretsIn(view, actor)
-      .all()
-      .filter((secret) => {
-        const { namespace, staticRoles = [] } = secret;
-        const scopes = [
-          ...pathsOf(secret).map((path) => ({ path })),
-          ...staticRoles.map((role) => ({ role })),
-        ];
-        return scopes.some((scope) => permissions.allows(actor, 'rotate', { namespace, ...scope }));
-      });
-    if (own.length > maxSecretsToRead) return { tasks: [], note: tooManyNote };
-    const unknown = { tasks: [], note: 'Couldn’t check for overdue rotations.' };
-    // Don't try to read metadata while Vault is sealed or down. The status request that detects this works even on a
-    // sealed Vault.
-    if (describeOutage(await replicas()) !== undefined) return own.length === 0 ? { tasks: [] } : unknown;
-    try {
-      const { overdue, unreadable } = await within(
-        call,
-        homeReadTimeoutMs,
-        'checking for overdue rotations',
-        (limited) => rotations.overdue(own, limited),
-      );
-      return { tasks: overdue.map(overdueTask), note: unreadable > 0 ? unknown.note : undefined };
-    } catch (error) {
-      if (!isKnownError(error)) throw error;
-      return unknown;
-    }
-  }
-
-  async #failingCards(actor: Actor, mounts: readonly HomeMount[]): Promise<readonly Card[]> {
-    const lists = await Promise.all(
-      mounts.map(async ({ view, replicas, failures }) => {
-        const visible = new Set(secretsIn(view, actor).all().map(formatObjectName));
-        const isSealed = describeOutage(await replicas()) !== undefined;
-        return (await failures())
-          .map((each) => ({ ...each, title: formatObjectName(each) }))
-          .filter(({ title, bySeal }) => visible.has(title) && !(isSealed && bySeal));
-      }),
-    );
-    const failing = [...new Map(lists.flat().map((each) => [each.title, each])).values()];
-    const [first] = failing;
-    if (first === undefined) return [];
-    return [
-      {
-        state: 'failure',
-        title:
-          failing.length === 1
-            ? `${first.title} can’t be synced`
-            : `${failing.length} secrets can’t be synced`,
-        lines: failing
-          .slice(0, maxFailures)
-          .map(({ title, description }) =>
-            failing.length === 1 ? sentence(description) : `${title}: ${description}`,
-          ),
-        actions:
-          failing.length === 1
-            ? [{ label: 'Status', command: `secret status ${first.title}` }]
-            : [{ label: 'List failing secrets', command: 'secret list --failing' }],
-      },
-    ];
   }
 
   /** Shows the most recent changes by any user. */
@@ -301,6 +256,17 @@ export class HomePages implements Homes {
   }
 }
 
+function taskHeadline(tasks: readonly Task[], isAllClear: boolean): Pick<Card, 'state' | 'title'> {
+  if (tasks.length === 0)
+    return isAllClear
+      ? { state: 'success', title: 'Nothing needs your attention' }
+      : { state: 'info', title: 'No tasks found' };
+  return {
+    state: tasks.some(({ isUrgent }) => isUrgent) ? 'warning' : 'waiting',
+    title: `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,
+  };
+}
+
 /** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
 function unavailableCards(error: unknown): readonly Card[] {
   if (!isKnownError(error)) throw error;
@@ -308,18 +274,11 @@ function unavailableCards(error: unknown): readonly Card[] {
   return [{ state: 'warning', title, lines }];
 }
 
-const tooManyNote: Text = ['To list overdue rotations, run ', { command: '/secret list --overdue' }];
-
 const maxTasks = 8;
 
 const maxTaskButtons = 3;
 
-const maxFailures = 5;
-
 const maxLatest = 10;
 
-/**
- * The page reads Vault metadata only for users with at most this many secrets, because each path costs one Vault
- * request a minute. Other users are referred to `/secret list --overdue`.
- */
+/** The latest changes are shown only to users with at most this many secrets, because every version has to be sorted. */
 const maxSecretsToRead = 300;

@@ -3,7 +3,6 @@
 import { type Call, within } from '../../core/async/call.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
-import { formatObjectName } from '../../core/names/names.ts';
 import type { HealthLimits } from '../../delivery/observe-pods.ts';
 import type { View } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
@@ -16,6 +15,7 @@ import type { Replica } from '../../ports/vault.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
 import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
 import type { MetadataCache } from '../../rotation/schedule/metadata-cache.ts';
+import { readUnexpectedFailures } from '../../rotation/todo/read.ts';
 import { surveyWorkloads, type WorkloadSurvey } from '../failing-workloads.ts';
 
 export interface HomeMountOptions extends View {
@@ -51,12 +51,9 @@ export function homeMounts(options: HomeMountOptions): readonly HomeMount[] {
         ),
       surveySharedMs,
     ),
-    failures: shareRead(clock, async (call) => {
-      const failures = await view.secretSync.failures(call);
-      if (failures.length === 0) return failures;
-      const expected = await secretsAwaitingValues(gitops, call);
-      return failures.filter((each) => !expected.has(formatObjectName(each)));
-    }),
+    failures: shareRead(clock, (call) =>
+      readUnexpectedFailures({ ...view, awaitingValues: () => secretsAwaitingValues(gitops, call) }, call),
+    ),
   }));
 }
 

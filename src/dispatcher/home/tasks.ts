@@ -2,7 +2,6 @@
 
 import type { Action, Inline, Link, Text } from '../../core/cards/card.ts';
 import { type ProposalProgress, proposalSubject } from '../../proposals/proposal.ts';
-import { type OverdueRotation, preferredReader } from '../../rotation/schedule/metadata-cache.ts';
 
 export function reviewTask(
   progress: ProposalProgress,
@@ -20,20 +19,12 @@ export function reviewTask(
   ];
 }
 
-export function overdueTask(each: OverdueRotation): Task {
-  const target = preferredReader(each);
-  const subject = each.property === undefined ? target : `${each.property} in ${target}`;
-  return {
-    text: [`Rotate ${subject}: overdue since `, { time: each.due }, '.'],
-    action: { label: `Rotate ${target}`, command: `secret rotate ${target} ${each.property ?? ''}`.trim() },
-  };
-}
-
 /** Something that the user can do now. */
 export interface Task {
   readonly text: Text;
   readonly action?: Action;
-  readonly link?: Link;
+  readonly link?: Link | undefined;
+  readonly isUrgent?: true | undefined;
 }
 
 export const changeWords = {

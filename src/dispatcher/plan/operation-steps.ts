@@ -105,6 +105,7 @@ function setSteps(
   viewer: PlanViewer,
 ): readonly PlanStep[] {
   const { target, properties, restores, effects, warnings } = state;
+  const expiry = state.expiries?.[0];
   const keys = properties.map(({ name }) => ({ name }));
   const write = writeStep(state, viewer);
   const lines =
@@ -113,7 +114,11 @@ function setSteps(
       : effectLines({ ...state, restores, effects }, { phase: 'working' });
   return [
     restores === undefined
-      ? { ...write, keys: keys.map((key) => ({ ...key, kind: 'typed' })) }
+      ? {
+          ...write,
+          keys: keys.map((key) => ({ ...key, kind: 'typed' })),
+          ...(expiry && { settings: { expires: expiry.date } }),
+        }
       : { ...write, action: 'restore', restoredVersion: restores, keys },
     ...stepsOfDelivery(state, viewer),
     ...noteSteps(target, [...lines.map(textWithCommands), ...warnings]),

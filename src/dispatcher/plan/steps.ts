@@ -7,6 +7,7 @@ import type { PlannedPart, PlannedWork } from '../../engine/operation.ts';
 import { frozenError } from '../../freeze/frozen-error.ts';
 import { type FreezeStatus, findBlockingFreeze } from '../../freeze/state.ts';
 import { touchedInClusters } from '../../freeze/touched-clusters.ts';
+import { shownVaultName } from '../../ports/fleet.ts';
 import { batchType } from '../../rotation/batch/batch.ts';
 import type { BatchState } from '../../rotation/batch/state.ts';
 import { type DualLoginState, dualLoginRotation } from '../../rotation/kinds/dual-login.ts';
@@ -29,13 +30,21 @@ function viewerOf(context: CommandContext, { view }: PlannedWork): PlanViewer {
 }
 
 async function batchSteps(context: CommandContext, work: PlannedWork): Promise<readonly PlanStep[]> {
-  const { scope, isLeak, left, others = [] } = work.state as BatchState;
+  const { scope, isLeak, left, others = [], manualPaths = [] } = work.state as BatchState;
   const frozen = await context.freezes.readRecent();
   return [
     ...(work.parts ?? []).flatMap((part) => {
       const viewer = viewerOf(context, part);
       return behindFreeze(frozenStep(frozen, part, viewer), itemSteps(part, isLeak, viewer));
     }),
+    ...manualPaths.map(
+      ({ path, view = context.view }): PlanStep => ({
+        action: 'save-metadata',
+        name: `${view.mount}/${path}`,
+        vault: shownVaultName(context.fleet, view.vault),
+        message: 'its values go on the to-do list as leaked',
+      }),
+    ),
     ...left.map(({ what, next }): PlanStep => ({ action: 'manual', name: what, message: next })),
     // The batch's planner has already left out the objects that the requester may not see.
     ...others.map((each) => otherHolderStep(each, stepObject(each, context))),

@@ -11,6 +11,7 @@ import type { Touched } from '../../permissions/freeze-scope.ts';
 import { type BatchNote, describeNotes } from '../kinds/batch-notes.ts';
 import type { BatchResult } from '../kinds/definition.ts';
 import { rotationLocks } from '../kinds/kinds.ts';
+import { leakedPathsToRecord, recordLeak } from '../leaks/record.ts';
 import { leakReportCards } from '../leaks/report.ts';
 import { batchCard, scheduleAlertCards } from './cards.ts';
 import { reportClustersAddedToBatch, requireLoadedClusters } from './clusters.ts';
@@ -54,7 +55,8 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
       const { permissions, actor, state } = context;
       // If the items name their own Vault mounts, skip this general check. Each item's permission is checked in its
       // own mount.
-      if (state.rotations.every(({ view }) => view === undefined)) permissions.require(actor, 'rotate', {});
+      if ([...state.rotations, ...(state.manualPaths ?? [])].every(({ view }) => view === undefined))
+        permissions.require(actor, 'rotate', {});
       for (const each of runningRotations(state)) each.kind.operation.check(rotationContext(context, each));
     },
     touches: touchedByBatch,
@@ -78,11 +80,11 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
  */
 function touchedByBatch(batch: BatchState): Touched {
   const all = runningRotations(batch).map(({ kind, state }) => touchedByChild(kind.operation, state));
-  return all.every((each) => each !== undefined) ? all.flat() : undefined;
+  return all.every((each) => each !== undefined) ? [...all.flat(), ...(batch.recording ?? [])] : undefined;
 }
 
 async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
-  let context = first;
+  let context = await recordLeaks(first);
   let last: WaveOutcome = { delivered: 0, hasRepeats: false };
   const hasLateFailure = lateFailureCheck();
   reportClustersAddedToBatch(context);
@@ -102,9 +104,19 @@ async function rotateAll(first: StepContext<BatchState>, schedule: Schedule | un
   }
 }
 
+async function recordLeaks(first: StepContext<BatchState>): Promise<StepContext<BatchState>> {
+  let context = first;
+  for (const paths of leakedPathsToRecord(first.state)) {
+    context = await enterView(context, { view: paths[0]?.view });
+    await requireLoadedClusters(context);
+    await recordLeak(context, paths);
+  }
+  return context;
+}
+
 async function enterView(
   context: StepContext<BatchState>,
-  { view }: ItemRotation,
+  { view }: Pick<ItemRotation, 'view'>,
 ): Promise<StepContext<BatchState>> {
   return view === undefined || isDeepStrictEqual(view, context.view) ? context : context.moveTo(view, {});
 }

@@ -21,6 +21,7 @@ import { locationWarnings, unknownFormatWarning } from '../../secrets/location-c
 import { rollBackAction } from '../../secrets/write/cards.ts';
 import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
+import { leakFollowUpLines } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
 import { describeAwaitedPods, failingWorkloads, finalItems, problemItems, visibleBatch } from './progress.ts';
 import { runningRotations } from './running.ts';
@@ -86,7 +87,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
         open.length === 0
           ? ['There are no values that need to be rotated.']
           : [...open, ...batchWarnings(plan)],
-      actions: confirmUnknown,
+      actions: [...confirmUnknown, ...recordLeakActions(state, limit)],
     };
   }
   return {
@@ -129,6 +130,13 @@ export function batchWarnings({ state, hasUnknownLocation, unknownFormats }: Bat
           `${unknownFormatWarning(listSome(unknownFormats))} If an app needs another format, rotate its key separately with --kind.`,
         ]),
   ];
+}
+
+function recordLeakActions(state: BatchState, flags: readonly string[]): readonly Action[] {
+  const command = commandFor(state, ...flags, '--confirm');
+  return state.manualPaths === undefined
+    ? []
+    : [{ label: 'Add the leak to the to-do list', command, style: 'danger' }];
 }
 
 function describeScope(scope: string): string {
@@ -285,7 +293,7 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
       ...deletionLines(state),
       ...bulletLines(notes.map(bulletOf)),
       ...openLines(remainingManualSteps(state), state),
-      ...(isLeak ? [leakCoverage(state)] : []),
+      ...(isLeak ? [...leakFollowUpLines(state), leakCoverage(state)] : []),
     ],
     steps,
     actions: isFailing ? [...undo, ...resume] : [...resume, ...undo],

@@ -14,6 +14,7 @@ import type { KeyTree, SecretMetadata } from '../../ports/vault.ts';
 import { findLeaves, hasKey } from '../../secrets/keys/nested.ts';
 import { keysNamedByReaders } from '../../secrets/keys/select.ts';
 import type { StoredLocation } from '../../secrets/metadata/locations.ts';
+import { revokeFirstAdvice } from '../leaks/follow-up.ts';
 import type { PlannedPath, SelectedSecret } from './selection.ts';
 import { ManualStep } from './state.ts';
 
@@ -109,16 +110,18 @@ export function vaultOfCommands(
 export function adviceForLocation(
   { what, target, name }: { readonly what: string; readonly target: string; readonly name: KeyName },
   location: StoredLocation | undefined,
+  isLeak: boolean,
 ): string {
   switch (location) {
     case 'shared':
       return `Another system also stores this value. Change it there first, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'external':
+      if (isLeak) return revokeFirstAdvice(target, name);
       return `A third party issued this value. Get a new one from them, then run ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'vault-only':
       return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
     default:
-      return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
+      return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
   }
 }
 

@@ -57,6 +57,7 @@ import {
   clusterFields,
   clusterOfItem,
   type ItemRotation,
+  type LeakedPath,
   ManualStep,
   maxPaths,
 } from './state.ts';
@@ -107,6 +108,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
       ...manual,
     ],
     ...(others.length > 0 && { others }),
+    ...(isLeak && manualPathsField(plans)),
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
   };
@@ -135,6 +137,13 @@ function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefi
   return plans.toSorted(
     (a, b) => Number(a.isRetry === true) - Number(b.isRetry === true) || positionOf(a) - positionOf(b),
   );
+}
+
+function manualPathsField(plans: readonly ItemPlan[]): { readonly manualPaths?: LeakedPath[] } {
+  const manualPaths = plans.flatMap(({ source, rotation, left }) =>
+    source && !rotation && left.length > 0 ? source : [],
+  );
+  return manualPaths.length === 0 ? {} : { manualPaths };
 }
 
 interface ScopeContents {
@@ -223,7 +232,10 @@ async function planItems(
     });
     return [
       ...[...paths].map(([path, target]) =>
-        limit(() => planPath(context, request, { path, target }).then(inView)),
+        limit(async () => ({
+          ...inView(await planPath(context, request, { path, target })),
+          source: { path, target, ...viewField(context) },
+        })),
       ),
       ...roles.map((planned) => limit(() => planRole(context, request, planned).then(inView))),
     ];
@@ -255,6 +267,7 @@ function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHol
 }
 
 interface ItemPlan {
+  readonly source?: LeakedPath;
   readonly rotation?: ItemRotation;
   readonly work?: PlannedOperation | undefined;
   /** Whether the item was already written after `before`, but is not finished. */
@@ -322,7 +335,7 @@ async function planPath(
             : undefined;
           const next =
             refusal ??
-            adviceForLocation({ what, target, name }, location) +
+            adviceForLocation({ what, target, name }, location, isLeak) +
               permissionAdvice(context, { path, target }, location);
           const isUnknown = refusal === undefined && location === undefined;
           return isUnknown ? { what, next, code: 'location-unknown' } : { what, next };

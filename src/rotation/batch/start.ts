@@ -21,7 +21,7 @@ export async function previewOrStartBatch(
   const plan = await planBatch(context, { ...request, before });
   const { state, parts } = plan;
   const outline = { parts, warnings: batchWarnings(plan) };
-  if (!confirm || state.rotations.length === 0) {
+  if (!confirm || (state.rotations.length === 0 && state.manualPaths === undefined)) {
     const card = previewCard(plan, before);
     // If the user confirmed but nothing can be rotated, show a warning instead of a preview.
     const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);

@@ -40,6 +40,10 @@ export const PathRotation = z.strictObject({
 
 export type PathRotation = z.infer<typeof PathRotation>;
 
+const LeakedPath = PathRotation.pick({ target: true, path: true, view: true });
+
+export type LeakedPath = z.infer<typeof LeakedPath>;
+
 /** The rotation of a static role, whose password Vault sets in the database. */
 export const RoleRotation = z.strictObject({ ...progress, role: StaticRoleState.shape.role });
 
@@ -83,6 +87,12 @@ export const BatchState = z.strictObject({
   rollback: z.boolean().optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
   left: z.array(ManualStep),
+  /** The leaked paths that have no rotation, and only go on the to-do list. */
+  manualPaths: z.array(LeakedPath).max(maxPaths).optional(),
+  /** The paths and secrets whose leak is being recorded, for the freeze check. */
+  recording: z.array(z.string()).optional(),
+  /** How many leaked paths couldn't be put on the to-do list, with the first one's secret and error. */
+  unlisted: z.strictObject({ count: z.int(), target: z.string(), error: z.string() }).optional(),
   /**
    * The leaked values that no command can replace. Absent if there are none, because earlier releases reject a
    * journal that has this field.

@@ -6,6 +6,7 @@ import { isFailingConsumer } from '../../delivery/cards/failures.ts';
 import type { ConsumerProgress } from '../../delivery/state.ts';
 import type { KeyPath, SecretMetadata } from '../../ports/vault.ts';
 import { mayHaveLeaked } from '../../secrets/metadata/leaked-versions.ts';
+import { findDeadValues } from '../../secrets/metadata/values/dead.ts';
 
 /** Each reason completes "Chatelaine didn't roll back automatically, because …". */
 const obstacles = {
@@ -17,6 +18,8 @@ const obstacles = {
   'password-replaced': 'Vault has replaced the password in the database, and doesn’t keep the old one',
   'database-login': 'it only does so for KV values',
   leaked: 'the old value was reported as leaked',
+  revoked: 'the old value was reported as revoked',
+  expired: 'the old value has expired',
   'not-healthy-before': 'the workload isn’t known to have been healthy before the change',
   'no-old-value': 'there is no earlier value',
   superseded: 'a newer version has been written since, and a rollback would revert that too',
@@ -43,9 +46,12 @@ export function isBrokenByChange(consumer: ConsumerProgress): boolean {
 export function findObstacleInVault(
   { currentVersion, versions, custom }: SecretMetadata,
   version: number,
+  now: number,
 ): Obstacle | undefined {
   if (currentVersion !== version) return 'superseded';
   if (mayHaveLeaked(custom, version - 1)) return 'leaked';
+  const [dead] = findDeadValues({ custom, currentVersion }, version - 1, now);
+  if (dead !== undefined) return dead.cause;
   const isKept = versions.some((each) => each.version === version - 1 && each.state === 'live');
   return isKept ? undefined : 'old-version-gone';
 }

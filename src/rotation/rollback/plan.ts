@@ -28,7 +28,7 @@ export async function planRollback(
   const restores = version - 1;
   const metadata = await vault.metadata(path, call);
   const obstacle =
-    findObstacleInVault(metadata, version) ??
+    findObstacleInVault(metadata, version, context.clock.now()) ??
     findMissingValue(await vault.versionKeys(path, restores, call), keys);
   if (obstacle !== undefined) return obstacle;
   const needed = await planDelivery(context, item, 'needed');
@@ -45,7 +45,7 @@ export async function planRollback(
     }),
     warnings: [],
     restores,
-    effects: { ...findEffects(metadata, restores, { keys }), paused: findScheduled(metadata, keys) },
+    effects: { ...findEffects(metadata, restores, { keys }, context.clock.now()), paused: findScheduled(metadata, keys) },
     writer: 'worker',
   };
 }

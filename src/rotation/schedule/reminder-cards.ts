@@ -1,45 +1,76 @@
-/** The card that lists overdue rotations. */
+/** The cards that remind a channel of open work. They name no people. */
 
 import type { Card } from '../../core/cards/card.ts';
+import { daysUntil, describeExpiryDate } from '../../core/expiry-date.ts';
 import { count } from '../../core/text.ts';
 import { describeAge } from '../../core/time.ts';
-import { overdueName, preferredReader, type RotationReport } from './metadata-cache.ts';
+import { nextActions } from '../todo/actions.ts';
+import { workCard } from '../todo/cards.ts';
+import { warningDays } from '../todo/findings.ts';
+import type { WorkItem } from '../todo/items.ts';
+import { workSubject } from '../todo/wording.ts';
+
+export function reminderCard(items: readonly WorkItem[], now: number): Card | undefined {
+  if (items.length === 0) return undefined;
+  return items.every(({ kind }) => kind === 'overdue')
+    ? overdueTableCard(items, now)
+    : { ...workCard(items, now), details: ['This list is posted once a week.'] };
+}
+
+/** Lists the values that have reached one of the `warningDays` since `lastDate`, so a day without the bot loses none. */
+export function expiryWarningCard(all: readonly WorkItem[], now: number, lastDate: string): Card | undefined {
+  const items = all
+    .filter(({ kind }) => kind === 'expiring' || kind === 'expired')
+    .filter(({ date = '' }) =>
+      warningDays.some(
+        (days) => daysUntil(date, now) <= days && daysUntil(date, Date.parse(lastDate)) > days,
+      ),
+    );
+  const [first, second] = items;
+  if (first === undefined) return undefined;
+  const title =
+    second === undefined && !first.isUncertain && !first.isReplaced
+      ? `${workSubject(first)} ${describeExpiryDate(first.date ?? '', now)}`
+      : `Check the expiry of ${count(items.length, 'value')}`;
+  return { ...workCard(items, now), title };
+}
+
+export function withGaps(card: Card, unreadable: number, unseenClusters: readonly string[] = []): Card {
+  const lines = [
+    ...(card.lines ?? []),
+    ...(unreadable > 0 ? [`This list may be incomplete. Couldn’t read ${count(unreadable, 'path')}.`] : []),
+    ...unseenClusters.map(
+      (name) => `Cluster ${name} is unavailable, so its secrets may be missing from this list.`,
+    ),
+  ];
+  return { ...card, lines };
+}
 
 const maxRows = 40;
 
-/** The card is posted to a channel, so it names no people. The longest overdue rotation comes first. */
-export function reminderCard({ overdue, unreadable }: RotationReport, now: number): Card {
+function overdueTableCard(overdue: readonly WorkItem[], now: number): Card {
   const [worst] = overdue;
   const more = overdue.length - maxRows;
-  const name = worst === undefined ? '' : preferredReader(worst);
-  const key = worst?.property === undefined ? '' : `${worst.property} of `;
+  const name = worst === undefined ? '' : worst.target;
+  const key = worst?.key === undefined ? '' : `${worst.key} of `;
   return {
     state: 'warning',
     title:
       overdue.length === 1
         ? `${key}${name} is overdue for rotation`
         : `${overdue.length} secrets are overdue for rotation`,
-    lines: [
-      `${overdue.length === 1 ? 'Its value is' : 'Their values are'} older than the policy allows.`,
-      ...(unreadable > 0 ? [`This list may be incomplete. Couldn’t read ${count(unreadable, 'path')}.`] : []),
-    ],
+    lines: [`${overdue.length === 1 ? 'Its value is' : 'Their values are'} older than the policy allows.`],
     table: {
       columns: ['Secret', 'Key', 'Overdue'],
       rows: overdue
         .slice(0, maxRows)
-        .map((each) => [overdueName(each), each.property ?? 'all', describeAge(now - Date.parse(each.due))]),
+        .map(({ target, readers, key = 'all', date = '' }) => [
+          readers.length > 1 ? `${target} (+${readers.length - 1})` : target,
+          key,
+          describeAge(now - Date.parse(date)),
+        ]),
     },
-    actions: [
-      ...(worst === undefined
-        ? []
-        : [
-            {
-              label: `Rotate ${name}`,
-              command: ['secret rotate', name, worst.property].filter(Boolean).join(' '),
-            },
-          ]),
-      { label: 'Show all', command: 'secret list --overdue' },
-    ],
+    actions: [...nextActions(overdue.slice(0, 1)), { label: 'Show all', command: 'secret list --overdue' }],
     details: [
       ...(more > 0 ? [['And ', `${more} more: `, { command: '/secret list --overdue' }]] : []),
       'This list is posted once a week.',

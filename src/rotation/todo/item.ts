@@ -1,7 +1,6 @@
 /** Defines an item of the to-do list, and what a kind of item has to provide. */
 
-import type { Action, Text } from '../../core/cards/card.ts';
-import type { Permission } from '../../permissions/permissions.ts';
+import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import type { RotationPolicy } from '../../secrets/metadata/rotation-policy.ts';
@@ -52,9 +51,4 @@ export interface KindOfWork {
   find(subject: Subject, now: number): readonly WorkFinding[];
   /** Says what is wrong and what to do. `what` names the key and its secret. */
   describe(what: string, item: LocatedFinding, now: number): Text;
-}
-
-export interface NextStep {
-  readonly permission: Permission;
-  action(item: LocatedFinding): Action;
 }

@@ -1,6 +1,7 @@
 /** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
 
 import { createHash } from 'node:crypto';
+import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { maySupply, pathsOf } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
@@ -101,5 +102,8 @@ function targetOf({ path = '', readers, facts }: Subject, name: string | undefin
   const fetching = readers.filter(
     ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
   );
-  return preferredReader({ path, names: (fetching.length > 0 ? fetching : readers).map(formatObjectName) });
+  const candidates = fetching.length > 0 ? fetching : readers;
+  // A name with a cluster would limit a command to that cluster.
+  const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
+  return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });
 }

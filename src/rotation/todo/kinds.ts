@@ -32,7 +32,7 @@ const rows = {
     label: 'can’t sync',
     isWarning: true,
     find: findFailingSync,
-    describe: (what, { failure }) => `${what} can’t be synced. ${sentence(failure?.description ?? '')}`,
+    describe: (what, item) => `${what} can’t be synced. ${sentence(describeFailedSync(item))}`,
   },
   unreadable: {
     label: 'unreadable metadata',
@@ -94,4 +94,9 @@ function describeExpiry(
   return isUncertain
     ? `The expiry date of ${what} is unknown. Its value in v${version} ${when}.`
     : `Replace ${what}: it ${when}.`;
+}
+
+/** An outage may have ended since External Secrets reported it. */
+export function describeFailedSync({ failure }: LocatedFinding): string {
+  return `${failure?.bySeal ? 'last reported error: ' : ''}${failure?.description}`;
 }

@@ -28,7 +28,7 @@ interface ChosenRestore {
 
 /** Throws bad-argument, with advice, if there is no version that Vault can restore. Changes nothing. */
 export async function findRestore(
-  { vault, call }: Pick<Context, 'vault' | 'call'>,
+  { vault, call, clock }: Pick<Context, 'vault' | 'call' | 'clock'>,
   { target, path, version }: VersionChoice,
 ): Promise<ChosenRestore> {
   const [metadata, current] = await Promise.all([
@@ -43,7 +43,7 @@ export async function findRestore(
   );
   const keys = [...new Set([...current, ...restored])].toSorted();
   const removed = current.filter((name) => !restored.includes(name));
-  const effects = findEffects(metadata, restores, { keys, removed });
+  const effects = findEffects(metadata, restores, { keys, removed }, clock.now());
   return { restores, keys, effects, current: metadata.currentVersion };
 }
 

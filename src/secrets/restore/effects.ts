@@ -9,6 +9,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { mayHaveLeaked } from '../metadata/leaked-versions.ts';
 import { areChangesOnRecord, findRotatedAfter } from '../metadata/restores.ts';
 import { findScheduled } from '../metadata/rotation-policy.ts';
+import { DeadValue, findDeadValues } from '../metadata/values/dead.ts';
 import type { VersionState } from '../write/state.ts';
 
 export const RestoreEffects = z.strictObject({
@@ -18,6 +19,7 @@ export const RestoreEffects = z.strictObject({
   mayRevertOthers: z.literal(true).optional(),
   removed: z.array(KeyName),
   isLeaked: z.literal(true).optional(),
+  dead: z.array(DeadValue).optional(),
   /** The automatic rotations that the rollback pauses. */
   paused: z.array(z.strictObject({ property: z.string(), days: z.int() })),
 });
@@ -29,13 +31,16 @@ export function findEffects(
   metadata: SecretMetadata,
   restores: number,
   { keys, removed = [] }: { readonly keys: readonly KeyName[]; readonly removed?: readonly KeyName[] },
+  now: number,
 ): RestoreEffects {
+  const dead = findDeadValues(metadata, restores, now);
   const reverted = findRotatedAfter(metadata, restores, keys);
   return {
     reverted: reverted.filter((name) => !removed.includes(name)),
     ...(!areChangesOnRecord(metadata, restores) && { mayRevertOthers: true }),
     removed: [...removed],
     ...(mayHaveLeaked(metadata.custom, restores) && { isLeaked: true }),
+    ...(dead.length > 0 && { dead: [...dead] }),
     paused: findScheduled(metadata, reverted),
   };
 }
@@ -50,6 +55,10 @@ export function effectLines(state: Rollback, { phase }: Pick<OperationStatus, 'p
   const lines = [
     effects.isLeaked &&
       `Warning: v${restores} was reported as leaked. ${isDone ? 'The leaked values are back in Vault' : 'Restoring it would put the leaked values back into use'}.`,
+    ...(effects.dead ?? []).map(
+      ({ key, cause, on }) =>
+        `Warning: the value of ${key} in v${restores} ${cause === 'revoked' ? 'was reported as revoked' : 'expired'} on ${on}, so it probably no longer works.`,
+    ),
     ...describeKeyChanges(effects, `v${restores}`, isDone),
   ];
   return [...lines.flatMap((line) => line ?? []), ...pauseLines(state)];

@@ -6,16 +6,18 @@ import { plural } from '../../core/text.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { KeyChoice } from '../keys/nested.ts';
 import { versionCard } from '../write/cards.ts';
+import { withIssuedValues } from './issued-values.ts';
 import { SetByHandState, SetState } from './state.ts';
 
 const cardWording = { gerund: 'Setting', done: 'set', retryVerb: 'set' };
 
 export function setCard(state: SetState, status: OperationStatus): Card {
-  return versionCard(state, status, {
+  const card = versionCard(state, status, {
     ...cardWording,
     value: 'entered by the requester',
     lines: state.warnings,
   });
+  return withIssuedValues(card, state, status);
 }
 
 /**
@@ -35,7 +37,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
         state: 'done',
         text: `detected v${write.version} in Vault${before === 0 ? '' : `, replacing v${before}`}`,
       };
-  return versionCard(state, status, {
+  const card = versionCard(state, status, {
     ...cardWording,
     value: 'written by a person with the Vault CLI',
     write: step,
@@ -59,6 +61,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ...state.warnings,
         ],
   });
+  return withIssuedValues(card, state, status);
 }
 
 /** Explains how the command behaves and what it requires. */

@@ -19,9 +19,11 @@ import { findSuspectedEncryptionKeys } from '../keys/encryption.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../keys/nested.ts';
 import { checkValueFitsUrls } from '../keys/template-uses.ts';
 import { isConfirmedRotatable, readLocations, locations as validLocations } from '../metadata/locations.ts';
+import type { Versioned } from '../metadata/values/records.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../values/decoding.ts';
 import { substitutionWarnings } from '../values/substitution.ts';
 import { planVersion, type VersionContext } from '../write/plan.ts';
+import { planIssuedValues } from './issued-values.ts';
 import { SetState } from './state.ts';
 
 export interface SetOptions {
@@ -36,6 +38,8 @@ export interface SetOptions {
   readonly chosenPath?: VaultPath | undefined;
   /** The values that the person entered. */
   readonly values?: SecretValues;
+  /** Returns the date on which the new value of a key expires. */
+  readonly expiryOf?: (key: KeyName) => string | undefined;
   /** Whether the person has asked to replace a key that is marked as an encryption key. */
   readonly replaceEncryptionKey?: true | undefined;
   /** Whether the person restores an earlier version of the whole path. */
@@ -86,6 +90,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   return {
     ...state,
     properties: properties.map((name) => chooseKey(tree, name)),
+    ...issuedValues({ custom, currentVersion: state.before }, { properties, replaced }, options),
     warnings: [
       ...encryptionWarnings(custom, changed, suspected),
       ...locationWarnings(custom, secret.name, replaced),
@@ -93,6 +98,18 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
+}
+
+function issuedValues(
+  metadata: Versioned,
+  { properties, replaced }: Readonly<Record<'properties' | 'replaced', readonly KeyName[]>>,
+  { isRestore, expiryOf }: SetOptions,
+): ReturnType<typeof planIssuedValues> {
+  const expiries = properties.flatMap((key) => {
+    const date = expiryOf?.(key);
+    return date === undefined ? [] : { key, date };
+  });
+  return isRestore ? {} : planIssuedValues(metadata, replaced, expiries);
 }
 
 /** Throws not-rotatable if an ExternalSecret would corrupt a value, or build a broken URL from it. */

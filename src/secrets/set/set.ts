@@ -19,7 +19,7 @@ import { describeSubject, touchedByVersion } from '../write/state.ts';
 import { afterVersion, versionSteps, writeVersion } from '../write/steps.ts';
 import { vaultLock } from '../write/vault-lock.ts';
 import { setCard } from './cards.ts';
-import { checkSet, planSet, type SetContext } from './plan.ts';
+import { checkSet, planSet, type SetContext, type SetOptions } from './plan.ts';
 import { SetState, setType } from './state.ts';
 
 /** Writes values that a person entered, and delivers them through External Secrets. */
@@ -69,16 +69,17 @@ export type SetRequest = z.infer<typeof SetRequest>;
  */
 export function handleSetValues(options: SetValuesOptions): ValueHandler {
   const { pendingValues, operations, secretSync, workloads, permissions, vault } = options;
-  return async ({ request, values }, call) => {
+  return async ({ request, values, expiries }, call) => {
     const { actor, requestId, replyTo } = request;
     const id = writeOperationId(request);
     const setOptions = parseStored(SetRequest, request.state);
     const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
-    const state = await planSet({ ...options, actor, call, secrets }, { ...setOptions, values });
-    for (const approved of await options.approved(call)) {
-      if (approved.target === state.target || approved.path === state.path)
-        await approved.assertNotPublished(values, call);
-    }
+    const expiryOf = (key: KeyName): string | undefined =>
+      expiries?.has(key) ? expiries.get(key) : request.subject.expires || undefined;
+    const state = await planEnteredValues(
+      { ...options, actor, call, secrets },
+      { ...setOptions, values, expiryOf },
+    );
     const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
     const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));
     const lock = vaultLock(vault, state.path, `setting ${state.target}`);
@@ -92,6 +93,19 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
       .finally(() => pendingValues.drop(id));
     return Promise.race([writeOutcome, operationOutcome]);
   };
+}
+
+/** Like `planSet`, and also refuses a value that a merged pull request has published. */
+export async function planEnteredValues(
+  context: SetContext,
+  options: SetOptions & Required<Pick<SetOptions, 'values'>>,
+): Promise<SetState> {
+  const state = await planSet(context, options);
+  for (const approved of await context.approved(context.call)) {
+    if (approved.target === state.target || approved.path === state.path)
+      await approved.assertNotPublished(options.values, context.call);
+  }
+  return state;
 }
 
 async function write(context: StepContext<SetState>, pendingValues: PendingValues): Promise<void> {

@@ -1,6 +1,7 @@
 /** The journal states of `/secret set`. */
 
 import { z } from 'zod';
+import { KeyName } from '../../core/names/names.ts';
 import type { OperationType } from '../../engine/operation.ts';
 import { KeyChoice } from '../keys/nested.ts';
 import { RestoreEffects } from '../restore/effects.ts';
@@ -12,6 +13,12 @@ export const SetState = z.strictObject({
   properties: z.array(KeyChoice),
   /** Warnings about these keys, for the card. */
   warnings: z.array(z.string()),
+  /** The keys whose old values have to be revoked at their issuer, and those of them that have leaked. */
+  issued: z.array(KeyName).optional(),
+  leaked: z.array(KeyName).optional(),
+  expiries: z.array(z.strictObject({ key: KeyName, date: z.iso.date() })).optional(),
+  /** The keys whose old values had an expiry date, and whose new ones have none. */
+  undated: z.array(KeyName).optional(),
 });
 
 export type SetState = z.infer<typeof SetState>;

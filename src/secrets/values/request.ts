@@ -45,6 +45,8 @@ export interface ValueSubject {
   readonly fields: readonly { readonly label: string; readonly value: string }[];
   /** Warnings to show before the person enters a value. */
   readonly warnings: readonly string[];
+  /** If present, the page asks when each value expires, starting with this date. It may be empty. */
+  readonly expires?: string | undefined;
 }
 
 export interface ValueLink {
@@ -60,6 +62,8 @@ export interface ValueLink {
 export interface EnteredValues {
   readonly request: ValueRequest;
   readonly values: SecretValues;
+  /** The expiry dates. A date is undefined if its field was left empty, and a key is missing if it had no field. */
+  readonly expiries?: ReadonlyMap<KeyName, string | undefined>;
 }
 
 /**

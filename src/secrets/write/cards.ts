@@ -233,11 +233,33 @@ function describeDatabases({ databaseUsers, restores }: VersionState): string {
   return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'restored'}. `;
 }
 
+const untrackedReasons = {
+  'writer-unknown': 'someone else may have written the version',
+  'metadata-full': 'the secret’s custom metadata in Vault is full',
+  unsaved: 'the metadata wasn’t saved',
+};
+
+function untrackedLines({
+  untracked,
+  unrecorded,
+  recorded,
+  issued,
+  expiries,
+}: VersionState): readonly Text[] {
+  const isUnsaved = unrecorded !== undefined && recorded !== true && (issued ?? expiries) !== undefined;
+  const reason = untracked ?? (isUnsaved ? 'unsaved' : undefined);
+  if (reason === undefined) return [];
+  return [
+    `Expiry dates and pending revocations weren’t recorded, because ${untrackedReasons[reason]}. Keep track of them yourself.`,
+  ];
+}
+
 function unsavedMetadataLines(state: VersionState): readonly Text[] {
-  if (state.unrecorded === undefined) return [];
+  if (state.unrecorded === undefined) return untrackedLines(state);
   const missing = state.recorded === true ? 'that it was verified' : 'its author or rotation date';
   return [
     `Couldn’t save the metadata for ${versionName(state)}: ${state.unrecorded}. Vault may not show ${missing}.`,
+    ...untrackedLines(state),
   ];
 }
 

@@ -45,7 +45,7 @@ export interface VersionRequest extends Pick<KvWrite, 'action' | 'location' | 'h
 }
 
 export interface VersionPlan {
-  readonly state: Omit<VersionState, 'properties'>;
+  readonly state: Omit<VersionState, 'properties' | 'issued' | 'expiries'>;
   readonly properties: readonly KeyName[];
   /** The keys that already exist in Vault. */
   readonly existing: readonly KeyName[];

@@ -9,10 +9,11 @@ import { touchedByWrite } from '../../delivery/reach.ts';
 import { type DeliveryState, deliveryFields } from '../../delivery/state.ts';
 import type { Touched } from '../../permissions/freeze-scope.ts';
 import type { KeyChoice } from '../keys/nested.ts';
+import type { ValueWrite } from '../metadata/values/writes.ts';
 import { WriteProgress } from './write-step.ts';
 
 /** The state of an operation that writes a version and delivers it, for its steps and its card. */
-export interface VersionState extends DeliveryState {
+export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' | 'expiries'> {
   readonly target: string;
   readonly mount: string;
   readonly path: VaultPath;
@@ -25,6 +26,9 @@ export interface VersionState extends DeliveryState {
   readonly lastProvenVersion?: number | undefined;
   readonly recorded?: boolean | undefined;
   readonly unrecorded?: string | undefined;
+  readonly untracked?: 'writer-unknown' | 'metadata-full' | undefined;
+  /** Set if a person writes the version with this command. */
+  readonly command?: string | undefined;
 }
 
 /** The schema of `VersionState`. It contains no value, and nothing from which a value could be derived. */
@@ -45,6 +49,8 @@ export const versionFields = {
   recorded: z.boolean().optional(),
   /** The reason why the version's metadata could not be saved, for the card. */
   unrecorded: z.string().optional(),
+  /** Why the records of expiry dates, leaks and revocations weren't updated. */
+  untracked: z.enum(['writer-unknown', 'metadata-full']).optional(),
 };
 
 /** `api-key in media/jellyfin`. */

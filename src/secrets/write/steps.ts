@@ -17,6 +17,7 @@ import {
 import { seenSecretsPatch } from '../metadata/versions.ts';
 import { leavesEarlierWriteUndelivered } from './earlier-writes.ts';
 import type { VersionState } from './state.ts';
+import { trackValues } from './track-values.ts';
 import { writeValues } from './write-step.ts';
 
 /** `write` produces the version. `moreMetadata` is stored together with the version's author. */
@@ -81,6 +82,7 @@ async function recordVersion(
     replaces: { version: before, consumers },
     moreMetadata: (custom) => ({
       ...(write.version === undefined ? {} : seenSecretsPatch(custom, write.version, databaseUsers)),
+      ...trackValues(context, custom, action === 'rotate'),
       ...moreMetadata(custom),
     }),
   });

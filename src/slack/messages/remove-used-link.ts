@@ -19,7 +19,7 @@ const replacements: Readonly<Record<Exclude<LinkState, 'open'>, Card>> = {
     state: 'info',
     title: 'This one-time link has been used',
     lines: [
-      'If you didn’t submit a value yourself, someone else used the link. In that case, set the value again.',
+      'The form was submitted, and the page shows the result. If that wasn’t you, set the value again.',
     ],
   },
   expired: {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createMetrics, type ReplicaState } from '../../../src/app/metrics/metrics.ts';
+import { type WorkCount, workReadings } from '../../../src/rotation/todo/count.ts';
 import { parseMetrics } from '../../support/parse-metrics.ts';
 
 const leader: ReplicaState = { isReady: true, isLeader: true, slackConnections: 2, readings: {} };
@@ -33,6 +34,18 @@ describe('metrics', () => {
       chatelaine_last_good_snapshot_timestamp_seconds: Date.parse(since) / 1000,
     });
     expect(await valuesOf({})).toEqual({});
+  });
+
+  test('count the to-do list by kind, and give its earliest expiry', async () => {
+    const items = [
+      { kind: 'expiring', date: '2030-03-01' },
+      { kind: 'expiring', date: '2030-02-01' },
+    ];
+    expect(await valuesOf(workReadings([{ items: () => items } as unknown as WorkCount]))).toMatchObject({
+      'chatelaine_todo_items{kind="expiring"}': 2,
+      'chatelaine_todo_items{kind="leaked"}': 0,
+      chatelaine_next_expiry_timestamp_seconds: Date.parse('2030-02-01') / 1000,
+    });
   });
 
   test('have separate series for other Vaults and clusters', async () => {

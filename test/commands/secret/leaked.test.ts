@@ -42,9 +42,9 @@ describe('secret leaked', () => {
         The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
-        • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only.
-        • smtp-password in home/paperless: A third party issued this value. Get a new one from them, then run /secret set home/paperless smtp-password.
-        • “token” in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only.
+        • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only. If a third party issued it, revoke it there first.
+        • smtp-password in home/paperless: A third party issued this value. Revoke it there first, and confirm that with /secret revoked home/paperless smtp-password. Get a new one from them, then run /secret set home/paperless smtp-password.
+        • “token” in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only. If a third party issued it, revoke it there first.
         • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
@@ -108,7 +108,7 @@ describe('secret leaked', () => {
       The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
       Needs manual action:
       • media/jellyfin: Couldn’t fully verify the new value. This value is also used by 3 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check the secret’s status. The old versions are still readable.
-      • “token” in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. Ask @platform-admins for help.
+      • “token” in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. If a third party issued it, revoke it there first. Ask @platform-admins for help.
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
       Can’t be updated or verified:
       • 1 other resource: You don’t have access to everything in this scope. Ask an admin to run the same command.
@@ -299,7 +299,7 @@ describe('secret leaked', () => {
     expect(card.state).toBe('warning');
     expect(shownText(card)).toMatch(/media\/sonarr: kv\/media\/sonarr is managed by .terraform./);
     expect(shownText(card)).toContain(
-      '“license” in media/sonarr: A third party issued this value. Get a new one',
+      '“license” in media/sonarr: A third party issued this value. Revoke it there first',
     );
     expect(versionsOf(harness, 'media/sonarr')).toEqual(Array(7).fill('live'));
     expect(versionsOf(harness, 'media/jellyfin')).toContain('deleted');

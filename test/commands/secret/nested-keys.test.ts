@@ -4,7 +4,7 @@ import { SecretValue } from '../../../src/core/secret-value.ts';
 import type { SecretRead } from '../../../src/ports/secret-sync.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import { canary, type Harness, openHarness } from '../../support/harness.ts';
-import { wordsOf } from '../../support/read-card.ts';
+import { wordsOf, writesBesideLeakRecords } from '../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 const path = VaultPath.parse('wiki/config');
@@ -90,7 +90,7 @@ describe.each<[string, unknown, readonly SecretRead[], string]>([
     const card = await harness.ask(line);
     expect(wordsOf(card)).toContain(explanation);
     expect(card.links).toBeUndefined();
-    expect(harness.vault.writes).toEqual([]);
+    expect(writesBesideLeakRecords(harness)).toEqual([]);
   });
 });
 

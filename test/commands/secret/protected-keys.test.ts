@@ -4,7 +4,7 @@ import { SecretValue } from '../../../src/core/secret-value.ts';
 import { scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import { admin, canary, type Harness, openHarness } from '../../support/harness.ts';
-import { wordsOf } from '../../support/read-card.ts';
+import { wordsOf, writesBesideLeakRecords } from '../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -51,7 +51,7 @@ describe.each<[string, string, Record<string, string>, string]>([
   ])('is left alone by %s', async (line) => {
     const harness = harnessWith(key, custom);
     expect(wordsOf(await harness.ask(line))).toContain(reason);
-    expect(harness.vault.writes).toEqual([]);
+    expect(writesBesideLeakRecords(harness)).toEqual([]);
   });
 
   test('is left alone by a schedule that already exists', async () => {
@@ -191,7 +191,7 @@ describe('a pinned version', () => {
   ])('is not pushed out by %s', async (line) => {
     const harness = pinnedTo('1');
     expect(wordsOf(await harness.ask(line))).toContain('discard v1 of kv/flows/app, to which flows/archive');
-    expect(harness.vault.writes).toEqual([]);
+    expect(writesBesideLeakRecords(harness)).toEqual([]);
   });
 
   test('that Vault will keep doesn’t block a rotation', async () => {

@@ -42,6 +42,7 @@ describe('secret set with the one-time page', () => {
       "· Enter smtp-password in home/paperless
         Open the link below to enter the value. Don’t share the link. It can only be used once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
+        Don’t revoke the old value of smtp-password until Chatelaine has verified the new one.
         Nothing changes until you submit the value. Never paste the value into a message.
         Written to   kv/home/paperless
         Read by      home/paperless, home/search

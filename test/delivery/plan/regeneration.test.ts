@@ -142,9 +142,9 @@ test.each(['secret new media/jellyfin another-key', 'secret remove media/jellyfi
   },
 );
 
-test('`leaked --confirm` warns if it could rotate nothing', async () => {
+test('`leaked --confirm` fails if it could rotate nothing', async () => {
   const harness = addGenerator(openHarness(), 'media/jellyfin');
-  expect((await harness.ask('secret leaked media/jellyfin --confirm')).state).toBe('warning');
+  expect((await harness.ask('secret leaked media/jellyfin --confirm')).state).toBe('failure');
 });
 
 test('the location question keeps the flags of the command', async () => {

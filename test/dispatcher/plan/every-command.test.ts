@@ -37,6 +37,12 @@ async function openEquipped(): Promise<Harness> {
 
 const withGit = (): Harness => openGitHarness({ page: true });
 
+async function withLeak(): Promise<Harness> {
+  const harness = openHarness();
+  await harness.ask('secret leaked media/sonarr --confirm');
+  return harness;
+}
+
 interface Case {
   readonly line: string;
   /** One of the actions in its plan. */
@@ -63,6 +69,9 @@ const cases: readonly Case[] = [
   { line: 'secret policy home/wallabag --every 9d', action: 'save-record' },
   { line: 'secret policy media/* --every 9d', action: 'save-metadata' },
   { line: 'secret classify media --set kv/media/sonarr/token=shared', action: 'save-metadata' },
+  { line: 'secret leaked media/sonarr --confirm', action: 'save-metadata' },
+  { line: 'secret revoked media/sonarr', action: 'save-metadata', open: withLeak },
+  { line: 'secret dismiss media/sonarr --reason unused', action: 'save-metadata', open: withLeak },
   { line: 'secret sync media/jellyfin', action: 'sync' },
   { line: 'secret new media/jellyseerr api-key', action: 'write-after-merge', open: withGit },
   { line: 'secret new media/jellyseerr key --category bootstrap', action: 'propose-file', open: withGit },

@@ -3,6 +3,7 @@ import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { admin, canary, type Harness, openHarness, shownText } from '../../support/harness.ts';
+import { writesBesideLeakRecords } from '../../support/read-card.ts';
 
 const paths = ['apps/a', 'apps/b', 'apps/c'];
 
@@ -41,5 +42,5 @@ test.each([
     'would also replace generated values in apps/b (generator Password/database)',
   );
   expect(harness.cluster.marks).toEqual(['apps/a', 'apps/c']);
-  expect(harness.vault.writes.filter((write) => write.includes('apps/b'))).toEqual([]);
+  expect(writesBesideLeakRecords(harness).filter((write) => write.includes('apps/b'))).toEqual([]);
 });

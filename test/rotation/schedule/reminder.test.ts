@@ -5,7 +5,7 @@ import { type Clock, systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import type { Leases } from '../../../src/ports/leases.ts';
 import { MetadataCache } from '../../../src/rotation/schedule/metadata-cache.ts';
-import { remindOfOverdueRotations } from '../../../src/rotation/schedule/reminder.ts';
+import { remindOfOpenWork } from '../../../src/rotation/schedule/reminder.ts';
 import { until } from '../../engine/world.ts';
 import { externalSecret, FakeCluster } from '../../support/fake-cluster.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
@@ -44,7 +44,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
   const stop = new AbortController();
   const checks = { count: 0 };
   const start = (role: 'leader' | 'follower' = 'leader'): Promise<void> =>
-    remindOfOverdueRotations({
+    remindOfOpenWork({
       metadataCache: new MetadataCache({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
       cluster,
       secretSync: cluster,
@@ -150,4 +150,28 @@ describe('the weekly list', () => {
     week.stop();
     await loop;
   });
+});
+
+test('an expiry is announced 30, 7 and 1 days ahead and on its date, or on the next day that the bot runs', async () => {
+  const week = openWeek({ 'chatelaine-values': 'api-key=1-7|expires:2026-12-31' });
+  const loops = [week.start(), week.start()];
+  for (const day of ['11-20', '11-30', '12-01', '12-02', '12-23', '12-25', '12-29', '12-30', '12-31']) {
+    week.week.now = Date.parse(`2026-${day}T12:00:00Z`);
+    await until(
+      day,
+      () =>
+        week.leases.stored.get('reminders-main-expiry')?.annotations['chatelaine.dev/record'] ===
+        `"2026-${day}"`,
+    );
+  }
+  week.stop();
+  await Promise.all(loops);
+  expect(week.posted.map(({ title }) => plainText(title).replace('api-key in media/jellyfin ', ''))).toEqual([
+    'expires in 30 days, on 2026-12-31',
+    '1 item needs attention',
+    'expires in 6 days, on 2026-12-31',
+    '1 item needs attention',
+    'expires in 1 day, on 2026-12-31',
+    'expired on 2026-12-31',
+  ]);
 });

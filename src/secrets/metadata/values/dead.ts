@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { daysUntil } from '../../../core/expiry-date.ts';
 import { KeyName } from '../../../core/names/names.ts';
-import { isInVersion, readValueRecords, stateOfValue, type Versioned } from './records.ts';
+import { mayBeInVersion, readValueRecords, stateOfValue, type Versioned } from './records.ts';
 
 export const DeadValue = z.strictObject({
   key: KeyName,
@@ -15,18 +15,13 @@ export type DeadValue = z.infer<typeof DeadValue>;
 
 /** Leaves out a value that is in use anyway, because the rollback doesn't change it. */
 export function findDeadValues(metadata: Versioned, version: number, now: number): readonly DeadValue[] {
-  return (
-    readValueRecords(metadata)
-      .filter((each) => stateOfValue(metadata, each) !== 'current')
-      // After a write by someone else, the value may have stayed until it was replaced.
-      .filter(
-        (each) => isInVersion(each, version) || (each.last < version && version < (each.replacedIn ?? 0)),
-      )
-      .flatMap(({ key, revoked, expires }): readonly DeadValue[] => {
-        if (revoked !== undefined) return [{ key, cause: 'revoked', on: revoked }];
-        return expires !== undefined && daysUntil(expires, now) <= 0
-          ? [{ key, cause: 'expired', on: expires }]
-          : [];
-      })
-  );
+  return readValueRecords(metadata)
+    .filter((each) => stateOfValue(metadata, each) !== 'current')
+    .filter((each) => mayBeInVersion(each, version))
+    .flatMap(({ key, revoked, expires }): readonly DeadValue[] => {
+      if (revoked !== undefined) return [{ key, cause: 'revoked', on: revoked }];
+      return expires !== undefined && daysUntil(expires, now) <= 0
+        ? [{ key, cause: 'expired', on: expires }]
+        : [];
+    });
 }

@@ -62,7 +62,7 @@ export function unreadableValueRecords(custom: CustomMetadata): readonly string[
 
 /** Replaces all records. Those that can't be parsed are kept. Throws limit-reached. */
 export function valueRecordsPatch(custom: CustomMetadata, records: readonly ValueRecord[]): MetadataPatch {
-  const items = records.filter((each) => factsOf(each).length > 0).map(formatRecord);
+  const items = records.filter((each) => factsOf(each).length + each.earlier.length > 0).map(formatRecord);
   return boundedListPatch(custom, list, [...items, ...unreadableValueRecords(custom)]);
 }
 
@@ -77,6 +77,11 @@ export function stateOfValue(
 
 export function isInVersion(record: ValueRecord, version: number): boolean {
   return [record, ...record.earlier].some(({ first, last }) => first <= version && version <= last);
+}
+
+/** After a write by someone else, the value may have stayed until the bot replaced it. */
+export function mayBeInVersion(record: ValueRecord, version: number): boolean {
+  return isInVersion(record, version) || (record.last < version && version < (record.replacedIn ?? 0));
 }
 
 /** Returns all records, with these facts added to the current value of each key. */

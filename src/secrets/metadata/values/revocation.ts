@@ -20,8 +20,8 @@ export function isIssued(metadata: Versioned, key: KeyName): boolean {
 /** A leaked value must be revoked at once, and any other when it has been replaced. An unknown location counts. */
 export function awaitsRevocation(custom: CustomMetadata, record: ValueRecord): boolean {
   const { key, leaked, replacedIn, revoke, revoked } = record;
-  if (revoked !== undefined) return false;
-  if (leaked === undefined && (replacedIn === undefined || revoke === 'no')) return false;
+  if (revoked !== undefined || revoke === 'no') return false;
+  if (leaked === undefined && replacedIn === undefined) return false;
   return ['external', 'unreadable', undefined].includes(readLocations(custom, [key]).get(key));
 }
 

@@ -18,6 +18,8 @@ import { awaitsRevocation, isOutOfUse } from './revocation.ts';
 export interface ValueWrite {
   readonly version: number;
   readonly keys: readonly KeyName[];
+  /** Whether the bot generated the new values, which means that they have no issuer. */
+  readonly isGenerated?: boolean;
   /** The version of which this one is a copy. */
   readonly restores?: number | undefined;
   /** The keys whose old values have to be revoked. */
@@ -41,16 +43,15 @@ export function writtenValuesPatch(custom: CustomMetadata, write: ValueWrite): M
 
 function afterWrite(
   before: Versioned,
-  { version, keys, issued = [], expiries = [] }: ValueWrite,
+  { version, keys, isGenerated, issued = [], expiries = [] }: ValueWrite,
 ): readonly ValueRecord[] {
   const known = readValueRecords(before).filter(({ replacedIn }) => replacedIn === undefined);
-  const unrecorded = issued.filter(
-    (key) => !known.some((each) => each.key === key && each.revoked === undefined),
-  );
-  const old = withCurrentFacts(before, unrecorded, {}).map((record) => {
+  const unrecorded = issued.filter((key) => !known.some((each) => each.key === key));
+  const old = withCurrentFacts(before, unrecorded, {}).map((record): ValueRecord => {
     const state = stateOfValue(before, record);
     if (state === 'replaced' || record.first >= version) return record;
-    if (keys.includes(record.key)) return { ...record, replacedIn: version };
+    if (keys.includes(record.key))
+      return { ...record, replacedIn: version, revoke: isGenerated && record.leaked ? 'no' : undefined };
     return state === 'current' ? { ...record, last: version } : record;
   });
   return [
@@ -77,16 +78,21 @@ function afterRestore(before: Versioned, restores: number): readonly ValueRecord
 
 function restoreRecord(before: Versioned, record: ValueRecord, restores: number): ValueRecord {
   const version = before.currentVersion + 1;
-  const { first, last, earlier, replacedIn } = record;
+  const { first, last, replacedIn } = record;
   const back = { ...record, replacedIn: undefined, revoke: undefined };
-  if (isInVersion(record, restores)) {
-    const expires = hasOutsideWrites(before.custom, restores, last) ? undefined : record.expires;
-    return stateOfValue(before, record) === 'current'
-      ? { ...record, expires, last: version }
-      : { ...back, expires, first: version, last: version, earlier: [...earlier, { first, last }] };
-  }
+  if (isInVersion(record, restores)) return bringBack(before, back, restores);
   // The restored version may contain this value, which is therefore uncertain again.
   if (last < restores && restores < (replacedIn ?? version)) return back;
   // Asking to revoke "the old value" after a rollback would make people revoke the one that is back in use.
-  return first > restores ? { ...record, replacedIn: replacedIn ?? version, revoke: 'no' } : record;
+  const revoke = record.leaked === undefined ? 'no' : record.revoke;
+  return first > restores ? { ...record, replacedIn: replacedIn ?? version, revoke } : record;
+}
+
+function bringBack(before: Versioned, record: ValueRecord, restores: number): ValueRecord {
+  const version = before.currentVersion + 1;
+  const { first, last, earlier } = record;
+  const expires = hasOutsideWrites(before.custom, restores, last) ? undefined : record.expires;
+  return last === before.currentVersion
+    ? { ...record, expires, last: version }
+    : { ...record, expires, first: version, last: version, earlier: [...earlier, { first, last }] };
 }

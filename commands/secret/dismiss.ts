@@ -1,0 +1,152 @@
+/** `secret dismiss`: takes items off the to-do list, or puts them back. */
+
+import { z } from 'zod';
+import { say, suggest, type Wording } from '../../src/core/cards/message.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
+import { utcDate } from '../../src/core/expiry-date.ts';
+import { count, listInProse } from '../../src/core/text.ts';
+import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { readWorkOn, workSourceOf } from '../../src/dispatcher/open-work.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { workLines } from '../../src/rotation/todo/cards.ts';
+import { type WorkItem, workId } from '../../src/rotation/todo/items.ts';
+import { workKinds } from '../../src/rotation/todo/kinds.ts';
+import { readWork } from '../../src/rotation/todo/read.ts';
+import { workFacts } from '../../src/rotation/todo/wording.ts';
+import { dismissalsPatch, maxDismissalReason } from '../../src/secrets/metadata/dismissals.ts';
+
+const args = z
+  .object({
+    target: secretTarget(),
+    properties: keyArguments().default([]),
+    kind: z.enum(workKinds).optional().meta({
+      title: 'Kind',
+      description: 'Kind of item. Only needed if the secret has items of several kinds',
+    }),
+    reason: z.string().max(maxDismissalReason).optional().meta({
+      title: 'Reason',
+      description: 'Why the item needs no action. Required, except with --reopen',
+      isFreeText: true,
+    }),
+    reopen: z
+      .boolean()
+      .optional()
+      .meta({ title: 'Reopen', description: 'Put a dismissed item back on the list', isAskedLater: true }),
+    path: pathArgument(),
+  })
+  .refine(({ reason = '', reopen }) => reopen === true || /[\p{L}\p{N}]/u.test(reason), {
+    path: ['reason'],
+    message: 'is missing',
+  });
+
+export const dismiss = defineCommand({
+  name: 'secret dismiss',
+  notDone: (target) => `The to-do list for ${target} was not changed`,
+  summary: 'Take an item off the to-do list',
+  details: [
+    'Records who dismissed the item, and why. The item returns if its cause occurs again, and a value that was about to expire returns when it has expired.',
+  ],
+  guide: 'todo.md',
+  examples: [
+    'secret dismiss home/paperless smtp-password --kind expiring --reason "account closes this week"',
+  ],
+  permission: 'policy',
+  writes: false,
+  allowedWhileFrozen: false,
+  needsPerson: () => true,
+  args,
+  positional: ['target', 'properties'],
+  async handler(context, request) {
+    const { actor, clock } = context;
+    const { target, reopen, reason = '' } = request;
+    const secret = context.secrets.find(target, 'policy', request.properties, request.path);
+    const dismissal = reopen ? undefined : { on: utcDate(clock.now()), by: actor.id, reason };
+    const items = (await selectItems(context, secret, request)).map((each) => ({ ...each, dismissal }));
+    await saveDismissals(context, secret, items);
+    return {
+      card: {
+        state: 'success',
+        title: `${reopen ? 'Reopened' : 'Dismissed'} ${count(items.length, 'item')} for ${secret.name}`,
+        lines: workLines(items, clock.now()),
+      },
+      facts: () => ({ secret: secret.name, todo: items.map(workFacts) }),
+    };
+  },
+});
+
+/** Returns items of one kind and one path, so that a short command can't dismiss a leak by accident. */
+async function selectItems(
+  context: CommandContext,
+  secret: Secret,
+  { properties, kind, path, reopen }: z.infer<typeof args>,
+): Promise<readonly WorkItem[]> {
+  const { open, dismissed, catalog } = await readWorkOn(context, secret);
+  const showStatus = say`To see its items, run ${suggest(`/secret status ${secret.name}`)}.`;
+  if (secret.paths.some((each) => catalog.unread.has(each)))
+    throw dismissError(secret, `its metadata couldn’t be read (${catalog.why})`, 'Try again.');
+  const items = (reopen ? dismissed : open)
+    .filter((each) => each.kind === (kind ?? each.kind) && each.path === (path ?? each.path))
+    .filter(({ key }) => properties.length === 0 || properties.some((name) => name === key));
+  if (items.length === 0 || !properties.every((name) => items.some(({ key }) => key === name)))
+    throw dismissError(secret, `it has no such ${reopen ? 'dismissed' : 'open'} item`, showStatus);
+  for (const field of ['kind', 'path'] as const) {
+    const different = [...new Set(items.map((each) => String(each[field])))];
+    if (different.length > 1)
+      throw dismissError(
+        secret,
+        `its items have several ${field}s: ${listInProse(different)}`,
+        `Choose one with --${field}.`,
+      );
+  }
+  return items;
+}
+
+async function saveDismissals(
+  context: CommandContext,
+  secret: Secret,
+  items: readonly WorkItem[],
+): Promise<void> {
+  const { vault, secretSync, call } = context;
+  const path = secret.paths.find((each) => each === items[0]?.path);
+  if (path === undefined)
+    throw dismissError(
+      secret,
+      'dismissals are stored in the metadata of a KV path, and this item has none',
+      'Remove its cause instead.',
+    );
+  // Only the dismissals whose items still exist are kept, including those of the path's other ExternalSecrets.
+  const { dismissed, catalog } = await readWork(workSourceOf(context), secretSync.readersOf(path), call);
+  const custom = catalog.paths.find((each) => each.path === path)?.facts.metadata.custom;
+  if (custom === undefined)
+    throw dismissError(secret, `its metadata couldn’t be read (${catalog.why})`, 'Try again.');
+  const latest = new Map(
+    [...dismissed.filter((each) => each.path === path), ...items].map((each) => [
+      workId(each),
+      each.dismissal,
+    ]),
+  );
+  const patch = dismissalsPatch(
+    custom,
+    new Map([...latest].flatMap(([id, each]) => (each ? [[id, each] as const] : []))),
+  );
+  context.reviewPlan(
+    items.map(({ kind, key, dismissal }) => ({
+      action: 'save-metadata',
+      name: `${vault.mount}/${path}`,
+      ...(key !== undefined && { keys: [{ name: key }] }),
+      settings: { [dismissal ? 'dismiss' : 'reopen']: kind },
+    })),
+  );
+  await vault.annotate(path, patch, call);
+}
+
+function dismissError({ name }: Secret, problem: string, next: Wording): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `changing the to-do list for ${name}`,
+    problem,
+    state: 'Nothing was changed.',
+    next,
+  });
+}

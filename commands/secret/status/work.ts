@@ -1,0 +1,87 @@
+/** Adds a secret's open work, expiry dates and revocations to the card of `secret status`. */
+
+import { type Card, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import type { Secret } from '../../../src/permissions/visible-secrets.ts';
+import { type CatalogPath, gapLines } from '../../../src/rotation/catalog/catalog.ts';
+import { dismissAction, mayWorkOn, nextActions } from '../../../src/rotation/todo/actions.ts';
+import { workLines } from '../../../src/rotation/todo/cards.ts';
+import { kindsOfWork, type WorkKind } from '../../../src/rotation/todo/kinds.ts';
+import type { WorkList } from '../../../src/rotation/todo/read.ts';
+import { renewalLinks, workLabel, workSubject } from '../../../src/rotation/todo/wording.ts';
+import { readExpiry } from '../../../src/secrets/metadata/values/expiry.ts';
+import { readValueRecords } from '../../../src/secrets/metadata/values/records.ts';
+import { readRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
+
+export function withWork(
+  context: CommandContext,
+  secret: Secret,
+  card: Card,
+  { open, dismissed, catalog }: WorkList,
+): Card {
+  const now = context.clock.now();
+  const { lines = [], fields = [], details = [], actions = [] } = card;
+  const isGreen = card.state === 'success';
+  // The card already describes these in more detail.
+  const described: readonly WorkKind[] = isGreen
+    ? ['overdue', 'paused']
+    : ['overdue', 'paused', 'sync-failing', 'undelivered'];
+  const items = open.filter(({ kind }) => !described.includes(kind));
+  const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
+  const steps = nextActions(items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect'));
+  const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
+  return {
+    ...card,
+    ...(gaps.length > 0 && { state: 'warning' }),
+    ...headline(card, items),
+    lines: [...workLines(items, now), ...gaps, ...lines],
+    fields: [...fields, ...catalog.paths.flatMap((each) => expiryFields(each, now))],
+    details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
+    actions: [
+      ...steps.filter(({ command }) => !actions.some((each) => each.command === command)),
+      ...actions,
+      ...items
+        .slice(0, 1)
+        .filter((each) => mayWorkOn(context, each, 'policy'))
+        .map(dismissAction),
+    ],
+    ...(links.length > 0 && { links }),
+  };
+}
+
+/** The most urgent warning becomes the title, unless the card already has bad news. */
+function headline({ state }: Card, items: WorkList['open']): Partial<Card> {
+  const worst = items.find(({ kind }) => kindsOfWork[kind].isWarning);
+  if (worst === undefined || state === 'failure' || state === 'warning') return {};
+  return { state: 'warning', title: `${workSubject(worst)} needs attention: ${workLabel(worst)}` };
+}
+
+function linksOf({ facts }: CatalogPath): Parameters<typeof renewalLinks>[0] {
+  return facts.keys.map(({ key }) => ({ link: readRenewalLink(facts.metadata.custom, key) }));
+}
+
+function expiryFields({ facts: { metadata, keys } }: CatalogPath, now: number): readonly Field[] {
+  const dated = new Set(
+    readValueRecords(metadata).flatMap(({ key, expires }) => (expires === undefined ? [] : key)),
+  );
+  return keys
+    .filter(({ key }) => dated.has(key))
+    .map(({ key }) => {
+      const date = readExpiry(metadata, key);
+      return {
+        label: `Expiry of ${key}`,
+        value: date === undefined ? 'unknown for the current value' : describeExpiryDate(date, now),
+      };
+    });
+}
+
+function revocationLines({ facts }: CatalogPath): readonly Text[] {
+  return readValueRecords(facts.metadata)
+    .filter(({ revoked }) => revoked !== undefined)
+    .map(({ key, last, revoked, by = 'someone' }) => [
+      `${key} (v${last}) was revoked on ${revoked}, according to `,
+      ...mentionActor(by),
+      '. Chatelaine can’t verify that.',
+    ]);
+}

@@ -1,0 +1,90 @@
+/** `secret todo`: lists the open work on the secrets that the user can see. */
+
+import { z } from 'zod';
+import type { Card } from '../../src/core/cards/card.ts';
+import { count } from '../../src/core/text.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
+import { uncheckedSources } from '../../src/dispatcher/facts/queries.ts';
+import { workSourceOf } from '../../src/dispatcher/open-work.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import { describeFreshness, gapLines } from '../../src/rotation/catalog/catalog.ts';
+import { joinCoverage } from '../../src/rotation/catalog/read-cache.ts';
+import { mayWorkOn, nextActions } from '../../src/rotation/todo/actions.ts';
+import { workCard, workLines } from '../../src/rotation/todo/cards.ts';
+import type { WorkItem } from '../../src/rotation/todo/items.ts';
+import { workKinds } from '../../src/rotation/todo/kinds.ts';
+import { joinWork, readWork } from '../../src/rotation/todo/read.ts';
+import { workFacts } from '../../src/rotation/todo/wording.ts';
+import { list } from './list/list.ts';
+import { listSources } from './list/sources.ts';
+
+/** How long Slack users wait for Vault. The CLI has no cache to come back to, so it waits for everything. */
+const slackWaitMs = 5_000;
+
+export const todo = defineCommand({
+  name: 'secret todo',
+  notDone: () => 'Can’t show the to-do list',
+  summary: 'List the secrets that need attention',
+  details: [
+    'Lists leaked, expiring and overdue values, old values to revoke, unverified deliveries, paused schedules and failing syncs. An item closes when its cause is gone, or when someone dismisses it.',
+  ],
+  guide: 'todo.md',
+  examples: ['secret todo', 'secret todo media --kind expiring'],
+  permission: 'read',
+  writes: false,
+  spansMounts: true,
+  args: z.object({
+    namespace: list.args.shape['namespace'] as z.ZodOptional<z.ZodString>,
+    kind: z.enum(workKinds).optional().meta({ title: 'Kind', description: 'Only list items of this kind' }),
+    dismissed: z
+      .boolean()
+      .optional()
+      .meta({ title: 'Dismissed', description: 'List the dismissed items instead of the open ones' }),
+  }),
+  positional: ['namespace'],
+  async handler(context, { namespace, kind, dismissed = false }) {
+    const { mounts, all, cluster } = listSources(context, namespace);
+    const waitMs = context.actor.surface === 'slack' ? slackWaitMs : undefined;
+    const lists = await Promise.all(
+      mounts.map(async ({ context: inMount, secrets }) => {
+        const work = await readWork(workSourceOf(inMount), secrets, context.call, { waitMs });
+        const items = (dismissed ? work.dismissed : work.open).filter(
+          (each) => each.kind === (kind ?? each.kind),
+        );
+        return { ...work, items: items.map((each) => ({ ...each, mayAct: mayWorkOn(inMount, each) })) };
+      }),
+    );
+    const items = joinWork(lists.map((each) => each.items));
+    const coverage = joinCoverage(lists.map(({ catalog }) => catalog));
+    const gaps = [
+      ...gapLines(coverage),
+      ...staleCacheLines(cluster),
+      ...(all.length === 0
+        ? ['No secrets were checked. Either none exist, or you don’t have permission to see them.']
+        : []),
+    ];
+    const now = context.clock.now();
+    const card: Card = dismissed
+      ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
+      : openCard(items, now, gaps.length === 0);
+    return {
+      card: { ...card, lines: [...(card.lines ?? []), ...gaps], details: [describeFreshness(coverage)] },
+      facts: () => ({
+        todo: items.map(workFacts),
+        unchecked: uncheckedSources(cluster, { vault: coverage.unread.size > 0 }),
+      }),
+    };
+  },
+});
+
+function openCard(
+  items: readonly (WorkItem & { readonly mayAct: boolean })[],
+  now: number,
+  isComplete: boolean,
+): Card {
+  if (items.length > 0)
+    return { ...workCard(items, now), actions: nextActions(items.filter(({ mayAct }) => mayAct)) };
+  return isComplete
+    ? { state: 'info', title: 'No open items' }
+    : { state: 'warning', title: 'Can’t tell whether anything needs attention' };
+}

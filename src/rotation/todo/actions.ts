@@ -1,0 +1,88 @@
+/** Builds the button for the next step of a to-do item. */
+
+import type { Action } from '../../core/cards/card.ts';
+import type { Actor, VaultPath } from '../../core/names/names.ts';
+import type { Permission, Permissions } from '../../permissions/permissions.ts';
+import { pathsOf } from '../../permissions/visible-secrets.ts';
+import type { WorkItem } from './items.ts';
+import { workSubject } from './wording.ts';
+
+interface NextStep {
+  readonly permission: Permission;
+  action(item: WorkItem): Action;
+}
+
+const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
+  revoke: {
+    permission: 'set',
+    action: (item) => ({
+      label: `I revoked ${workSubject(item)}`,
+      command: `secret revoked ${argumentsOf(item)} --version ${item.version}`,
+    }),
+  },
+  set: {
+    permission: 'set',
+    action: (item) => ({ label: `Set ${workSubject(item)}`, command: `secret set ${argumentsOf(item)}` }),
+  },
+  rotate: {
+    permission: 'rotate',
+    action: (item) => ({ label: `Rotate ${item.target}`, command: `secret rotate ${argumentsOf(item)}` }),
+  },
+  sync: {
+    permission: 'sync',
+    action: ({ target }) => ({ label: `Sync ${target}`, command: `secret sync ${target}` }),
+  },
+  resume: {
+    permission: 'policy',
+    action: (item) => ({
+      label: `Resume ${workSubject(item)}`,
+      command: `secret policy ${argumentsOf(item)} --every ${item.policy?.days}d --auto`,
+    }),
+  },
+  inspect: {
+    permission: 'read',
+    action: ({ target }) => ({ label: `Diagnose ${target}`, command: `secret status ${target}` }),
+  },
+};
+
+function argumentsOf({ target, key, path, role, readers }: WorkItem): string {
+  const needsPath =
+    path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1);
+  return [target, key, needsPath && `--path ${path}`].filter(Boolean).join(' ');
+}
+
+export function nextAction(item: WorkItem): Action {
+  return nextSteps[item.next].action(item);
+}
+
+const maxActions = 3;
+
+export function nextActions(items: readonly WorkItem[]): readonly Action[] {
+  return [
+    ...new Map(
+      items
+        .slice(0, maxActions)
+        .map(nextAction)
+        .map((each) => [each.command, each]),
+    ).values(),
+  ];
+}
+
+/** Opens the form that asks for the reason. */
+export function dismissAction(item: WorkItem): Action {
+  return {
+    label: 'Dismiss…',
+    command: `secret dismiss ${argumentsOf(item)} --kind ${item.kind}`,
+    opensForm: true,
+  };
+}
+
+/** Whether the actor has a permission for the item, by default the one that its next step needs. */
+export function mayWorkOn(
+  { permissions, actor }: { readonly permissions: Permissions; readonly actor: Actor },
+  { next, path, role, readers }: WorkItem,
+  permission = nextSteps[next].permission,
+): boolean {
+  const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
+  return readers.some(({ namespace }) => permissions.allows(actor, permission, { namespace, ...scope }));
+}

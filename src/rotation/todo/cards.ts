@@ -1,0 +1,29 @@
+/** The card that lists to-do items. */
+
+import type { Card, Text } from '../../core/cards/card.ts';
+import { count, plural } from '../../core/text.ts';
+import { nextActions } from './actions.ts';
+import type { WorkItem } from './items.ts';
+import { describeWork, renewalLinks } from './wording.ts';
+
+const maxLines = 25;
+
+export function workLines(items: readonly WorkItem[], now: number): readonly Text[] {
+  const more = items.length - maxLines;
+  return [
+    ...items.slice(0, maxLines).map((each) => describeWork(each, now)),
+    ...(more > 0 ? [`And ${more} more.`] : []),
+  ];
+}
+
+export const showAllWork = { label: 'Show the to-do list', command: 'secret todo' };
+
+export function workCard(items: readonly WorkItem[], now: number): Card {
+  return {
+    state: 'warning',
+    title: `${count(items.length, 'item')} ${plural(items.length, 'needs', 'need')} attention`,
+    lines: workLines(items, now),
+    actions: [...nextActions(items), showAllWork],
+    links: renewalLinks(items),
+  };
+}

@@ -1,0 +1,37 @@
+/** Keeps expiry dates, leaks and revocations with their values when an operation writes a version. */
+
+import { isKnownError } from '../../core/errors.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
+import { writtenValuesPatch } from '../metadata/values/writes.ts';
+import { isOtherVersion } from './compare-restored.ts';
+import type { VersionState } from './state.ts';
+
+/** If nothing can be recorded, the card says so, and the existing records become uncertain instead of wrong. */
+export function trackValues(
+  context: StepContext<VersionState>,
+  custom: CustomMetadata,
+  isGenerated: boolean,
+): MetadataPatch {
+  const { state } = context;
+  const {
+    write: { version, state: progress },
+    properties,
+    command,
+  } = state;
+  if (version === undefined || isOtherVersion(state)) return {};
+  try {
+    const patch = writtenValuesPatch(custom, {
+      ...state,
+      version,
+      isGenerated,
+      keys: properties.map(({ name }) => name),
+    });
+    if (progress === 'written' || command !== undefined || Object.keys(patch).length === 0) return patch;
+    context.show({ untracked: 'writer-unknown' });
+  } catch (error) {
+    if (!isKnownError(error, 'limit-reached')) throw error;
+    context.show({ untracked: 'metadata-full' });
+  }
+  return {};
+}

@@ -1,0 +1,41 @@
+/** Reads the value for `secret set --from-file`. Errors never name the file, which may be a mistyped value. */
+
+import { createReadStream } from 'node:fs';
+import { addAbortSignal, type Readable } from 'node:stream';
+import type { Call } from '../core/async/call.ts';
+import { SecretValue } from '../core/secret-value.ts';
+import { valueFileError } from '../secrets/set/from-file.ts';
+import { decodeValue, findValueProblem, maxValueBytes, notTextProblem } from '../secrets/values/entered.ts';
+
+/** A single line loses its final line break, which `echo` and editors add. Anything else is kept exactly. */
+export async function readValueFile(
+  file: string,
+  stdin: Readable & { readonly isTTY?: boolean },
+  call: Call,
+): Promise<SecretValue> {
+  if (file === '-' && stdin.isTTY === true)
+    throw valueFileError(
+      'standard input is a terminal, which would show the value',
+      'Pipe the value into the command.',
+    );
+  const text = decodeValue(await readBounded(file === '-' ? stdin : createReadStream(file), call));
+  if (text === undefined) throw valueFileError(`the input ${notTextProblem}`);
+  const value = text.replace(/^([^\r\n]*)\r?\n$/, '$1');
+  const problem = findValueProblem(value, (what) => `looks like ${what}, which Chatelaine never accepts`);
+  if (problem !== undefined) throw valueFileError(`the value ${problem}`);
+  return new SecretValue(value);
+}
+
+async function readBounded(stream: Readable, { signal }: Call): Promise<Buffer> {
+  let bytes = Buffer.alloc(0);
+  try {
+    for await (const chunk of addAbortSignal(signal, stream)) {
+      bytes = Buffer.concat([bytes, chunk as Buffer]);
+      if (bytes.length > maxValueBytes) break;
+    }
+    return bytes;
+  } catch (error) {
+    signal.throwIfAborted();
+    throw valueFileError(`the file can’t be read (${(error as NodeJS.ErrnoException).code})`);
+  }
+}

@@ -1,0 +1,71 @@
+import { expect, test } from 'vitest';
+import { KeyName } from '../../../../src/core/names/names.ts';
+import type { SecretMetadata } from '../../../../src/ports/vault.ts';
+import { findObstacleInVault } from '../../../../src/rotation/rollback/conditions.ts';
+import { expiryPatch, readExpiry } from '../../../../src/secrets/metadata/values/expiry.ts';
+import { readRenewalLink } from '../../../../src/secrets/metadata/values/renewal-links.ts';
+import { writtenValuesPatch } from '../../../../src/secrets/metadata/values/writes.ts';
+
+const token = KeyName.parse('token');
+const values = (text: string) => ({ 'chatelaine-values': text });
+const at = '2030-01-01T00:00:00Z';
+const wrote = (key: string) => ({
+  'chatelaine-versions': `v8=U1|abc|${at}`,
+  'chatelaine-rotated': `${key}=${at}|U1`,
+});
+
+test.each([
+  ['an earlier release wrote another key', wrote('other'), '2030-03-01'],
+  ['an earlier release wrote the key', wrote('token'), undefined],
+  ['someone else wrote a version', {}, undefined],
+])('the expiry date after %s', (_what, more, expected) => {
+  const custom = { ...values('token=1-7|expires:2030-03-01'), ...more };
+  expect(readExpiry({ custom, currentVersion: 8 }, token)).toBe(expected);
+});
+
+test('a new date keeps a leak, unknown fields and damaged entries', () => {
+  const custom = values(`token=1-7|leaked:${at}|later:1,damaged`);
+  expect(expiryPatch({ custom, currentVersion: 8 }, [token], '2030-03-01')).toEqual(
+    values(`token=1-7|leaked:${at}|later:1,token=8-8|expires:2030-03-01,damaged`),
+  );
+});
+
+test('a write is recorded only once', () => {
+  expect(writtenValuesPatch(wrote('token'), { version: 8, keys: [token], issued: [token] })).toEqual({});
+});
+
+test('old records are dropped, unless their values still have to be revoked', () => {
+  const custom = {
+    ...values('token=1-1|replacedIn:2|revoked:2030-01-01,token=2-2|replacedIn:3'),
+    'chatelaine-proven': 'v39',
+  };
+  expect(writtenValuesPatch(custom, { version: 40, keys: [] })).toEqual(values('token=2-2|replacedIn:3'));
+});
+
+test.each([
+  [7, `token=5-7+9-9|leaked:${at}`],
+  [2, `token=5-7|leaked:${at}|replacedIn:8,token=9-9|leaked:${at}`],
+])('restoring v%i brings a leak back', (restores, expected) => {
+  const custom = values(`token=5-7|leaked:${at}|replacedIn:8`);
+  expect(writtenValuesPatch(custom, { version: 9, keys: [token], restores })).toEqual(values(expected));
+});
+
+test.each([
+  ['token=1-7|replacedIn:8|revoked:2030-01-01', 'revoked'],
+  ['token=1-7|replacedIn:8|expires:2030-01-01', 'expired'],
+  ['token=1-7|replacedIn:8|expires:2030-01-02', undefined],
+  ['unchanged=1-8|expires:2030-01-01', undefined],
+])('with %s, the obstacle to an automatic rollback is %s', (text, expected) => {
+  const metadata = { custom: values(text), currentVersion: 8, versions: [{ version: 7, state: 'live' }] };
+  expect(findObstacleInVault(metadata as unknown as SecretMetadata, 8, Date.parse(at))).toBe(expected);
+});
+
+test.each([
+  ['https://vendor.example/tokens?a=b', 'vendor.example'],
+  ['https://bücher.example/', 'xn--bcher-kva.example'],
+  ['https://vendor.example@other.example/', undefined],
+  [`https://vendor.example.${'a'.repeat(60)}.example/`, undefined],
+  ['http://vendor.example/', undefined],
+])('the renewal link %s is shown as %s', (url, host) => {
+  expect(readRenewalLink({ 'chatelaine-renew': `token=${url}` }, token)?.host).toBe(host);
+});

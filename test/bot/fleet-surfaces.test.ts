@@ -105,20 +105,22 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
         args,
         new AbortController().signal,
       );
-    await ask(world, `/secret policy ${name} api-key --location external`);
-    await ask(world, `/secret leaked ${name} --confirm`);
+    expect(
+      (await ask(world, `/secret policy ${name} api-key --location external`, { about: 'api-key' })).state,
+    ).toBe('success');
+    await ask(world, `/secret leaked ${name} --confirm`, { about: 'Leak report' });
     await world.restart();
     await untilLoaded(world);
-    expect((await tool('secret todo', { kind: 'leaked' })).result.todo).toMatchObject([
-      { secret: name, next: 'revoke' },
-    ]);
-    const listed = await ask(world, '/secret todo');
-    await pressAndSee(world, listed.entry, `I revoked api-key in ${name}`);
-    const link = await ask(world, '/secret set staging:media/jellyfin api-key');
+    const report = await tool('secret todo', { kind: 'leaked' });
+    expect(report.result.todo, JSON.stringify(report)).toMatchObject([{ secret: name, next: 'revoke' }]);
+    const listed = await ask(world, '/secret todo', { about: 'has leaked' });
+    await pressAndSee(world, listed.entry, `I revoked api-key in ${name}`, { about: 'Recorded that' });
+    const link = await ask(world, '/secret set staging:media/jellyfin api-key', { about: 'one-time page' });
     await enter(world, link.entry, 'from-the-vendor');
-    const isListed = async () => (await ask(world, '/secret todo')).text.includes('has leaked');
+    const isListed = async () =>
+      (await ask(world, '/secret todo', { about: ' item' })).text.includes('has leaked');
     expect(await isListed()).toBe(isShared);
-    await ask(world, `/secret sync ${name}`);
+    await ask(world, `/secret sync ${name}`, { about: 'Asked by' });
     expect(await isListed()).toBe(false);
   });
 

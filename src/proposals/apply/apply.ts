@@ -1,11 +1,13 @@
 /** The operation that takes a merged proposal live. */
 
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { type Card, replyFor } from '../../core/cards/card.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { Random } from '../../core/secret-value.ts';
 import { defineOperation, type Operation, type StepContext } from '../../engine/operation.ts';
 import { start } from '../../engine/start.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../secrets/metadata/versions.ts';
 import { keyNamesOf, userProvidedNames } from '../../secrets/values/sources.ts';
 import { createFirstValueCheck } from '../first-values.ts';
 import { valueMissing } from '../plan/addition.ts';
@@ -83,7 +85,25 @@ async function finishInVault(
     );
     await context.save({ progress: { ...context.state.progress, deleted } });
   } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
-    await recordVerifiedVersion(context, path, progress.version);
+    if (await areEarlierWritesVerified(context, path, progress.version))
+      await recordVerifiedVersion(context, path, progress.version);
+  }
+}
+
+/** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */
+async function areEarlierWritesVerified(
+  context: StepContext<ApplyState>,
+  path: VaultPath,
+  version: number,
+): Promise<boolean> {
+  if (version === 1) return true;
+  try {
+    const { custom } = await context.vault.metadata(path, context.call);
+    const verified = readVerifiedVersion(custom) ?? 0;
+    return readVersionRecords(custom).every((each) => each.version <= verified || each.version >= version);
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return false;
   }
 }
 

@@ -87,9 +87,7 @@ async function recordPath(
     ({ leaked = '' }) => Date.parse(leaked) >= Date.parse(since),
   );
   const keys = names
-    .filter(
-      (key) => String(locations.get(key)) !== 'not-secret' && !recorded.some((each) => each.key === key),
-    )
+    .filter((key) => locations.get(key) !== 'not-secret' && !recorded.some((each) => each.key === key))
     .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(custom, key, since)));
   if (keys.length === 0) return;
   const patch = valueRecordsPatch(custom, withCurrentFacts(metadata, keys, { leaked: since }));

@@ -45,7 +45,10 @@ export async function planRollback(
     }),
     warnings: [],
     restores,
-    effects: { ...findEffects(metadata, restores, { keys }, context.clock.now()), paused: findScheduled(metadata, keys) },
+    effects: {
+      ...findEffects(metadata, restores, { keys }, context.clock.now()),
+      paused: findScheduled(metadata, keys),
+    },
     writer: 'worker',
   };
 }

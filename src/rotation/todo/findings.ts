@@ -4,7 +4,8 @@ import { daysUntil } from '../../core/expiry-date.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
 import {
-  hasOutsideWrites,
+  isInVersion,
+  mayBeBack,
   stateOfValue,
   unreadableValueRecords,
   type ValueRecord,
@@ -29,7 +30,7 @@ function eachValue(
       const isUncertain =
         replacedIn === undefined
           ? stateOfValue(facts.metadata, value) === 'uncertain'
-          : hasOutsideWrites(facts.metadata.custom, replacedIn, facts.metadata.currentVersion);
+          : mayBeBack(facts.metadata, value);
       const occurrence = `${first} ${found.date}`;
       return [
         { key, version: last, occurrence, isUncertain, isReplaced: replacedIn !== undefined, ...found },
@@ -46,7 +47,14 @@ export const findLeaked = eachValue((value, metadata) => {
   if (date === undefined) return undefined;
   if (awaitsRevocation(metadata.custom, value)) return { date, next: 'revoke' };
   if (replacedIn === undefined) return { date, next: replacementOf(value, metadata) };
-  return isOutOfUse(metadata.custom, value) ? undefined : { date, next: 'sync' };
+  if (!isOutOfUse(metadata.custom, value)) return { date, next: 'sync' };
+  // A rollback needs a version that is still readable, and a revoked value is of no use to anyone.
+  const isReadable = metadata.versions.some(
+    ({ version, state }) => state === 'live' && isInVersion(value, version),
+  );
+  return isReadable && value.revoked === undefined && mayBeBack(metadata, value)
+    ? { date, next: 'inspect' }
+    : undefined;
 });
 
 export const findRevokedInUse = eachValue((value, metadata) => {
@@ -55,8 +63,10 @@ export const findRevokedInUse = eachValue((value, metadata) => {
   return { date, next: replacedIn === undefined ? 'set' : 'sync' };
 });
 
-export const findPendingRevocations = eachValue((value, { custom }) => {
+export const findPendingRevocations = eachValue((value, metadata) => {
+  const { custom } = metadata;
   if (value.leaked !== undefined || !awaitsRevocation(custom, value)) return undefined;
+  if (mayBeBack(metadata, value)) return { next: 'inspect' };
   return { next: isOutOfUse(custom, value) ? 'revoke' : 'sync' };
 });
 

@@ -72,7 +72,7 @@ function pathSubject({ path, readers, facts }: CatalogPath): Subject {
     const found = facts.keys.find((each) => each.key === key);
     // Removing a key ends its expiry, but doesn't revoke its value.
     if (found === undefined) return (facts.keysProblem ?? leaked ?? replacedIn) !== undefined;
-    return String(found.location) !== 'not-secret';
+    return found.location !== 'not-secret';
   });
   return { path, readers, facts, policies: facts.policies, values };
 }

@@ -45,10 +45,7 @@ const rows = {
   revocation: {
     label: 'old value not revoked',
     find: findPendingRevocations,
-    describe: (what, { next, version }) =>
-      next === 'revoke'
-        ? `Revoke the old value of ${what} (v${version}) at its issuer. Its replacement is verified.`
-        : `Don’t revoke the old value of ${what} (v${version}) yet. ${notVerified}`,
+    describe: describeRevocation,
   },
   undelivered: {
     label: 'not verified',
@@ -76,8 +73,17 @@ export const workKinds = Object.keys(rows) as readonly WorkKind[];
 
 const notVerified = 'Its replacement isn’t verified, so a workload may still use it.';
 
+function describeRevocation(what: string, { next, version }: LocatedFinding): string {
+  const old = `the old value of ${what} (v${version})`;
+  if (next === 'revoke') return `Revoke ${old} at its issuer. Its replacement is verified.`;
+  return next === 'sync'
+    ? `Don’t revoke ${old} yet. ${notVerified}`
+    : `Only revoke ${old} if nobody has restored it.`;
+}
+
 function describeLeak(what: string, { next, isReplaced, version }: LocatedFinding): string {
   if (next === 'sync') return `The old value of ${what} has leaked. ${notVerified}`;
+  if (next === 'inspect') return `The leaked value of ${what} (v${version}) may have been restored.`;
   if (next !== 'revoke') return `Replace ${what}: its value has leaked.`;
   return isReplaced
     ? `Revoke the leaked value of ${what} (v${version}) where it was issued. Replacing it didn’t invalidate it.`

@@ -27,7 +27,13 @@ export function trackValues(
       isGenerated,
       keys: properties.map(({ name }) => name),
     });
-    if (progress === 'written' || command !== undefined || Object.keys(patch).length === 0) return patch;
+    // An unconfirmed restore counts, or the list would ask to revoke a value that is probably back in use.
+    if (
+      progress === 'written' ||
+      (command ?? state.restores) !== undefined ||
+      Object.keys(patch).length === 0
+    )
+      return patch;
     context.show({ untracked: 'writer-unknown' });
   } catch (error) {
     if (!isKnownError(error, 'limit-reached')) throw error;

@@ -102,6 +102,17 @@ describe('a vendor’s token', () => {
     expect(await work(harness)).toEqual(['revoked: set']);
   });
 
+  test.each([
+    ['external', 'status', 'revocation: inspect'],
+    ['shared', 'leaked --confirm', 'leaked: inspect'],
+  ])('may be back in use after a write outside the bot (%s)', async (location, first, expected) => {
+    const harness = open({ 'chatelaine-locations': `api-key=${location}` });
+    await harness.ask(`secret ${first} ${target}`);
+    await set(harness);
+    harness.vault.overwrite(target, { 'api-key': 'old' });
+    expect(await work(harness, admin, `secret status ${target}`)).toEqual([expected]);
+  });
+
   test('is confirmed as revoked one value at a time, and only with the set permission', async () => {
     const harness = open();
     await set(harness);
@@ -137,6 +148,7 @@ describe('a leaked token', () => {
     expect(await work(harness)).toContain(`leaked: ${next}`);
     expect(await home(harness, syncPerson)).toMatch(/^▲.*leaked/s);
     expect(await said(harness, `secret status ${target}`)).toMatch(/^▲.*leaked/s);
+    expect(await said(harness, 'secret list media')).toContain('leaked');
   }
 
   test('stays listed until it is revoked, replaced and verified', async () => {
@@ -173,6 +185,13 @@ describe('a leaked token', () => {
       /has leaked.*changed outside Chatelaine/,
     );
     expect(await work(harness, mediaPerson)).toEqual([]);
+  });
+
+  test('isn’t listed if it is classified as not a secret', async () => {
+    const harness = open();
+    await harness.ask(`secret leaked ${target} --confirm`);
+    await harness.ask(`secret policy ${target} api-key --location not-secret`);
+    expect(await work(harness)).toEqual([]);
   });
 
   test('leaves nothing to do if the bot can rotate it', async () => {

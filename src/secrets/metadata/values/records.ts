@@ -7,8 +7,9 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import type { SecretMetadata } from '../../../ports/vault.ts';
 import { boundedListPatch } from '../bounded-lists.ts';
+import { readChanges } from '../changes.ts';
 import { type CustomMetadata, type MetadataPatch, readList, splitEntry } from '../lists.ts';
-import { areChangesOnRecord } from '../restores.ts';
+import { areChangesOnRecord, readLastRestore } from '../restores.ts';
 import { readRotationTimes } from '../rotation-policy.ts';
 import { readVersionRecords } from '../versions.ts';
 
@@ -103,8 +104,7 @@ export function withCurrentFacts(
     if (state === 'replaced' || !keys.includes(record.key)) return record;
     if (state === 'current') return { ...record, ...facts };
     // The current record takes over from an uncertain one, but must not hide its leak.
-    const hasOwnLeak = record.leaked !== undefined && facts.leaked === undefined;
-    return hasOwnLeak ? record : { ...record, leaked: undefined, replacedIn: last, revoke: 'no' };
+    return record.leaked === undefined ? { ...record, replacedIn: last, revoke: 'no' } : record;
   });
 }
 
@@ -112,6 +112,24 @@ export function withCurrentFacts(
 export function hasOutsideWrites(custom: CustomMetadata, after: number, last: number): boolean {
   const own = readVersionRecords(custom).filter(({ version }) => version > after && version <= last);
   return own.length < last - after;
+}
+
+/** Whether a replaced value may have been restored in a way that these records don't show. */
+export function mayBeBack(metadata: Versioned, record: ValueRecord): boolean {
+  const { custom, currentVersion } = metadata;
+  if (record.replacedIn === undefined) return false;
+  const since = Math.max(record.replacedIn, versionsThatWrote(metadata, record.key).at(-1) ?? 0);
+  const restore = readLastRestore(custom);
+  if (restore !== undefined && restore.version > since && mayBeInVersion(record, restore.restores))
+    return true;
+  // An earlier release records an undo with an unknown author, and without its action.
+  const changes = readChanges(custom);
+  return (
+    hasOutsideWrites(custom, since, currentVersion) ||
+    readVersionRecords(custom).some(
+      ({ version, actor }) => version > since && actor === '?' && !changes.has(version),
+    )
+  );
 }
 
 function catchUp(metadata: Versioned, record: ValueRecord): ValueRecord {

@@ -73,7 +73,11 @@ function afterRestore(before: Versioned, restores: number): readonly ValueRecord
         : [];
     },
   );
-  return [...records.map((record) => restoreRecord(before, record, restores)), ...olderLeaks];
+  const withLaterLeak = (record: ValueRecord): ValueRecord => {
+    const later = records.find(({ key, first, leaked }) => key === record.key && first > restores && leaked);
+    return isInVersion(record, restores) ? { ...record, leaked: record.leaked ?? later?.leaked } : record;
+  };
+  return [...records.map((record) => restoreRecord(before, withLaterLeak(record), restores)), ...olderLeaks];
 }
 
 function restoreRecord(before: Versioned, record: ValueRecord, restores: number): ValueRecord {

@@ -3,6 +3,7 @@ import { KeyName } from '../../../../src/core/names/names.ts';
 import type { SecretMetadata } from '../../../../src/ports/vault.ts';
 import { findObstacleInVault } from '../../../../src/rotation/rollback/conditions.ts';
 import { expiryPatch, readExpiry } from '../../../../src/secrets/metadata/values/expiry.ts';
+import { mayBeBack, withCurrentFacts } from '../../../../src/secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../../../src/secrets/metadata/values/renewal-links.ts';
 import { writtenValuesPatch } from '../../../../src/secrets/metadata/values/writes.ts';
 
@@ -68,4 +69,24 @@ test.each([
   ['http://vendor.example/', undefined],
 ])('the renewal link %s is shown as %s', (url, host) => {
   expect(readRenewalLink({ 'chatelaine-renew': `token=${url}` }, token)?.host).toBe(host);
+});
+
+test('a restored value shares the leak of a later one', () => {
+  const custom = values(`token=1-1|replacedIn:2,token=2-2|leaked:${at}|replacedIn:3`);
+  expect(
+    writtenValuesPatch(custom, { version: 4, keys: [token], restores: 1 })['chatelaine-values'],
+  ).toContain(`token=1-1+4-4|leaked:${at}`);
+});
+
+test('a second leak after a write by someone else keeps the first', () => {
+  const metadata = { custom: values(`token=1-1|leaked:${at}`), currentVersion: 2 };
+  expect(withCurrentFacts(metadata, [token], { leaked: at }).map(({ leaked }) => leaked)).toEqual([at, at]);
+});
+
+test.each([
+  ['?', true],
+  ['U1', false],
+])('after an earlier release’s write by %s, a replaced value may be back: %s', (actor, expected) => {
+  const metadata = { custom: { 'chatelaine-versions': `v3=${actor}|abc|${at}` }, currentVersion: 3 };
+  expect(mayBeBack(metadata, { key: token, first: 1, last: 1, earlier: [], replacedIn: 2 })).toBe(expected);
 });

@@ -272,6 +272,8 @@ export interface Replica {
   readonly unseal?: { readonly given: number; readonly needed: number; readonly of: number };
   /** The auto-unseal mechanism, if there is one: `transit key`, `AWS KMS key`. */
   readonly unsealKey?: string;
+  /** Set if the node is `sealed` only because the bot's namespace is. It is the path of that namespace. */
+  readonly sealedNamespace?: string;
   /** Why the node is unreachable. */
   readonly why?: string;
 }
@@ -313,3 +315,6 @@ export interface VaultSession {
   readonly expires?: string;
   readonly why?: string;
 }
+
+export const unsealNamespaceAdvice =
+  'Ask the key holders of the namespace to unseal it. It has its own keys, so unsealing the nodes won’t help.';

@@ -1,5 +1,6 @@
 /** Builds the `Vault` port from the configuration. */
 
+import { ServingCheck } from './serving-check.ts';
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
@@ -92,7 +93,8 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     await detector.detect(address, call.signal);
     return response;
   };
-  return adapterFor(options.mount, { options, address, connection, session, detector, send });
+  const serving = new ServingCheck({ address, namespace: trimSlashes(options.namespace ?? ''), transport, clock });
+  return adapterFor(options.mount, { options, address, connection, session, detector, serving, send });
 }
 
 /** The parts that all mounts of one Vault share. */
@@ -102,11 +104,12 @@ interface Login {
   readonly connection: VaultConnection;
   readonly session: Session;
   readonly detector: ProductDetector;
+  readonly serving: ServingCheck;
   readonly send: RequestAsBot;
 }
 
 function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
-  const { options, address, connection, session, detector, send } = login;
+  const { options, address, connection, session, detector, serving, send } = login;
   const { auth, name } = options;
   const kv: Kv = { mount, send, clock: connection.clock };
   const configured = options.replicas ?? [];
@@ -116,6 +119,8 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
   // A failed write counts too, because it may have happened.
   const counted = <T>(path: string, write: Promise<T>): Promise<T> =>
     write.finally(() => writeCounts.set(path, (writeCounts.get(path) ?? 0) + 1));
+  const fetchNodes: Vault['replicas'] = async ({ signal }) =>
+    detector.describe(await fetchReplicas(replicas, connection, signal), signal);
   const vault: Vault = {
     mount,
     identity: `${server}|${mount}`,
@@ -136,15 +141,15 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
     accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
     accessLogins: (role, call) => listAccessLogins(kv.send, role, call),
     accessEnd: (role, login, call) => getAccessEnd(kv.send, { ...role, login }, call),
-    replicas: async ({ signal }) =>
-      detector.describe(await fetchReplicas(replicas, connection, signal), signal),
+    replicas: async (call) => serving.apply(await fetchNodes(call), call.signal),
     raft: (call) => readRaft(kv, call),
     session: () => session.describe(),
   };
   return {
     vault,
     replication: {
-      replicas: (call) => vault.replicas(call),
+      // A standby behind a load balancer may serve outdated values, so here it must stay a standby.
+      replicas: fetchNodes,
       appliedIndex: (replica, { signal }) => fetchAppliedIndex(replica.address, connection, signal),
     },
     product: () => detector.product,

@@ -71,7 +71,7 @@ function vaultError(
 
 /** The error for a failure status that the caller doesn't handle itself. */
 export function responseError(info: RequestInfo, response: HttpResponse): ChatelaineError {
-  return vaultError(info, errorTextFor(info, response), response.status);
+  return vaultError(info, sealedText(response) ?? errorTextFor(info, response), response.status);
 }
 
 const unsealHint = say`Run ${suggest('/vault status')} to see which nodes are sealed and how to unseal them.`;
@@ -90,9 +90,15 @@ const transientErrors: Readonly<Record<number, ErrorText>> = {
   },
 };
 
+function sealedText(response: HttpResponse): ErrorText | undefined {
+  if (isSealed(response)) return { code: 'vault-sealed', problem: 'Vault is sealed', next: unsealHint };
+  if (!isNamespaceSealed(response)) return undefined;
+  const next = say`Run ${suggest('/vault status')} to see how to unseal it.`;
+  return { code: 'vault-sealed', problem: 'the Vault namespace is sealed', next };
+}
+
 function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   const { status } = response;
-  if (isSealed(response)) return { code: 'vault-sealed', problem: 'Vault is sealed', next: unsealHint };
   if (status === 403) return denied(info);
   if (isRedirect(status) || (status === 503 && isFromVault(response))) {
     return {
@@ -126,9 +132,17 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
  * Whether the response says that Vault is sealed. Unlike any other 503, it guarantees that the request was not
  * applied.
  */
-export function isSealed({ status, body }: HttpResponse): boolean {
-  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
-  return status === 503 && errors.some((each) => each.includes('Vault is sealed'));
+export function isSealed(response: HttpResponse): boolean {
+  return unavailableReasons(response).some((each) => each.includes('Vault is sealed'));
+}
+
+/** Like `isSealed`, for a single namespace, which OpenBao 2.6 and later can seal. */
+export function isNamespaceSealed(response: HttpResponse): boolean {
+  return unavailableReasons(response).some((each) => each.includes('namespace is sealed'));
+}
+
+function unavailableReasons({ status, body }: HttpResponse): readonly string[] {
+  return status === 503 ? (ErrorBody.safeParse(body).data?.errors ?? []) : [];
 }
 
 /**

@@ -5,7 +5,7 @@ import { shell } from '../../core/cards/shell-command.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { count, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
-import { podTarget, type Replica, unsealCommand } from '../../ports/vault.ts';
+import { podTarget, type Replica, unsealCommand, unsealNamespaceAdvice } from '../../ports/vault.ts';
 import { duplicateCard, lateLine, timelineCard } from '../cards.ts';
 import { type Entry, joinNames } from '../incident.ts';
 import { isFullyResynced, isNothingToResync } from '../resync/progress.ts';
@@ -23,6 +23,7 @@ import {
   describeProblem,
   describeReplica,
   needsUnsealKeys,
+  sealedNamespaceOf,
 } from './wording.ts';
 
 export interface SealCardOptions {
@@ -132,6 +133,7 @@ export function instructions(
   { addresses }: Pick<SealCardOptions, 'addresses'>,
 ): readonly Text[] {
   const names = people.flatMap((person): Inline[] => [{ person }, ' ']);
+  if (sealedNamespaceOf(replicas) !== undefined) return [[...names, unsealNamespaceAdvice]];
   const [first, ...others] = replicas
     .filter(needsUnsealKeys)
     .toSorted((a, b) => keysEntered(b) - keysEntered(a));
@@ -227,7 +229,7 @@ function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): strin
   return `${held}. Unsealing requires ${left} keys${call}. Each key holder must run this command`;
 }
 
-type BrokenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'unsealKey'>;
+type BrokenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'unsealKey' | 'sealedNamespace'>;
 
 function keysEntered({ unseal }: BrokenReplica): number {
   return unseal?.given ?? 0;

@@ -66,7 +66,7 @@ export function updateSeals(before: SealState, observation: Observation, rules: 
 
 function observeReplica(
   { replicas }: SealState,
-  { name, state, unseal, unsealKey, why }: Replica,
+  { name, state, unseal, unsealKey, sealedNamespace, why }: Replica,
   at: string,
 ): ObservedReplica {
   const before = replicas.find((each) => each.name === name);
@@ -78,6 +78,7 @@ function observeReplica(
     // Keep the last known auto-unseal key. A node that can't reach that key doesn't start, and so can't report which
     // key it uses.
     unsealKey: unsealKey ?? before?.unsealKey,
+    ...(sealedNamespace === undefined ? {} : { sealedNamespace: sealedNamespace.slice(0, 300) }),
     ...(why === undefined ? {} : { why: why.slice(0, 300) }),
   };
 }

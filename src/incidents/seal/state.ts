@@ -11,6 +11,7 @@ export const ObservedReplica = z.strictObject({
   since: timestamp,
   unseal: z.strictObject({ given: z.int(), needed: z.int(), of: z.int() }).optional(),
   unsealKey: z.string().max(100).optional(),
+  sealedNamespace: shortText.optional(),
   why: shortText.optional(),
 });
 

@@ -58,7 +58,7 @@ function describeReplicaChange(
 }
 
 interface ReplicaStates {
-  readonly replicas: readonly Pick<ObservedReplica, 'name' | 'state'>[];
+  readonly replicas: readonly Pick<ObservedReplica, 'name' | 'state' | 'sealedNamespace'>[];
 }
 
 const problemWords: readonly (readonly [ReplicaState, string, string])[] = [
@@ -83,9 +83,15 @@ export function describeProblem({ replicas }: ReplicaStates): string {
 export function describeOutage(replicas: ReplicaStates['replicas']): string | undefined {
   const has = (state: ReplicaState): boolean => replicas.some((each) => each.state === state);
   if (has('active')) return undefined;
+  const namespace = sealedNamespaceOf(replicas);
+  if (namespace !== undefined) return `The Vault namespace ${namespace} is sealed and can’t serve secrets`;
   if (mayBeActive(replicas)) return `${has('standby') ? 'The Vault leader' : 'Vault'} can’t be reached`;
   const problem = has('sealed') ? 'is sealed' : has('uninitialised') ? 'is not initialised' : 'has no leader';
   return `Vault ${problem} and can’t serve secrets`;
+}
+
+export function sealedNamespaceOf(replicas: ReplicaStates['replicas']): string | undefined {
+  return replicas.find((each) => each.sealedNamespace !== undefined)?.sealedNamespace;
 }
 
 /** Describes the effect of an outage on the cluster. */
@@ -123,11 +129,11 @@ export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unsea
     : `${unseal.given} of ${count(unseal.needed, 'unseal key')} entered`;
 }
 
-type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey'>;
+type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey' | 'sealedNamespace'>;
 
 /** Whether the node is waiting for unseal keys. A node with auto-unseal doesn't accept them. */
-export function needsUnsealKeys({ state, unsealKey }: UnsealableReplica): boolean {
-  return state === 'sealed' && unsealKey === undefined;
+export function needsUnsealKeys({ state, unsealKey, sealedNamespace }: UnsealableReplica): boolean {
+  return state === 'sealed' && unsealKey === undefined && sealedNamespace === undefined;
 }
 
 /** Describes a failed auto-unseal, if the nodes use a KMS key or another Vault to unseal. */

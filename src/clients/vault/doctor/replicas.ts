@@ -4,7 +4,7 @@ import { shell } from '../../../core/cards/shell-command.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { checkClock } from '../../../ports/clock-skew.ts';
 import { type Finding, findingsFor } from '../../../ports/doctor.ts';
-import type { Replica } from '../../../ports/vault.ts';
+import { type Replica, unsealNamespaceAdvice } from '../../../ports/vault.ts';
 import type { ReplicaAddress } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 
@@ -34,6 +34,16 @@ export async function inspectClocks(
 
 /** Reports whether Vault has an active node, and any node that is unavailable. */
 export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] {
+  const sealed = replicas.find((each) => each.sealedNamespace !== undefined);
+  if (sealed?.sealedNamespace !== undefined) {
+    return [
+      findings.error(
+        `the namespace ${sealed.sealedNamespace} is sealed`,
+        `reported by ${sealed.address}`,
+        unsealNamespaceAdvice,
+      ),
+    ];
+  }
   const active = replicas.find(({ state }) => state === 'active');
   const serving = active !== undefined;
   const each = replicas.flatMap((replica) => checkReplica(replica, active));

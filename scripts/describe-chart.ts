@@ -49,11 +49,17 @@ const Metrics = z.strictObject({
 export const ChartValues = z.strictObject({
   config: Configuration,
   existingSecret: text,
-  // These three values are optional although values.yaml has defaults for them. `helm upgrade --reuse-values` doesn't
+  // Newer values are optional although values.yaml has defaults for them. `helm upgrade --reuse-values` doesn't
   // add the defaults of a newer chart, so they can be missing in an upgrade from an older release.
   clusterSecrets: texts.optional(),
   remoteCluster: z.strictObject({ enabled: z.boolean(), tokenSecret: z.boolean() }).optional(),
   worker: z.strictObject({ enabled: z.boolean(), caCertificates: text.optional() }).optional(),
+  commonLabels: texts.optional(),
+  podLabels: texts.optional(),
+  priorityClassName: text.optional(),
+  fixedUserIds: z.boolean().optional(),
+  podSecurityContext: object.optional(),
+  securityContext: object.optional(),
   image: z.strictObject({
     repository: text.min(1),
     tag: text,
@@ -66,7 +72,13 @@ export const ChartValues = z.strictObject({
   page: z.strictObject(endpoint),
   webhook: z.strictObject({ host: text, ...endpoint }),
   slack: z.strictObject({ host: text, ...endpoint }),
-  networkPolicy: z.strictObject({ enabled: z.boolean(), from: objects, egress: objects }),
+  networkPolicy: z.strictObject({
+    enabled: z.boolean(),
+    from: objects,
+    egress: objects,
+    jobEgress: objects.optional(),
+    apiServerPort: z.int().min(0).max(65_535).optional(),
+  }),
   metrics: Metrics,
   snapshots: Snapshots,
   resources: object,

@@ -1,6 +1,7 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { buildJob } from '../../src/integrations/jobs/copy.ts';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { type Api, openApi } from '../servers/api.ts';
 import { chart, type Release, renderChart, runHelm, sampleValues } from '../servers/chart.ts';
@@ -47,6 +48,26 @@ const severalClusters = {
   clusterSecrets: { edge: 'edge-kubeconfig' },
   // remote-cluster.test.ts enables it.
   remoteCluster: { enabled: false, tokenSecret: false },
+};
+
+const strictCluster = {
+  config: {
+    vault: { address: 'https://vault.example.org' },
+    proxy: { url: 'http://proxy.example.org:3128' },
+    web: { metrics: {} },
+    worker: { namespace: 'strict-worker' },
+    recovery: { snapshots: { namespace: 'strict-snapshots' } },
+  },
+  worker: { enabled: true },
+  snapshots: { enabled: true, address: 'https://vault.example.org', program: 'vault', volume: { storageClassName: 'nas' } },
+  metrics: { serviceMonitor: { enabled: true } },
+  networkPolicy: { apiServerPort: 16443, jobEgress: [{ ports: [{ port: 10443 }] }] },
+  commonLabels: { team: 'platform', 'app.kubernetes.io/component': 'secrets' },
+  podLabels: { tier: 'tools' },
+  priorityClassName: 'important',
+  fixedUserIds: false,
+  podSecurityContext: { supplementalGroups: [1000660000], fsGroupChangePolicy: null },
+  securityContext: { readOnlyRootFilesystem: false },
 };
 
 /** Together, these variants change every chart value. */
@@ -209,7 +230,7 @@ test('the sample installs without `snapshots`, as its comment suggests', async (
 
 test('covers every chart value', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
-  const tried = Object.values(cases).flatMap((each) => pathsOf(each));
+  const tried = [...Object.values(cases), strictCluster].flatMap((each) => pathsOf(each));
   const untried = pathsOf(values).filter((path) => !tried.some((each) => `${each}/`.startsWith(`${path}/`)));
   expect(untried).toEqual([]);
 });
@@ -246,6 +267,7 @@ test.each<[what: string, values: object, said: RegExp]>([
     { worker: { enabled: true }, config: { vault: { caFile: '/ca.pem' } } },
     /worker\.caCertificates/,
   ],
+  ['a label that selectors use', { podLabels: { 'app.kubernetes.io/name': 'a' } }, /depends on it/],
   ['a page without its address', { page: { ingress: { enabled: true } } }, /web\.page/],
   ['alerts on metrics that are not served', { metrics: { rules: { enabled: true } } }, /web\.metrics/],
   [
@@ -367,4 +389,74 @@ test('the samples are valid objects for their controllers', async () => {
     const objects = await readManifests(file);
     await expect(applyManifests(admin, objects), file).resolves.toBeUndefined();
   }
+});
+
+function objectsIn(text: string) {
+  return parseAllDocuments(text).flatMap((document) => document.toJS() ?? []);
+}
+
+function egressIn(text: string) {
+  return objectsIn(text).filter(({ kind }) => kind === 'NetworkPolicy').map(({ spec }) => spec.egress);
+}
+
+describe('in a cluster with rules of its own', () => {
+  const release = { name: 'chatelaine', namespace: 'strict', values: strictCluster };
+
+  test('every object has the labels, and every pod has the settings', async () => {
+    const objects = objectsIn(await renderChart(release));
+    expect(objects.filter(({ metadata }) => metadata.labels.team !== 'platform')).toEqual([]);
+    const pods = objects.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []);
+    expect(pods).toHaveLength(3);
+    for (const { metadata, spec } of pods) {
+      expect(metadata.labels).toMatchObject({ team: 'platform', tier: 'tools' });
+      expect(spec.priorityClassName).toBe('important');
+      expect(spec.securityContext).toEqual({ runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' }, supplementalGroups: [1000660000] });
+      expect(spec.containers[0].securityContext).toEqual({ allowPrivilegeEscalation: false, readOnlyRootFilesystem: false, capabilities: { drop: ['ALL'] } });
+    }
+    expect(objects.find(({ kind }) => kind === 'Deployment').spec.selector.matchLabels.team).toBeUndefined();
+  });
+
+  test('the admission policies still accept the bot’s copies of both Jobs, and nothing else', async () => {
+    const cronJobs = (await install(release)).filter(({ kind }) => kind === 'CronJob');
+    const { status } = await admin.need('POST', '/api/v1/namespaces/strict/serviceaccounts/chatelaine/token', { spec: {} });
+    const bot = openApi({ url: plane.url, ca: plane.ca, token: status.token });
+    onTestFinished(() => bot.close());
+    expect(cronJobs).toHaveLength(2);
+    for (const { metadata } of cronJobs) {
+      const path = `/apis/batch/v1/namespaces/${metadata.namespace}`;
+      const cronJob = await admin.need('GET', `${path}/cronjobs/${metadata.name}`);
+      const create = () => bot.need('POST', `${path}/jobs?dryRun=All`, buildJob(cronJob, `${metadata.namespace}`, { mark: 'abcdefgh' })).then(() => 'created', String);
+      const pod = cronJob.spec.jobTemplate.spec.template.spec;
+      pod.priorityClassName = 'other';
+      await expect.poll(create, { timeout: 30_000 }).toContain('the pod spec must match');
+      pod.priorityClassName = 'important';
+      expect(await create()).toBe('created');
+    }
+  });
+
+  test('Traefik and OpenShift’s DNS are reachable, without opening their ports for other hosts', async () => {
+    const policies = egressIn(await renderChart(release));
+    const openPorts = policies.map((rules) => rules.filter(({ to }) => to === undefined).flatMap(({ ports }) => ports.map(({ port }) => port)));
+    expect(openPorts).toEqual([[53, 53, 443, 16443, 443, 3128], [53, 53, 443, 10443], [53, 53, 443, 10443]]);
+    for (const rules of policies) {
+      expect(rules.filter(({ to }) => to !== undefined)).toMatchObject([
+        { to: [{ podSelector: { matchLabels: { 'app.kubernetes.io/name': 'traefik' } } }], ports: [{ port: 8443 }] },
+        { to: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'openshift-dns' } } }], ports: [{ port: 5353 }, { port: 5353 }] },
+      ]);
+    }
+  });
+
+  test('Helm finds an API server on an unusual port, and allows only its address', async () => {
+    await admin.need('POST', '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices', {
+      metadata: { name: 'kubernetes' },
+      addressType: 'IPv4',
+      endpoints: [{ addresses: ['192.0.2.7'] }],
+      ports: [{ name: 'https', port: 16443 }],
+    });
+    const caFile = join(processes.folder, 'helm-ca.pem');
+    await writeFile(caFile, plane.ca);
+    const access = ['--kubeconfig=/dev/null', `--kube-apiserver=${plane.url}`, `--kube-token=${plane.adminToken}`, `--kube-ca-file=${caFile}`];
+    const [rules] = egressIn(await runHelm(['template', 'lookup', chart, '--dry-run=server', ...access], {}));
+    expect(rules).toContainEqual({ ports: [{ port: 16443, protocol: 'TCP' }], to: [{ ipBlock: { cidr: '192.0.2.7/32' } }] });
+  });
 });

@@ -144,3 +144,10 @@ test('removes files left by a killed run, but not those that another run is writ
     'vault-20261125T000000Z-b-2.snap.partial',
   ]);
 });
+
+test('runs a copy of a CLI that the kernel refuses to start because of its file capabilities', async () => {
+  await standIn(whole);
+  const cli = join(folder, 'bao');
+  await writeFile(cli, (await readFile(cli, 'utf8')).replace('set -eu', `[ "$0" != ${cli} ] || exit 126`));
+  expect((await take({ CLI_FOLDER: folder })).stdout).toContain('took vault-');
+});

@@ -6,6 +6,7 @@
 #   KEEP_COUNT  the number of recent snapshots to keep, whatever their age
 #   KEEP_DAYS   newer snapshots are always kept, so that frequent requests can't push out good ones
 #   BAO         the CLI: bao (default) or vault
+#   CLI_FOLDER  a directory for a copy of the CLI, if one is needed
 set -eu
 umask 077
 bao=${BAO:-bao}
@@ -13,7 +14,16 @@ jwt=${JWT_FILE:-/var/run/secrets/vault/token}
 export BAO_ADDR="$ADDRESS" VAULT_ADDR="$ADDRESS"
 
 # Keep both tokens out of the process list: one is read from a file, the other from the environment.
-token=$("$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt")
+login() { "$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt"; }
+token=$(login) || {
+  status=$?
+  [ "$status" -eq 126 ] || exit "$status"
+  # In some images, such as Vault 2.0.1, the program file asks for IPC_LOCK, so a pod without capabilities can't start
+  # it. The CLI doesn't need that capability, and a copy doesn't ask for it.
+  cp "$(command -v "$bao")" "${CLI_FOLDER:-/cli}/copy"
+  bao=${CLI_FOLDER:-/cli}/copy
+  token=$(login)
+}
 export BAO_TOKEN="$token" VAULT_TOKEN="$token"
 
 # Remove partial files from runs that were killed.

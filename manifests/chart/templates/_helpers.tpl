@@ -9,6 +9,48 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- define "chatelaine.labels" -}}
+{{- include "chatelaine.selector" . -}}
+{{- include "chatelaine.userLabels" (dict "root" . "indent" 0) -}}
+{{- end }}
+
+{{/* commonLabels, and podLabels if isPod is set. Takes root and indent. */}}
+{{- define "chatelaine.userLabels" -}}
+{{- $labels := deepCopy (.root.Values.commonLabels | default dict) -}}
+{{- if .isPod }}{{ range $key, $value := .root.Values.podLabels }}{{ $_ := set $labels $key $value }}{{ end }}{{ end -}}
+{{- range list "app.kubernetes.io/name" "app.kubernetes.io/instance" "pod-security.kubernetes.io/enforce" -}}
+{{- if hasKey $labels . }}{{ fail (printf "commonLabels and podLabels can't set %s, because the chart depends on it" .) }}{{ end -}}
+{{- end -}}
+{{- if $labels }}{{ toYaml $labels | nindent (int .indent) }}{{ end -}}
+{{- end }}
+
+{{/* Takes a list of two maps. Each field of the second replaces that of the first, and null removes it. */}}
+{{- define "chatelaine.override" -}}
+{{- $result := first . -}}
+{{- range $key, $value := last . -}}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $result $key }}{{ else }}{{ $_ := set $result $key $value }}{{ end -}}
+{{- end -}}
+{{- toYaml $result -}}
+{{- end }}
+
+{{/* A pod's securityContext and priorityClassName. Takes root, id (of the user and group), and optionally more defaults. */}}
+{{- define "chatelaine.podSettings" -}}
+{{- $context := merge (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) (.more | default dict) -}}
+{{- if ne (toString .root.Values.fixedUserIds) "false" -}}
+{{- $context = merge $context (dict "runAsUser" .id "runAsGroup" .id "fsGroup" .id) -}}
+{{- end -}}
+securityContext:
+  {{- include "chatelaine.override" (list $context (.root.Values.podSecurityContext | default dict)) | nindent 2 }}
+{{- with .root.Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "chatelaine.securityContext" -}}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "chatelaine.override" (list $context (.Values.securityContext | default dict)) -}}
+{{- end }}
+
 {{/* Not empty if this release only gives access to a bot that runs in another cluster. */}}
 {{- define "chatelaine.isRemote" -}}
 {{- if (.Values.remoteCluster | default dict).enabled }}true{{ end -}}
@@ -110,11 +152,13 @@ slack:
 
 {{/*
 NetworkPolicy egress rules for a list of URLs. For an in-cluster Service, the rule allows every port in its namespace,
-because policies match the pod's port, which may differ from the Service's.
+because policies match the pod's port, which may differ from the Service's. For the same reason, OpenShift's DNS and
+URLs that Traefik may serve need rules of their own, which apply only to those pods.
 */}}
 {{- define "chatelaine.egress" -}}
 {{- $namespaces := list -}}
 {{- $ports := list -}}
+{{- $traefikPorts := list -}}
 {{- range . -}}
 {{- $url := urlParse . -}}
 {{- $host := regexReplaceAll ":[0-9]+$" $url.host "" -}}
@@ -123,6 +167,7 @@ because policies match the pod's port, which may differ from the Service's.
 {{- else -}}
 {{- $usual := ternary "443" "80" (eq $url.scheme "https") -}}
 {{- $ports = append $ports (regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default $usual) -}}
+{{- if ne $host "github.com" }}{{ $traefikPorts = append $traefikPorts (get (dict "443" "8443" "80" "8000") (last $ports)) }}{{ end -}}
 {{- end -}}
 {{- end -}}
 {{- range $namespaces | uniq }}
@@ -137,4 +182,22 @@ because policies match the pod's port, which may differ from the Service's.
     - { port: {{ . }}, protocol: TCP }
     {{- end }}
 {{- end }}
+{{- with $traefikPorts | compact | uniq }}
+- to:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: traefik
+  ports:
+    {{- range . }}
+    - { port: {{ . }}, protocol: TCP }
+    {{- end }}
+{{- end }}
+- to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: openshift-dns
+  ports:
+    - { port: 5353, protocol: UDP }
+    - { port: 5353, protocol: TCP }
 {{- end }}

@@ -7,7 +7,7 @@ metadata:
   name: {{ include "chatelaine.fullname" $root }}-{{ .role }}
   namespace: {{ .namespace }}
   labels:
-    {{- include "chatelaine.selector" $root | nindent 4 }}
+    {{- include "chatelaine.labels" $root | nindent 4 }}
 rules:
   - apiGroups: [batch]
     resources: [jobs]
@@ -19,7 +19,7 @@ metadata:
   name: {{ include "chatelaine.fullname" $root }}-{{ .role }}
   namespace: {{ .namespace }}
   labels:
-    {{- include "chatelaine.selector" $root | nindent 4 }}
+    {{- include "chatelaine.labels" $root | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -46,7 +46,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   labels:
-    {{- include "chatelaine.selector" $root | nindent 4 }}
+    {{- include "chatelaine.labels" $root | nindent 4 }}
 spec:
   # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
@@ -158,7 +158,7 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   labels:
-    {{- include "chatelaine.selector" $root | nindent 4 }}
+    {{- include "chatelaine.labels" $root | nindent 4 }}
 spec:
   policyName: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   paramRef:
@@ -180,7 +180,7 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}-strict
   labels:
-    {{- include "chatelaine.selector" $root | nindent 4 }}
+    {{- include "chatelaine.labels" $root | nindent 4 }}
 spec:
   policyName: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   paramRef:

@@ -21,7 +21,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ include "chatelaine.fullname" . }}-annotations-only
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 spec:
   # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
@@ -174,7 +174,7 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ include "chatelaine.fullname" . }}-annotations-only
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 spec:
   policyName: {{ include "chatelaine.fullname" . }}-annotations-only
   validationActions: [Deny]

@@ -11,7 +11,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 spec:
   # Any pod can receive a request. Leases ensure that only one pod works on it.
   replicas: {{ .Values.replicas }}
@@ -31,6 +31,7 @@ spec:
     metadata:
       labels:
         {{- include "chatelaine.selector" . | nindent 8 }}
+        {{- include "chatelaine.userLabels" (dict "root" $ "indent" 8 "isPod" true) }}
       annotations:
         # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
         checksum/config: {{ include "chatelaine.config" . | sha256sum }}
@@ -47,13 +48,7 @@ spec:
       {{- end }}
       # Gives the bot time to finish the current step and release its Leases.
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
+      {{- include "chatelaine.podSettings" (dict "root" $ "id" 65532) | nindent 6 }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -95,10 +90,7 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- include "chatelaine.securityContext" $ | nindent 12 }}
           volumeMounts:
             - { name: config, mountPath: /etc/chatelaine, readOnly: true }
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }

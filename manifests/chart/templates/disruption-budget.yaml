@@ -6,7 +6,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 spec:
   minAvailable: 1
   selector:

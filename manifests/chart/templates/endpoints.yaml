@@ -19,7 +19,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" $ | nindent 4 }}
+    {{- include "chatelaine.labels" $ | nindent 4 }}
 spec:
   selector:
     {{- include "chatelaine.selector" $ | nindent 4 }}
@@ -35,7 +35,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" $ | nindent 4 }}
+    {{- include "chatelaine.labels" $ | nindent 4 }}
   {{- with .annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -63,7 +63,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" $ | nindent 4 }}
+    {{- include "chatelaine.labels" $ | nindent 4 }}
   {{- with .annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}

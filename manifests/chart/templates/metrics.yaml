@@ -13,7 +13,7 @@ metadata:
   name: {{ $name }}-metrics
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- omit (include "chatelaine.labels" . | fromYaml) "app.kubernetes.io/component" | toYaml | nindent 4 }}
     app.kubernetes.io/component: metrics
 spec:
   # Each pod is scraped separately.
@@ -34,7 +34,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- merge (include "chatelaine.selector" $ | fromYaml) .labels | toYaml | nindent 4 }}
+    {{- merge (include "chatelaine.selector" $ | fromYaml) .labels (include "chatelaine.labels" $ | fromYaml) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -54,7 +54,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- merge (include "chatelaine.selector" $ | fromYaml) .labels | toYaml | nindent 4 }}
+    {{- merge (include "chatelaine.selector" $ | fromYaml) .labels (include "chatelaine.labels" $ | fromYaml) | toYaml | nindent 4 }}
 spec:
   groups:
     - name: {{ $name }}
@@ -76,7 +76,7 @@ metadata:
   name: {{ $name }}-dashboard
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- merge (include "chatelaine.selector" $ | fromYaml) .dashboard.labels | toYaml | nindent 4 }}
+    {{- merge (include "chatelaine.selector" $ | fromYaml) .dashboard.labels (include "chatelaine.labels" $ | fromYaml) | toYaml | nindent 4 }}
 data:
   # The sidecar writes all dashboards to one directory, so the file name must be unique.
   {{ $name }}.json: |

@@ -10,6 +10,7 @@
 {{- end -}}
 {{- range $config.clusters }}{{ with .server }}{{ $urls = append $urls . }}{{ end }}{{ end -}}
 {{- with $config.git }}{{ $urls = append $urls (.address | default "https://github.com") }}{{ end -}}
+{{- with $config.proxy }}{{ $urls = append $urls .url }}{{ end -}}
 # Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
 # Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.
 apiVersion: networking.k8s.io/v1
@@ -18,7 +19,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
@@ -52,7 +53,21 @@ spec:
         - { port: 53, protocol: TCP }
         - { port: 443, protocol: TCP }
         # The API server's target port, for network plugins that apply policies after Service translation.
-        - { port: 6443, protocol: TCP }
+        - { port: {{ .Values.networkPolicy.apiServerPort | default 6443 }}, protocol: TCP }
+    {{- if not .Values.networkPolicy.apiServerPort }}
+    {{- $api := lookup "discovery.k8s.io/v1" "EndpointSlice" "default" "kubernetes" }}
+    {{- range $api.ports }}
+    {{- if and $api.endpoints (not (has (int .port) (list 443 6443))) }}
+    # This cluster's API server listens on another port.
+    - ports:
+        - { port: {{ .port }}, protocol: TCP }
+      to:
+        {{- range $api.endpoints }}
+        - ipBlock: { cidr: "{{ first .addresses }}/{{ ternary 128 32 (eq $api.addressType "IPv6") }}" }
+        {{- end }}
+    {{- end }}
+    {{- end }}
+    {{- end }}
     {{- include "chatelaine.egress" $urls | trim | nindent 4 }}
     {{- with .Values.networkPolicy.egress }}
     {{- toYaml . | nindent 4 }}

@@ -7,7 +7,7 @@ kind: ClusterRole
 metadata:
   name: {{ include "chatelaine.fullname" . }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 rules:
   # Find the ExternalSecrets that read a path, check their status, and force a sync.
   - apiGroups: [external-secrets.io]
@@ -107,7 +107,7 @@ kind: ClusterRoleBinding
 metadata:
   name: {{ include "chatelaine.fullname" . }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -125,7 +125,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -137,7 +137,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

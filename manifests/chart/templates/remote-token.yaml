@@ -8,7 +8,7 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}-token
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
   annotations:
     kubernetes.io/service-account.name: {{ include "chatelaine.fullname" . }}
 {{- end }}

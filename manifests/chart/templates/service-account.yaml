@@ -5,6 +5,6 @@ metadata:
   name: {{ include "chatelaine.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "chatelaine.selector" . | nindent 4 }}
+    {{- include "chatelaine.labels" . | nindent 4 }}
 # Only the Deployment requests a token. Other pods that use this ServiceAccount get none by default.
 automountServiceAccountToken: false

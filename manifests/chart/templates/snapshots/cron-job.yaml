@@ -7,6 +7,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   schedule: {{ $.Values.snapshots.schedule | quote }}
   timeZone: Etc/UTC
@@ -18,6 +19,7 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: vault-snapshots
+        {{- include "chatelaine.userLabels" (dict "root" $ "indent" 8) }}
     spec:
       backoffLimit: 2
       activeDeadlineSeconds: 900
@@ -25,19 +27,13 @@ spec:
         metadata:
           labels:
             app.kubernetes.io/name: vault-snapshots
+            {{- include "chatelaine.userLabels" (dict "root" $ "indent" 12 "isPod" true) }}
         spec:
           serviceAccountName: {{ .name }}
           automountServiceAccountToken: false
           enableServiceLinks: false
           restartPolicy: Never
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 65534
-            runAsGroup: 65534
-            fsGroup: 65534
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile:
-              type: RuntimeDefault
+          {{- include "chatelaine.podSettings" (dict "root" $ "id" 65534 "more" (dict "fsGroupChangePolicy" "OnRootMismatch")) | nindent 10 }}
           containers:
             - name: take-snapshot
               image: {{ $.Values.snapshots.image }}
@@ -49,20 +45,20 @@ spec:
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: {{ $.Values.snapshots.keepCount | quote }} }
                 - { name: KEEP_DAYS, value: {{ $.Values.snapshots.keepDays | quote }} }
-                # The only writable directory apart from the snapshot volume.
+                # The root file system is read-only.
                 - { name: HOME, value: /tmp }
               resources:
                 requests: { cpu: 25m, memory: 64Mi }
                 limits: { memory: 256Mi }
               securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities:
-                  drop: [ALL]
+                {{- include "chatelaine.securityContext" $ | nindent 16 }}
               volumeMounts:
                 - { name: scripts, mountPath: /scripts, readOnly: true }
                 - { name: snapshots, mountPath: /snapshots }
                 - { name: tmp, mountPath: /tmp }
+                {{- if eq $.Values.snapshots.program "vault" }}
+                - { name: cli, mountPath: /cli }
+                {{- end }}
                 - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
           volumes:
             - name: scripts
@@ -75,6 +71,11 @@ spec:
               emptyDir:
                 medium: Memory
                 sizeLimit: 64Mi
+            {{- if eq $.Values.snapshots.program "vault" }}
+            # Room for a copy of the CLI. The script says when it needs one.
+            - name: cli
+              emptyDir: { sizeLimit: 1Gi }
+            {{- end }}
             # The token for logging in to Vault. It is valid only for Vault, and expires after ten minutes.
             - name: vault-token
               projected:

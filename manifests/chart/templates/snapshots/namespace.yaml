@@ -11,6 +11,7 @@ metadata:
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
     pod-security.kubernetes.io/enforce: restricted
 ---
 apiVersion: v1
@@ -20,6 +21,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   hard:
     count/jobs.batch: '12'

@@ -7,6 +7,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   podSelector: {}
   policyTypes: [Ingress, Egress]
@@ -15,4 +16,7 @@ spec:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
     {{- include "chatelaine.egress" (list $.Values.snapshots.address) | trim | nindent 4 }}
+    {{- with $.Values.networkPolicy.jobEgress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}

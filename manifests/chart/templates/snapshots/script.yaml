@@ -6,6 +6,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 data:
   take-snapshot.sh: |
     {{- $.Files.Get "files/take-snapshot.sh" | nindent 4 }}

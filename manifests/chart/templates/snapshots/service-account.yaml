@@ -8,6 +8,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 # This account needs no Kubernetes access. The CronJob requests a token that is valid only for Vault.
 automountServiceAccountToken: false
 {{- end }}

@@ -8,6 +8,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
   annotations:
     helm.sh/resource-policy: keep
 spec:

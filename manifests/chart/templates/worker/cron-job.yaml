@@ -19,6 +19,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   schedule: 43 * * * *
   timeZone: Etc/UTC
@@ -29,6 +30,7 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: chatelaine-worker
+        {{- include "chatelaine.userLabels" (dict "root" $ "indent" 8) }}
     spec:
       # The bot waits this long for a Job that can't start. Afterwards, the Job can no longer write.
       activeDeadlineSeconds: 90
@@ -43,6 +45,7 @@ spec:
         metadata:
           labels:
             app.kubernetes.io/name: chatelaine-worker
+            {{- include "chatelaine.userLabels" (dict "root" $ "indent" 12 "isPod" true) }}
         spec:
           serviceAccountName: {{ .name }}
           automountServiceAccountToken: false
@@ -55,13 +58,7 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
           {{- end }}
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 65532
-            runAsGroup: 65532
-            fsGroup: 65532
-            seccompProfile:
-              type: RuntimeDefault
+          {{- include "chatelaine.podSettings" (dict "root" $ "id" 65532) | nindent 10 }}
           containers:
             - name: worker
               image: {{ include "chatelaine.image" $ }}
@@ -80,10 +77,7 @@ spec:
                 requests: { cpu: 25m, memory: 64Mi }
                 limits: { memory: 256Mi }
               securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities:
-                  drop: [ALL]
+                {{- include "chatelaine.securityContext" $ | nindent 16 }}
               volumeMounts:
                 - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
           volumes:

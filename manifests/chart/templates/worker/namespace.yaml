@@ -8,6 +8,7 @@ metadata:
   name: {{ .namespace }}
   labels:
     app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
     pod-security.kubernetes.io/enforce: restricted
 ---
 apiVersion: v1
@@ -17,6 +18,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   hard:
     count/jobs.batch: '50'

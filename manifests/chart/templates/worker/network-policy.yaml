@@ -9,6 +9,7 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   podSelector: {}
   policyTypes: [Ingress, Egress]
@@ -17,4 +18,7 @@ spec:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
     {{- include "chatelaine.egress" $urls | trim | nindent 4 }}
+    {{- with $.Values.networkPolicy.jobEgress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}

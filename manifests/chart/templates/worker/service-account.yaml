@@ -7,5 +7,6 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 automountServiceAccountToken: false
 {{- end }}

@@ -184,6 +184,10 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'git.people': { value: { U0000000001: ['ada'], U0000000002: ['robin', 'robin-work'] } },
   'gitops.issuer.name': { value: 'letsencrypt' },
   'recovery.shareHolders': { value: ['platform-admins'] },
+  proxy: {
+    value: { url: 'http://proxy.example.org:3128', credentials: { env: 'PROXY_LOGIN' }, for: ['slack', 'git'] },
+    off: true,
+  },
   docsUrl: { value: 'https://github.com/home/chatelaine/blob/main/docs', off: true },
   'signing.terminalKeys': { value: { file: `${secrets}/signing/terminal` } },
   'signing.agentKeys': { value: { file: `${secrets}/signing/agent` }, off: true },
@@ -201,7 +205,7 @@ function exampleOf(schema: Schema, prefix: string, indent: string): readonly str
     const path = prefix === '' ? name : `${prefix}.${name}`;
     const comment = each.description === undefined ? [] : [`${indent}# ${each.description}`];
     const sample = samples[path] ?? { value: each.default };
-    if (each.properties !== undefined) {
+    if (each.properties !== undefined && !sample.off) {
       return [...comment, `${indent}${name}:`, ...exampleOf(each, path, `${indent}  `)];
     }
     if (sample.value === undefined) throw new Error(`there is no sample value for ${path}`);

@@ -2,6 +2,7 @@
 
 import { assemble, type CommandRunner, type Parts } from './app/assemble.ts';
 import type { StartOptions } from './app/connect/adapters.ts';
+import { proxyFor, slackProxyOptions } from './app/connect/proxy.ts';
 import type { Metrics, ReplicaState } from './app/metrics/metrics.ts';
 import { startConfiguredWatch } from './app/watchers/options.ts';
 import { surfaceWithVaultCli } from './app/with-vault-cli.ts';
@@ -120,6 +121,7 @@ function connectToSlack({ loaded, clock, log }: StartOptions): SlackAdapter {
     clock,
     log,
     slackApiUrl: slack.apiUrl,
+    ...slackProxyOptions(proxyFor(loaded, 'slack')),
   });
 }
 

@@ -5,6 +5,7 @@ import { type Backoff, backoff } from '../core/async/backoff.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeConnectionError } from '../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { type HttpProxy, openProxyPool } from './proxy.ts';
 import { ResponseCollector } from './response-collector.ts';
 
 /** How a request is sent and retried. */
@@ -154,15 +155,17 @@ export async function withTimeout<T>(
 export class Transport {
   /** PEM of the CA that signed the server's certificate. With it, no other CA is trusted. */
   readonly #ca: string | undefined;
-  #agent: Agent;
+  readonly #proxy: HttpProxy | undefined;
+  #agent: Dispatcher;
 
-  constructor(ca?: string) {
+  constructor(ca?: string, proxy?: HttpProxy) {
+    this.#proxy = proxy;
     this.#ca = ca;
     this.#agent = this.#open();
   }
 
-  #open(): Agent {
-    return new Agent({
+  #open(): Dispatcher {
+    const options = {
       // Turn off HTTP/2: Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and
       // used gigabytes of memory.
       allowH2: false,
@@ -170,7 +173,8 @@ export class Transport {
       pipelining: 1,
       keepAliveTimeout: 30_000,
       connect: { timeout: 5_000, ca: this.#ca },
-    });
+    };
+    return this.#proxy === undefined ? new Agent(options) : openProxyPool(this.#proxy, options, this.#ca);
   }
 
   /** Throws NoResponse. */

@@ -102,11 +102,12 @@ function secretProblems(configuration: Configuration, environment: Environment):
 type NamedSecret = readonly [key: readonly PropertyKey[], source: SecretSource | undefined];
 
 /** Every secret that the configuration names, with its key. */
-function namedSecrets({ slack, git }: Configuration): readonly NamedSecret[] {
+function namedSecrets({ slack, git, proxy }: Configuration): readonly NamedSecret[] {
   return [
     [['slack', 'botToken'], slack?.botToken],
     [['slack', 'appToken'], slack?.mode === 'socket' ? slack.appToken : undefined],
     [['slack', 'signingSecret'], slack?.mode === 'http' ? slack.signingSecret : undefined],
+    [['proxy', 'credentials'], proxy?.credentials],
     ...(git === undefined ? [] : [gitSecret(git.auth)]),
   ];
 }

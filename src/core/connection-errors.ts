@@ -1,5 +1,12 @@
 /** Interprets the error codes of failed network connections. */
 
+/** The codes for a tunnel that an HTTP proxy didn't open. */
+export const proxyErrorCodes = {
+  unreachable: 'PROXY_UNREACHABLE',
+  login: 'PROXY_LOGIN_FAILED',
+  refused: 'PROXY_REFUSED',
+} as const;
+
 /** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
@@ -10,6 +17,9 @@ const connectErrors: Readonly<Record<string, string>> = {
   EACCES: 'is unreachable',
   UND_ERR_CONNECT_TIMEOUT: 'didn’t accept the connection in time',
   ERR_SSL_WRONG_VERSION_NUMBER: 'doesn’t use TLS at this address',
+  [proxyErrorCodes.unreachable]: 'is behind a proxy that didn’t respond',
+  [proxyErrorCodes.login]: 'is behind a proxy that requires valid credentials',
+  [proxyErrorCodes.refused]: 'is behind a proxy that refused or failed to connect to it',
 };
 
 /**

@@ -21,13 +21,13 @@ import { createPoster } from './messages/post.ts';
 import { createBoltLogger } from './receive/bolt-logger.ts';
 import { createDeliveries } from './receive/deduplicate.ts';
 import { listen } from './receive/listeners.ts';
-import { createSlackReceiver, type SlackMode } from './receive/receive.ts';
+import { createSlackReceiver, type ReceiveOptions, type SlackMode } from './receive/receive.ts';
 import { createTurnQueue } from './receive/turn-queue.ts';
 import { notifyWithNames, surfaceWithNames } from './renamed-commands.ts';
 import { resumeStoredRequest } from './run-command.ts';
 import { createWorkTracker } from './work-tracker.ts';
 
-export interface SlackOptions {
+export interface SlackOptions extends Pick<ReceiveOptions, 'socketPool'> {
   readonly mode: SlackMode;
   readonly botToken: string;
   /** The workspace to serve. The token must belong to it. Default: the token's workspace. */
@@ -120,6 +120,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
   const random = options.random ?? Math.random;
   const receiver = createSlackReceiver({
     mode: options.mode,
+    socketPool: options.socketPool,
     identity,
     apiUrl,
     fetch,

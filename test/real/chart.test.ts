@@ -1,8 +1,9 @@
-import { buildJob } from '../../src/integrations/jobs/copy.ts';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { Transport } from '../../src/clients/http.ts';
+import { buildJob } from '../../src/integrations/jobs/copy.ts';
 import { type Api, openApi } from '../servers/api.ts';
 import { chart, type Release, renderChart, runHelm, sampleValues } from '../servers/chart.ts';
 import { type ControlPlane, startControlPlane } from '../servers/control-plane.ts';
@@ -17,6 +18,7 @@ import {
 } from '../servers/manifests.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { until } from '../servers/until.ts';
+import { startConnectProxy } from '../support/connect-proxy.ts';
 
 const manifests = join(chart, '..');
 const header = `# The chart with the values of flux/app/helmrelease.yaml, for the tests and for clusters without Helm. Not to be edited:
@@ -59,7 +61,12 @@ const strictCluster = {
     recovery: { snapshots: { namespace: 'strict-snapshots' } },
   },
   worker: { enabled: true },
-  snapshots: { enabled: true, address: 'https://vault.example.org', program: 'vault', volume: { storageClassName: 'nas' } },
+  snapshots: {
+    enabled: true,
+    address: 'https://vault.example.org',
+    program: 'vault',
+    volume: { storageClassName: 'nas' },
+  },
   metrics: { serviceMonitor: { enabled: true } },
   networkPolicy: { apiServerPort: 16443, jobEgress: [{ ports: [{ port: 10443 }] }] },
   commonLabels: { team: 'platform', 'app.kubernetes.io/component': 'secrets' },
@@ -396,7 +403,9 @@ function objectsIn(text: string) {
 }
 
 function egressIn(text: string) {
-  return objectsIn(text).filter(({ kind }) => kind === 'NetworkPolicy').map(({ spec }) => spec.egress);
+  return objectsIn(text)
+    .filter(({ kind }) => kind === 'NetworkPolicy')
+    .map(({ spec }) => spec.egress);
 }
 
 describe('in a cluster with rules of its own', () => {
@@ -410,22 +419,41 @@ describe('in a cluster with rules of its own', () => {
     for (const { metadata, spec } of pods) {
       expect(metadata.labels).toMatchObject({ team: 'platform', tier: 'tools' });
       expect(spec.priorityClassName).toBe('important');
-      expect(spec.securityContext).toEqual({ runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' }, supplementalGroups: [1000660000] });
-      expect(spec.containers[0].securityContext).toEqual({ allowPrivilegeEscalation: false, readOnlyRootFilesystem: false, capabilities: { drop: ['ALL'] } });
+      expect(spec.securityContext).toEqual({
+        runAsNonRoot: true,
+        seccompProfile: { type: 'RuntimeDefault' },
+        supplementalGroups: [1000660000],
+      });
+      expect(spec.containers[0].securityContext).toEqual({
+        allowPrivilegeEscalation: false,
+        readOnlyRootFilesystem: false,
+        capabilities: { drop: ['ALL'] },
+      });
     }
     expect(objects.find(({ kind }) => kind === 'Deployment').spec.selector.matchLabels.team).toBeUndefined();
   });
 
   test('the admission policies still accept the bot’s copies of both Jobs, and nothing else', async () => {
     const cronJobs = (await install(release)).filter(({ kind }) => kind === 'CronJob');
-    const { status } = await admin.need('POST', '/api/v1/namespaces/strict/serviceaccounts/chatelaine/token', { spec: {} });
+    const { status } = await admin.need(
+      'POST',
+      '/api/v1/namespaces/strict/serviceaccounts/chatelaine/token',
+      { spec: {} },
+    );
     const bot = openApi({ url: plane.url, ca: plane.ca, token: status.token });
     onTestFinished(() => bot.close());
     expect(cronJobs).toHaveLength(2);
     for (const { metadata } of cronJobs) {
       const path = `/apis/batch/v1/namespaces/${metadata.namespace}`;
       const cronJob = await admin.need('GET', `${path}/cronjobs/${metadata.name}`);
-      const create = () => bot.need('POST', `${path}/jobs?dryRun=All`, buildJob(cronJob, `${metadata.namespace}`, { mark: 'abcdefgh' })).then(() => 'created', String);
+      const create = () =>
+        bot
+          .need(
+            'POST',
+            `${path}/jobs?dryRun=All`,
+            buildJob(cronJob, `${metadata.namespace}`, { mark: 'abcdefgh' }),
+          )
+          .then(() => 'created', String);
       const pod = cronJob.spec.jobTemplate.spec.template.spec;
       pod.priorityClassName = 'other';
       await expect.poll(create, { timeout: 30_000 }).toContain('the pod spec must match');
@@ -436,14 +464,41 @@ describe('in a cluster with rules of its own', () => {
 
   test('Traefik and OpenShift’s DNS are reachable, without opening their ports for other hosts', async () => {
     const policies = egressIn(await renderChart(release));
-    const openPorts = policies.map((rules) => rules.filter(({ to }) => to === undefined).flatMap(({ ports }) => ports.map(({ port }) => port)));
-    expect(openPorts).toEqual([[53, 53, 443, 16443, 443, 3128], [53, 53, 443, 10443], [53, 53, 443, 10443]]);
+    const openPorts = policies.map((rules) =>
+      rules.filter(({ to }) => to === undefined).flatMap(({ ports }) => ports.map(({ port }) => port)),
+    );
+    expect(openPorts).toEqual([
+      [53, 53, 443, 16443, 443, 3128],
+      [53, 53, 443, 10443],
+      [53, 53, 443, 10443],
+    ]);
     for (const rules of policies) {
       expect(rules.filter(({ to }) => to !== undefined)).toMatchObject([
-        { to: [{ podSelector: { matchLabels: { 'app.kubernetes.io/name': 'traefik' } } }], ports: [{ port: 8443 }] },
-        { to: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'openshift-dns' } } }], ports: [{ port: 5353 }, { port: 5353 }] },
+        {
+          to: [{ podSelector: { matchLabels: { 'app.kubernetes.io/name': 'traefik' } } }],
+          ports: [{ port: 8443 }],
+        },
+        {
+          to: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'openshift-dns' } } }],
+          ports: [{ port: 5353 }, { port: 5353 }],
+        },
       ]);
     }
+  });
+
+  test('a server behind the proxy must still have a trusted certificate', async () => {
+    const proxy = await startConnectProxy();
+    const request = {
+      method: 'GET',
+      url: `${plane.url}/version`,
+      headers: {},
+      signal: AbortSignal.timeout(20_000),
+    };
+    const [trusting, other] = [new Transport(plane.ca, proxy), new Transport(undefined, proxy)];
+    expect((await trusting.send(request)).isJson).toBe(true);
+    await expect(other.send(request)).rejects.toThrow('untrusted certificate');
+    expect(proxy.logins).toHaveLength(2);
+    await Promise.all([trusting.close(), other.close()]);
   });
 
   test('Helm finds an API server on an unusual port, and allows only its address', async () => {
@@ -455,8 +510,16 @@ describe('in a cluster with rules of its own', () => {
     });
     const caFile = join(processes.folder, 'helm-ca.pem');
     await writeFile(caFile, plane.ca);
-    const access = ['--kubeconfig=/dev/null', `--kube-apiserver=${plane.url}`, `--kube-token=${plane.adminToken}`, `--kube-ca-file=${caFile}`];
+    const access = [
+      '--kubeconfig=/dev/null',
+      `--kube-apiserver=${plane.url}`,
+      `--kube-token=${plane.adminToken}`,
+      `--kube-ca-file=${caFile}`,
+    ];
     const [rules] = egressIn(await runHelm(['template', 'lookup', chart, '--dry-run=server', ...access], {}));
-    expect(rules).toContainEqual({ ports: [{ port: 16443, protocol: 'TCP' }], to: [{ ipBlock: { cidr: '192.0.2.7/32' } }] });
+    expect(rules).toContainEqual({
+      ports: [{ port: 16443, protocol: 'TCP' }],
+      to: [{ ipBlock: { cidr: '192.0.2.7/32' } }],
+    });
   });
 });

@@ -31,6 +31,7 @@ import { proposalRecords } from '../../proposals/proposal.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
 import type { OwnLoginRestore } from '../../secrets/restore/write.ts';
 import type { ValueFiles } from '../../secrets/set/from-file.ts';
+import { proxyFor } from './proxy.ts';
 
 export interface StartOptions {
   readonly loaded: LoadedConfiguration;
@@ -60,6 +61,7 @@ export function openGit({ loaded, clock, version }: StartOptions): GitAdapter | 
     auth: readGitAuth(git.auth, loaded),
     people: new Map(Object.entries(git.people)),
     approval: git.approval,
+    proxy: proxyFor(loaded, 'git'),
     clock,
     version,
     ...(caFile === undefined ? {} : { ca: readCa(caFile) }),
@@ -245,6 +247,7 @@ export function openVault(
   return connectVault({
     name: other?.name,
     beforeRequest,
+    proxy: proxyFor(loaded, 'vault'),
     address,
     mount,
     auth:

@@ -24,6 +24,7 @@ import { isListening } from '../../web/listen.ts';
 import { webhookPath } from '../../web/webhook.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
+import { proxyFor, slackProxyOptions } from '../connect/proxy.ts';
 import { type AwaitingValues, fleetChecks, namespacesOfFleet, vaultLookups } from './fleet.ts';
 import { recordChecks } from './record-checks.ts';
 import { unmanagedSecretsCheck } from './unmanaged.ts';
@@ -64,6 +65,7 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
       : [
           createSlackDoctorCheck({
             ...readTokens(loaded, configuration.slack),
+            fetch: slackProxyOptions(proxyFor(loaded, 'slack')).fetch,
             people: configuredPeople(loaded),
             log,
             connectionCount,

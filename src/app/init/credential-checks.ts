@@ -1,6 +1,7 @@
 /** Verifies the Slack and Git credentials that a user gives to `chatelaine init`. */
 
 import { connectGit, type GitAuth } from '../../clients/git/connect.ts';
+import { proxyFromVariables } from '../../clients/proxy-variables.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { plainText } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -10,10 +11,13 @@ import type { CredentialChecks } from '../../init/interview/questions.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { createSlackDoctorCheck } from '../../slack/doctor.ts';
 import { listMembers } from '../../slack/list-members.ts';
+import { slackProxyOptions } from '../connect/proxy.ts';
 
 export interface CheckOptions {
   readonly clock: Clock;
   readonly log: Log;
+  /** The source of the proxy variables. */
+  readonly env?: NodeJS.ProcessEnv;
   readonly version: string;
   readonly signal: AbortSignal;
   /** Override the URLs of Slack's Web API and of the Git host, for tests. */
@@ -28,7 +32,8 @@ function firstError(findings: readonly Finding[]): string | undefined {
 }
 
 export function createChecks(options: CheckOptions): CredentialChecks {
-  const { log, slackApiUrl, clock, version, gitAddress } = options;
+  const { log, slackApiUrl, clock, version, gitAddress, env = {} } = options;
+  const { fetch } = slackProxyOptions(proxyFromVariables(slackApiUrl ?? 'https://slack.com', env));
   const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
     const mode = tokens.app === undefined ? 'http' : 'socket';
     const people = new Map<string, string>();
@@ -37,6 +42,7 @@ export function createChecks(options: CheckOptions): CredentialChecks {
       appToken: tokens.app,
       mode,
       slackApiUrl,
+      fetch,
       people,
       log,
     });
@@ -48,7 +54,9 @@ export function createChecks(options: CheckOptions): CredentialChecks {
       const problem = await problemOf({ bot: token() });
       if (problem !== undefined) return { problem };
       botToken = token;
-      return { answer: await listMembers({ token: token(), apiUrl: slackApiUrl, log }).catch(() => []) };
+      return {
+        answer: await listMembers({ token: token(), apiUrl: slackApiUrl, fetch, log }).catch(() => []),
+      };
     },
     async appToken(token) {
       const problem = await problemOf({ bot: botToken?.(), app: token() });
@@ -69,6 +77,7 @@ export function createChecks(options: CheckOptions): CredentialChecks {
         ...place,
         address,
         auth,
+        proxy: proxyFromVariables(address, env),
         base: base as BranchName,
         label: 'chatelaine',
         people: new Map(),

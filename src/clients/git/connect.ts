@@ -7,6 +7,7 @@ import { trimEndSlashes } from '../../core/text.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson } from '../../ports/git-host.ts';
 import { Transport } from '../http.ts';
+import type { HttpProxy } from '../proxy.ts';
 import type { Connection } from './dialect.ts';
 import { createGitDoctorCheck } from './doctor.ts';
 import { createGitHost } from './git-host.ts';
@@ -33,6 +34,7 @@ export interface GitOptions {
   readonly version: string;
   /** PEM of the CA that signed the host's certificate. If set, no other CA is trusted. */
   readonly ca?: string;
+  readonly proxy?: HttpProxy | undefined;
   /** Replaces the HTTP transport in tests. */
   readonly transport?: Pick<Transport, 'send' | 'close'>;
   readonly deadlineMs?: number;
@@ -62,7 +64,7 @@ export interface GitAdapter {
 /** Creates the adapter without sending any request. */
 export function connectGit(options: GitOptions): GitAdapter {
   const { base, label, ca, people, approval = 'second-person' } = options;
-  const transport = options.transport ?? new Transport(ca);
+  const transport = options.transport ?? new Transport(ca, options.proxy);
   const access = { api: apiAddress(options), transport };
   const connection =
     options.host === 'github' ? connectGithub(options, access) : connectGitea(options, access);

@@ -1,6 +1,5 @@
 /** Builds the `Vault` port from the configuration. */
 
-import { ServingCheck } from './serving-check.ts';
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
@@ -12,6 +11,7 @@ import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
 import { credentialsPath, type Replication, type Vault } from '../../ports/vault.ts';
 import { Transport, withTimeout } from '../http.ts';
+import type { HttpProxy } from '../proxy.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import { fetchAppliedIndex } from './applied-index.ts';
 import type { VaultAuth } from './auth.ts';
@@ -23,6 +23,7 @@ import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, type Kv, listNames } from './read.ts';
 import { fetchReplicas, type ReplicaAddress, replicaTimeoutMs } from './replicas.ts';
 import { openClient, type VaultConnection } from './request.ts';
+import { ServingCheck } from './serving-check.ts';
 import { Session } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
@@ -43,6 +44,7 @@ export interface VaultOptions {
   readonly replicas?: readonly ReplicaAddress[];
   /** PEM file of the CA that signed the server's certificate. */
   readonly caFile?: string;
+  readonly proxy?: HttpProxy | undefined;
   /** Awaited before each request that uses the bot's token. If it throws, the request isn't sent. */
   readonly beforeRequest?: ((signal: AbortSignal) => Promise<void>) | undefined;
   readonly log: Log;
@@ -77,6 +79,7 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const address = trimEndSlashes(options.address);
   const transport = new Transport(
     options.caFile === undefined ? undefined : readCa(options.caFile, options.name),
+    options.proxy,
   );
   const connection: VaultConnection = {
     send: openClient(address, options.namespace, transport),
@@ -93,7 +96,12 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     await detector.detect(address, call.signal);
     return response;
   };
-  const serving = new ServingCheck({ address, namespace: trimSlashes(options.namespace ?? ''), transport, clock });
+  const serving = new ServingCheck({
+    address,
+    namespace: trimSlashes(options.namespace ?? ''),
+    transport,
+    clock,
+  });
   return adapterFor(options.mount, { options, address, connection, session, detector, serving, send });
 }
 

@@ -11,6 +11,7 @@ import { secretSource, url } from './fields.ts';
 import { Git } from './git.ts';
 import { Gitops } from './gitops.ts';
 import { GrantSection } from './grants.ts';
+import { ProxySection } from './proxy.ts';
 import { SlackSection } from './slack.ts';
 import { VaultSection, VaultsSection } from './vault.ts';
 import { Web } from './web.ts';
@@ -116,6 +117,9 @@ export const Configuration = z.strictObject({
   worker: WorkerSection.optional().meta({
     description:
       'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/history.md#the-worker.',
+  }),
+  proxy: ProxySection.optional().meta({
+    description: 'Outbound HTTP proxy. If unset, the bot connects directly, whatever `HTTPS_PROXY` says.',
   }),
   docsUrl: url.optional().meta({
     description:

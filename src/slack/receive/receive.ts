@@ -1,6 +1,7 @@
 /** Sets up Bolt to receive Slack's requests, over Socket Mode or HTTP. */
 
 import { App, type Logger, type Receiver, SocketModeReceiver } from '@slack/bolt';
+import type { Dispatcher } from 'undici';
 import { waitAtMost } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, describeUnknown } from '../../core/errors.ts';
@@ -16,6 +17,8 @@ export interface ReceiveOptions {
   readonly identity: Identity;
   readonly apiUrl?: string | undefined;
   readonly fetch?: Fetch | undefined;
+  /** Opens the Socket Mode connections. Default: they are direct. */
+  readonly socketPool?: Dispatcher | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly logger: Logger;
@@ -60,6 +63,7 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
   const createReceiver = (): SocketModeReceiver => {
     const receiver = new SocketModeReceiver({
       appToken,
+      dispatcher: options.socketPool,
       logger,
       autoReconnectEnabled: false,
       installerOptions: { clientOptions: boltClientOptions(options) },

@@ -1,0 +1,22 @@
+/** Selects the configured proxy for each kind of connection. */
+
+import { type HttpProxy, openProxyPool } from '../../clients/proxy.ts';
+import type { LoadedConfiguration } from '../../config/load.ts';
+import type { ProxySection } from '../../config/schema/proxy.ts';
+import { createLightFetch } from '../../slack/api/light-fetch.ts';
+import type { SlackOptions } from '../../slack/connect.ts';
+
+export function proxyFor(
+  { configuration: { proxy }, secret }: LoadedConfiguration,
+  use: ProxySection['for'][number],
+): HttpProxy | undefined {
+  if (proxy?.for.includes(use) !== true) return undefined;
+  return { url: proxy.url, credentials: proxy.credentials && secret(proxy.credentials) };
+}
+
+/** The options that send Slack's Web API and Socket Mode through a proxy. Empty without one. */
+export function slackProxyOptions(proxy: HttpProxy | undefined): Pick<SlackOptions, 'fetch' | 'socketPool'> {
+  if (proxy === undefined) return {};
+  const pool = openProxyPool(proxy);
+  return { fetch: createLightFetch(pool), socketPool: pool };
+}

@@ -1,0 +1,23 @@
+/** The `proxy` section of the configuration. */
+
+import { z } from 'zod';
+import { secretSource, url } from './fields.ts';
+
+export const ProxySection = z.strictObject({
+  url: url.meta({
+    description: 'URL of the proxy, such as `http://proxy.example.org:3128`. It must support `CONNECT`.',
+  }),
+  credentials: secretSource.optional().meta({
+    description: 'Location of `USERNAME:PASSWORD` for the proxy: `file: /path` or `env: NAME`.',
+  }),
+  for: z
+    .array(z.enum(['slack', 'git', 'vault']))
+    .min(1)
+    .default(['slack', 'git'])
+    .meta({
+      description:
+        'The connections that use the proxy. Addresses of Kubernetes Services (`.svc`) never do. If you add `vault`, a proxy that inspects TLS can see new secret values, and so can any proxy if the Vault URL starts with `http://`.',
+    }),
+});
+
+export type ProxySection = z.infer<typeof ProxySection>;

@@ -50,6 +50,15 @@ async function seen(): Promise<Record<string, string>> {
   return Object.fromEntries(replicas.map(({ name, state }) => [name, state]));
 }
 
+/** The state that the bot sees if it knows no nodes, and a load balancer sends it to this one. */
+async function seenThrough({ address }: Replica): Promise<string | undefined> {
+  const auth = { kind: 'token-file', file: 'unused' } as const;
+  const balanced = connectVault({ address, mount: VaultMount.parse('kv'), auth, log: silentLog });
+  const [only] = await balanced.vault.replicas(call());
+  await balanced.close();
+  return only?.state;
+}
+
 interface Said {
   readonly seal: Awaited<ReturnType<VaultCall>>;
   readonly leader: Awaited<ReturnType<VaultCall>>;
@@ -140,6 +149,7 @@ describe('three Raft nodes', () => {
         leader_address: active.address,
       });
       expect(health).toBe(isActive ? 200 : 429);
+      await expect.poll(() => seenThrough(replica), { timeout: 20_000 }).toBe('active');
     }
   });
 
@@ -266,6 +276,7 @@ describe('the whole cluster', () => {
     expect([seal.body.sealed, leader.status, health]).toEqual([false, 200, 429]);
     expect(leader.body).toMatchObject({ ha_enabled: true, is_self: false });
     expect(Object.values(await seen()).toSorted()).toEqual(['sealed', 'sealed', 'standby']);
+    expect(await seenThrough(alone)).toBe('standby');
   });
 
   test('when sealed, reports the seal on each node and serves nothing else', async () => {

@@ -3,6 +3,7 @@
 import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
 import { plural } from '../../../src/core/text.ts';
 import { joinNames } from '../../../src/incidents/incident.ts';
+import { instructions } from '../../../src/incidents/seal/cards.ts';
 import {
   autoUnsealLine,
   describeProblem,
@@ -21,6 +22,15 @@ export function autoUnsealCard(replicas: readonly Replica[]): Card {
     state: 'warning',
     title: `${describeProblem({ replicas })} and can’t auto-unseal`,
     lines: [autoUnsealLine(replicas) ?? []].flat(),
+    actions: [checkAgainButton],
+  };
+}
+
+export function namespaceCard(namespace: string, replicas: readonly Replica[]): Card {
+  return {
+    state: 'warning',
+    title: `The Vault namespace ${namespace} needs to be unsealed`,
+    lines: instructions(replicas, [], { addresses: new Map() }),
     actions: [checkAgainButton],
   };
 }

@@ -6,10 +6,10 @@ import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { needsUnsealKeys } from '../../../src/incidents/seal/wording.ts';
+import { needsUnsealKeys, sealedNamespaceOf } from '../../../src/incidents/seal/wording.ts';
 import type { Replica } from '../../../src/ports/vault.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
-import { autoUnsealCard, guideCard, isSealed, nothingToUnseal } from './cards.ts';
+import { autoUnsealCard, guideCard, isSealed, namespaceCard, nothingToUnseal } from './cards.ts';
 
 /** The command never accepts an unseal key. Input that looks like a key is refused before it is parsed. */
 export const unseal = defineCommand({
@@ -60,6 +60,8 @@ export const unseal = defineCommand({
 });
 
 function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Card {
+  const namespace = sealedNamespaceOf(requested);
+  if (namespace !== undefined) return namespaceCard(namespace, requested);
   if (requested.some(needsUnsealKeys)) return guideCard(requested);
   return requested.some(isSealed) ? autoUnsealCard(requested) : nothingToUnseal(requested, all);
 }

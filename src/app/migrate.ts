@@ -8,6 +8,7 @@ import type { SigningKeys } from '../engine/records/signature.ts';
 import { migrate } from '../migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from '../migration/signing-key.ts';
 import { createProposalServices, openGit, openKubernetes, type StartOptions } from './connect/adapters.ts';
+import { recordChecks } from './doctor/record-checks.ts';
 import { readSigningKeys } from './signing-keys.ts';
 
 export interface MigrateTerminal {
@@ -37,6 +38,7 @@ export async function runMigrate(options: StartOptions, terminal: MigrateTermina
       {
         ...terminal,
         store,
+        checks: recordChecks(undefined),
         clock,
         git: git && settings && { host: git.gitHost, settings },
         mount: loaded.configuration.vault.mount,

@@ -13,11 +13,17 @@ type Problem = Pick<RejectedRecord, 'lease' | 'problem' | 'reason'>;
 /** A kind of record, with its type erased so that all kinds fit in one list. */
 export interface RecordCheck {
   readonly role: string;
+  /** See `RecordKind`. */
+  readonly replacesUnsigned?: boolean | undefined;
   check(records: RecordStore, lease: Lease): Problem | undefined;
 }
 
 export function checkOf<T>(kind: RecordKind<T>): RecordCheck {
-  return { role: kind.role, check: (records, lease) => records.read(kind, lease).rejected };
+  return {
+    role: kind.role,
+    replacesUnsigned: kind.replacesUnsigned,
+    check: (records, lease) => records.read(kind, lease).rejected,
+  };
 }
 
 /**
@@ -77,7 +83,7 @@ function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
     'some Leases contain records that this bot didn’t sign. They aren’t trusted, and an unsigned freeze record blocks all changes',
     listSome(unsigned.map(({ lease }) => lease.name)),
     [
-      'This happens after an upgrade from an older release, if a signing key was removed too early, or if someone else can write Leases in the bot’s namespace. To review the records, run ',
+      'This happens after a restore from a backup or an upgrade from an older release, if a signing key was removed too early, or if someone else can write Leases in the bot’s namespace. To review the records, run ',
       { code: 'chatelaine migrate' },
       '.',
     ],

@@ -17,6 +17,7 @@ import { isOldFormat, type OldLease, type OldRecord, oldFreezesAnnotation } from
 
 /** An old record that was converted to the current format and can be signed. It is exactly what the admin was shown. */
 export type Signable =
+  | { readonly kind: 'restored' }
   | { readonly kind: 'freeze'; readonly freeze: Freeze }
   | { readonly kind: 'confirmation'; readonly confirmation: Confirmation }
   | { readonly kind: 'proposal'; readonly proposal: ProposalRecord }
@@ -37,6 +38,12 @@ export async function applyDecision(store: RecordStore, decision: Decision, call
   const { old, sign } = decision;
   const current = await store.leases.get(old.lease.name, call);
   if (current?.resourceVersion !== old.lease.resourceVersion) throw changedMeanwhile(old.lease.name);
+  if (sign[0]?.kind === 'restored') await store.signAgain(old.lease, call);
+  else await convert(store, decision, call);
+}
+
+async function convert(store: RecordStore, decision: Decision, call: Call): Promise<void> {
+  const { old, sign } = decision;
   const [first] = sign;
   // Proposals and freezes are signed in their existing Lease.
   if (first?.kind === 'proposal') return signProposal(store, old.lease, first.proposal, call);

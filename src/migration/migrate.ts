@@ -5,17 +5,21 @@ import type { Call } from '../core/async/call.ts';
 import { untilAborted } from '../core/async/promises.ts';
 import { isKnownError } from '../core/errors.ts';
 import { count } from '../core/text.ts';
+import type { RecordCheck } from '../engine/doctor.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import { listSome } from '../ports/doctor.ts';
 import { sanitise } from '../terminal/render-card.ts';
 import { exitCodes } from '../terminal/result.ts';
 import { applyDecision, type Decision } from './apply.ts';
 import type { ProposalSources } from './convert-proposal.ts';
-import { findForeignLeases, findOldLeases, type OldLease } from './old-leases.ts';
+import { findForeignLeases, findOldLeases } from './old-leases.ts';
+import { findRestored, reviewRestored } from './restored.ts';
 import { type Reviewer, reviewOldLeases } from './review.ts';
 
 export interface MigrateOptions extends ProposalSources {
   readonly store: RecordStore;
+  /** The kinds of records that this release stores. */
+  readonly checks: readonly RecordCheck[];
   readonly input: NodeJS.ReadableStream;
   readonly write: (text: string) => void;
   readonly isDryRun: boolean;
@@ -26,24 +30,36 @@ export interface MigrateOptions extends ProposalSources {
 /** Returns the exit code. Throws if the Leases can't be listed, or the key is wrong; nothing has changed then. */
 export async function migrate(options: MigrateOptions, call: Call): Promise<number> {
   const all = await findOldLeases(options.store, call);
+  const restored = await findRestored(options.store, options.checks, call);
+  const total = all.length + restored.length;
   reportForeign(await findForeignLeases(options.store, call), options);
-  if (all.length === 0) {
+  if (total === 0) {
     print(options, ['No records from the old release were found.']);
     return exitCodes.done;
   }
   await options.assertKey(call);
-  print(options, [
-    `Found ${count(all.length, 'Lease')} with unsigned content from an older release.`,
-    'Anyone who can write Leases could have forged this content. Sign only what you recognise.',
-  ]);
-  if (options.isDryRun) return dryRun(all, options, call);
-  const decisions = await askAdmin(all, options, call);
+  if (all.length > 0)
+    print(options, [
+      `Found ${count(all.length, 'Lease')} with unsigned content from an older release.`,
+      'Anyone who can write Leases could have forged this content. Sign only what you recognise.',
+    ]);
+  if (restored.length > 0)
+    print(options, [
+      `Found ${count(restored.length, 'recreated Lease')} with content that this installation signed earlier.`,
+      'The content may be out of date. If you didn’t restore a backup, sign nothing, and find out who recreated the Leases.',
+    ]);
+  const review: Review = async (reviewer) => [
+    ...(await reviewOldLeases(all, reviewer, options, call)),
+    ...(await reviewRestored(restored, reviewer)),
+  ];
+  if (options.isDryRun) return dryRun(review, options);
+  const decisions = await askAdmin(review, options, call);
   if (decisions === undefined) {
     options.write('\n');
     print(options, ['Cancelled. Nothing was changed.']);
     return exitCodes.failed;
   }
-  return applyAll(all, decisions, options, call);
+  return applyAll(total, decisions, options, call);
 }
 
 function print({ write }: Pick<MigrateOptions, 'write'>, lines: readonly string[]): void {
@@ -61,9 +77,11 @@ function reportForeign(names: readonly string[], options: MigrateOptions): void 
   ]);
 }
 
-async function dryRun(all: readonly OldLease[], options: MigrateOptions, call: Call): Promise<number> {
+type Review = (reviewer: Reviewer) => Promise<readonly Decision[]>;
+
+async function dryRun(review: Review, options: MigrateOptions): Promise<number> {
   const reviewer: Reviewer = { show: (lines) => print(options, lines), choose: async () => 'skip' };
-  await reviewOldLeases(all, reviewer, options, call);
+  await review(reviewer);
   print(options, ['Dry run. Nothing was changed.']);
   return exitCodes.done;
 }
@@ -72,7 +90,7 @@ class EndOfInput extends Error {}
 
 /** Returns undefined if the admin cancels, the input ends, or the command is interrupted. */
 async function askAdmin(
-  all: readonly OldLease[],
+  review: Review,
   options: MigrateOptions,
   call: Call,
 ): Promise<readonly Decision[] | undefined> {
@@ -96,7 +114,7 @@ async function askAdmin(
       show: (shown) => print(options, shown),
       choose: (choices) => ask('Type your choice', choices),
     };
-    const decisions = await reviewOldLeases(all, reviewer, options, call);
+    const decisions = await review(reviewer);
     if (decisions.length === 0) return decisions;
     return (await ask(describePlan(decisions), ['yes', 'no'])) === 'yes' ? decisions : undefined;
   } catch (error) {
@@ -118,7 +136,7 @@ function describePlan(decisions: readonly Decision[]): string {
 }
 
 async function applyAll(
-  all: readonly OldLease[],
+  total: number,
   decisions: readonly Decision[],
   options: MigrateOptions,
   call: Call,
@@ -130,12 +148,12 @@ async function applyAll(
     if (isApplied && decision.skipped.length === 0) migrated += 1;
   }
   if (decisions.length > 0) options.write('\n');
-  if (migrated === all.length) {
+  if (migrated === total) {
     print(options, [`Migrated ${count(migrated, 'Lease')}.`]);
     return exitCodes.done;
   }
   print(options, [
-    `Migrated ${migrated} of ${count(all.length, 'Lease')}. Run \`chatelaine migrate\` again to review the rest.`,
+    `Migrated ${migrated} of ${count(total, 'Lease')}. Run \`chatelaine migrate\` again to review the rest.`,
   ]);
   return exitCodes.partial;
 }

@@ -37,7 +37,7 @@ export interface OldLease {
 
 export const signatureAnnotation = 'chatelaine.dev/signature';
 
-const recordAnnotation = 'chatelaine.dev/record';
+export const recordAnnotation = 'chatelaine.dev/record';
 
 export const oldFreezesAnnotation = 'chatelaine.dev/freezes';
 
@@ -87,7 +87,9 @@ export async function findOldLeases(store: RecordStore, call: Call): Promise<rea
 export async function findForeignLeases(store: RecordStore, call: Call): Promise<readonly string[]> {
   const isOld = (lease: Lease): boolean => isOldFormat(lease) && readers.has(store.roleOf(lease) ?? '');
   const all = await store.listRecords(call);
-  return all.filter((lease) => !store.isSigned(lease) && !isOld(lease)).map(({ name }) => name);
+  return all
+    .filter((lease) => !store.isSigned(lease) && !store.isRestored(lease) && !isOld(lease))
+    .map(({ name }) => name);
 }
 
 /**

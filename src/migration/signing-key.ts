@@ -5,7 +5,7 @@
 
 import type { Call } from '../core/async/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { RecordStore, type RecordStoreOptions } from '../engine/records/records.ts';
+import { beforeRestore, RecordStore, type RecordStoreOptions } from '../engine/records/records.ts';
 import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
 
@@ -23,7 +23,7 @@ export async function assertBotKey(options: RecordStoreOptions, call: Call): Pro
   const signed = (await store.listAll(call)).filter((lease) => signaturesOf(lease).length > 0);
   const verifies = (lease: Lease, signatures: readonly string[]): boolean => {
     const annotations = { ...lease.annotations, [signatureAnnotation]: signatures.join(' ') };
-    return store.isSigned({ ...lease, annotations });
+    return [lease, beforeRestore(lease) ?? lease].some((each) => store.isSigned({ ...each, annotations }));
   };
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(1))))
     throw wrongKey(

@@ -1,5 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import { recordChecks } from '../../src/app/doctor/record-checks.ts';
 import { plainText } from '../../src/core/cards/card.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
@@ -20,7 +22,7 @@ import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { exitCodes } from '../../src/terminal/result.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';
-import { botKeys, recordsIn, signed } from '../support/records.ts';
+import { botKeys, putSigned, recordsIn, signed } from '../support/records.ts';
 import {
   type Answerer,
   acceptAll,
@@ -123,6 +125,7 @@ async function upgraded() {
           store: recordsIn(leases, { clock, keys }),
           clock,
           isDryRun,
+          checks: recordChecks(undefined),
           mount: 'kv',
           git: { host: options.host ?? host, settings },
           assertKey: () => assertBotKey({ leases, clock, log: silentLog, keys }, call),
@@ -537,5 +540,76 @@ describe('the doctor', () => {
     const cluster = await upgraded();
     await cluster.run(acceptAll);
     expect(await findings(cluster)).toBe('');
+  });
+});
+
+describe('after a restore from a backup', () => {
+  /** Gives every Lease a new uid, as Velero does. */
+  async function restored(prepare: (cluster: Cluster) => unknown = () => undefined) {
+    const cluster = await upgraded();
+    await cluster.run(acceptAll);
+    await prepare(cluster);
+    const freezes = await cluster.freezes();
+    for (const [name, lease] of cluster.leases.stored)
+      cluster.leases.stored.set(name, { ...lease, uid: `new-${lease.uid}` });
+    return { cluster, freezes };
+  }
+
+  test('records are trusted only once an admin has seen and signed them', async () => {
+    const { cluster, freezes } = await restored();
+    await cluster.store.renewSignatures(call);
+    expect((await cluster.run(acceptAll, { isDryRun: true })).text).toMatch(
+      /\[freeze\]\s+freezes:\s+- scope:/,
+    );
+    expect(await cluster.freezes()).toBe('unreadable');
+    expect((await cluster.run(acceptAll)).code).toBe(exitCodes.done);
+    expect(await cluster.freezes()).toEqual(freezes);
+    expect([...cluster.leases.stored.keys()].toSorted()).toEqual(migratedNames);
+    expect(await cluster.store.findUnsigned(call)).toEqual([]);
+  });
+
+  test('so are records of the previous release, if this one ran before the backup', async () => {
+    const { cluster, freezes } = await restored(async ({ leases, get, store }) => {
+      const { 'chatelaine.dev/signed-uid': _, ...annotations } = get('freeze').annotations;
+      await leases.replace({ ...get('freeze'), annotations });
+      await store.renewSignatures(call);
+    });
+    await cluster.run(acceptAll);
+    expect(await cluster.freezes()).toEqual(freezes);
+  });
+
+  test('an edited record is not offered', async () => {
+    const { cluster } = await restored();
+    cluster.forge('freeze', '"reason":"', '"reason":"edited ');
+    expect((await cluster.run(acceptAll)).text).not.toContain('[freeze]');
+    expect(await cluster.freezes()).toBe('unreadable');
+  });
+
+  test('an unfinished operation, and one that the CLI signed for a Slack user, can only be deleted', async () => {
+    const entry = {
+      kind: 'rotate',
+      requestId: 'r',
+      actor: ada,
+      replyTo: {},
+      startedAt: '2026-01-01T00:00:00Z',
+      locks: [],
+      step: 0,
+      takenOver: 0,
+      state: {},
+    };
+    const { cluster } = await restored(async ({ leases, put }) => {
+      for (const phase of ['working', 'closed'])
+        putSigned(leases, `op-${phase}`, 'journal', { ...entry, phase });
+      await put('lock-of-op', 'lock', {}, 'working');
+      const cli = recordsIn(leases, { keys: { ...botKeys, bot: [] } });
+      const anything = { role: 'journal', schema: z.unknown(), terminalMaySign: () => true };
+      await leases.replace(
+        cli.encode(anything, await put('op-cli', 'journal', {}), { ...entry, phase: 'closed' }),
+      );
+    });
+    await cluster.run(acceptAll);
+    expect([...cluster.leases.stored.keys()].filter((name) => !migratedNames.includes(name))).toEqual([
+      'op-closed',
+    ]);
   });
 });

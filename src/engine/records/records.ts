@@ -75,12 +75,26 @@ const recordAnnotation = 'chatelaine.dev/record';
 
 const signatureAnnotation = 'chatelaine.dev/signature';
 
+/**
+ * The uid that the signature covers. A restore from a backup gives the Lease another uid, and this lets an admin check
+ * that its record is genuine. It never makes a record trusted: an attacker can recreate an old Lease in the same way.
+ */
+const signedUidAnnotation = 'chatelaine.dev/signed-uid';
+
+/** Returns a recreated Lease with the uid that it claims to have had, or undefined if it wasn't recreated. */
+export function beforeRestore(lease: Lease): Lease | undefined {
+  const uid = lease.annotations[signedUidAnnotation];
+  return uid === undefined || uid === lease.uid ? undefined : { ...lease, uid };
+}
+
 /** Holds the text of an unsigned record after an admin has replaced it. The bot never reads it. */
 const replacedAnnotation = 'chatelaine.dev/replaced-record';
 
 const maxReplacedLength = 100_000;
 
 const notSigned = 'isn’t signed with any of the configured signing keys';
+
+const restored = 'was recreated, for example from a backup, and an admin hasn’t accepted it yet';
 
 const signedByTerminal = 'was signed with a terminal key on behalf of another user';
 
@@ -168,7 +182,7 @@ export class RecordStore {
     const text = lease.annotations[recordAnnotation] ?? '';
     // The signature is verified before anything is parsed.
     const signer = this.#verify(kind.role, lease, text);
-    if (signer === undefined) return reject('unsigned', notSigned);
+    if (signer === undefined) return reject('unsigned', this.#whyUnsigned(lease));
     // Trust a signature from this process's own key, or from a more trusted one. A terminal can't verify the bot's
     // key, but it accepts the bot's records this way, because the bot also signs them with the terminal's key.
     const isTrustedSigner = signers.indexOf(signer) <= signers.indexOf(this.#self);
@@ -206,6 +220,21 @@ export class RecordStore {
     return this.#signerOf(lease) !== undefined;
   }
 
+  /** Whether the record has a valid signature, but only for an earlier Lease of that name. */
+  isRestored(lease: Lease): boolean {
+    const original = beforeRestore(lease);
+    return original !== undefined && !this.isSigned(lease) && this.isSigned(original);
+  }
+
+  /** Signs the text in a Lease as it is. The caller must have verified it. Throws kubernetes-conflict. */
+  signAgain(lease: Lease, call: Call): Promise<Lease> {
+    return this.leases.replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call);
+  }
+
+  #whyUnsigned(lease: Lease): string {
+    return this.isRestored(lease) ? restored : notSigned;
+  }
+
   /** Returns the names of Leases whose signatures are missing or invalid. */
   async findUnsigned(call: Call): Promise<readonly string[]> {
     const all = await this.listRecords(call);
@@ -219,15 +248,13 @@ export class RecordStore {
   async renewSignatures(call: Call): Promise<void> {
     for (const lease of (await this.listActive(call)).filter(needsRecord)) {
       const signer = this.#signerOf(lease);
-      if (signer === undefined) this.#logOnce(lease, notSigned);
+      if (signer === undefined) this.#logOnce(lease, this.#whyUnsigned(lease));
       if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isSignedWithCurrentKey(lease))
         continue;
-      await this.leases
-        .replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call)
-        .catch((error: unknown) => {
-          // Another process saved the record in the meantime, which signed it.
-          if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-        });
+      await this.signAgain(lease, call).catch((error: unknown) => {
+        // Another process saved the record in the meantime, which signed it.
+        if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+      });
     }
   }
 
@@ -251,7 +278,9 @@ export class RecordStore {
 
   #isSignedWithCurrentKey(lease: Lease): boolean {
     const { annotations } = this.#sign(lease, lease.annotations[recordAnnotation] ?? '');
-    return annotations[signatureAnnotation] === lease.annotations[signatureAnnotation];
+    return [signatureAnnotation, signedUidAnnotation].every(
+      (key) => annotations[key] === lease.annotations[key],
+    );
   }
 
   /**
@@ -267,6 +296,7 @@ export class RecordStore {
       ...lease.annotations,
       [recordAnnotation]: text,
       [signatureAnnotation]: signatures.join(' '),
+      ...(lease.uid !== undefined && { [signedUidAnnotation]: lease.uid }),
     };
     return { ...lease, annotations };
   }

@@ -5,11 +5,13 @@ import { createApi, type KubernetesApi, undefinedIfMissing } from '../clients/ku
 import { openConnection } from '../clients/kubernetes/connection.ts';
 import { type ClusterAccess, loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
-import { createSend, type Send } from '../clients/kubernetes/request.ts';
+import { applyProxyVariables, showPluginOutput } from '../clients/kubernetes/personal-kubeconfig.ts';
+import { createSend, loadCredentials, type Send } from '../clients/kubernetes/request.ts';
 import { assertLoggedIn } from '../clients/kubernetes/self-review.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
 import type { Call } from '../core/async/call.ts';
 import { isRecoverable } from '../core/async/interruption.ts';
+import { untilAborted } from '../core/async/promises.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names/names.ts';
@@ -28,6 +30,7 @@ import { isRunning } from './workloads/availability.ts';
 
 export interface SurveyOptions {
   readonly access: ClusterAccess;
+  readonly env: NodeJS.ProcessEnv;
   readonly version: string;
   readonly clock: Clock;
   readonly log: Log;
@@ -51,15 +54,22 @@ export interface Surveyor {
 }
 
 /** Throws config-invalid if the kubeconfig can't be read. Sends no request yet. */
-export function openSurveyor({ access, version, clock, log }: SurveyOptions): Surveyor {
+export function openSurveyor({ access, env, version, clock, log }: SurveyOptions): Surveyor {
   const userAgent = `chatelaine/${version}`;
-  const connection = openConnection(loadKubeConfig(access), clock, userAgent);
+  const config = loadKubeConfig(access);
+  applyProxyVariables(config, env);
+  showPluginOutput(config);
+  const connection = openConnection(config, clock, userAgent);
   const serverClock = new ServerClock(clock, log);
   const send = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });
   const api = createApi(send);
   return {
     send,
-    survey: (call) => survey({ api, send, server: connection.server }, call),
+    async survey(call) {
+      // A login in the browser can take longer than a request may.
+      await untilAborted(loadCredentials(connection, 'logging in to the cluster'), call.signal);
+      return survey({ api, send, server: connection.server }, call);
+    },
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
     activeService: (address, call) => findActiveService(send, address, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),

@@ -1,9 +1,11 @@
 /** Reads and merges kubeconfig files the way kubectl does. */
 
 import { existsSync, readFileSync } from 'node:fs';
-import { delimiter, dirname } from 'node:path';
-import { KubeConfig } from '@kubernetes/client-node';
+import { delimiter, dirname, resolve } from 'node:path';
+import { KubeConfig, type User } from '@kubernetes/client-node';
+import { z } from 'zod';
 import { decodeText, describeYamlError, parseYaml } from '../../core/formats/yaml.ts';
+import { tokenFileUser } from './token-file.ts';
 
 /** Returns the error to throw. `cause` never quotes the file, which contains credentials. */
 type Fail = (file: string, cause: string) => Error;
@@ -36,7 +38,23 @@ function readKubeconfig(file: string, fail: Fail): KubeConfig {
     const missing = /^\w+\[\d+\][\w.]+ is missing$/.exec(error instanceof Error ? error.message : '');
     throw fail(file, missing?.[0] ?? 'a cluster, user or context is invalid');
   }
+  config.users = config.users.map((user) => withTokenFile(user, document?.value, dirname(file)));
   return config;
+}
+
+const TokenFiles = z.object({
+  users: z.array(
+    z.object({ name: z.string(), user: z.object({ tokenFile: z.string().nullish() }).nullish() }),
+  ),
+});
+
+/** Applies `tokenFile`, which client-node ignores. As in kubectl, it takes precedence over `token`. */
+function withTokenFile(user: User, kubeconfig: unknown, directory: string): User {
+  const file = TokenFiles.safeParse(kubeconfig).data?.users.find(({ name }) => name === user.name)?.user
+    ?.tokenFile;
+  return file
+    ? { ...user, ...tokenFileUser(resolve(directory, file)), name: user.name, token: undefined }
+    : user;
 }
 
 function readKubeconfigText(file: string, fail: Fail): string {

@@ -4,7 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
-import { headerSafe } from '../../core/sanitize.ts';
+import { headerSafe, quote } from '../../core/sanitize.ts';
 import { exchange, type HttpResponse, type NoResponse, sendOnce } from '../http.ts';
 import type { Connection } from './connection.ts';
 import { noResponseError, type RequestSummary, refusalError, unexpectedResponse } from './errors.ts';
@@ -91,9 +91,7 @@ async function send(
   request: ApiRequest,
   call: Call,
 ): Promise<HttpResponse> {
-  const { headers, dispatcher } = await connection.authorise().catch((error: unknown) => {
-    throw credentialError(request, error);
-  });
+  const { headers, dispatcher } = await loadCredentials(connection, request.activity);
   const { method, body, contentType = 'application/json' } = request;
   const readDate = serverClock.startReading();
   const answer = await sendOnce(dispatcher, {
@@ -112,10 +110,39 @@ async function send(
   return answer;
 }
 
-function credentialError(request: ApiRequest, error: unknown): ChatelaineError {
+/** Reads the credentials, or gets them from the kubeconfig's plugin. Throws kubernetes-denied. */
+export function loadCredentials(
+  connection: Connection,
+  activity: string,
+): ReturnType<Connection['authorise']> {
+  return connection.authorise().catch((error: unknown) => {
+    const plugin = (connection.config.getCurrentUser()?.exec as { readonly command?: string } | undefined)
+      ?.command;
+    const isFileError = error instanceof Error && 'syscall' in error && error.syscall === 'open';
+    throw plugin === undefined || isFileError
+      ? credentialError(activity, error)
+      : pluginError(activity, plugin, error);
+  });
+}
+
+/** The plugin's own message is left out, because it may contain a token. */
+function pluginError(activity: string, plugin: string, error: unknown): ChatelaineError {
+  const isMissing = systemCode(error) === 'ENOENT';
   return new ChatelaineError({
     code: 'kubernetes-denied',
-    activity: request.activity,
+    activity,
+    problem: `the kubeconfig’s credential plugin ${quote(plugin)} ${isMissing ? 'isn’t installed' : 'failed'}`,
+    state: 'Nothing was changed.',
+    next: isMissing
+      ? 'Install the plugin, or use a token. The bot’s image includes no plugins.'
+      : 'Log in again, and check that kubectl works with this kubeconfig.',
+  });
+}
+
+function credentialError(activity: string, error: unknown): ChatelaineError {
+  return new ChatelaineError({
+    code: 'kubernetes-denied',
+    activity,
     problem: `the bot’s Kubernetes credentials can’t be read (${systemCode(error)})`,
     state: 'Nothing was changed.',
     next: 'Check the token and CA files in the configuration.',

@@ -25,6 +25,11 @@ export interface WatchEvents {
   unanswered(): void;
 }
 
+const connectTimeoutMs = 30_000;
+
+/** The API server sends a bookmark about once a minute. TCP keep-alive finds a dead server sooner than this. */
+const silenceTimeoutMs = 70_000;
+
 type Callback = (phase: string, object: unknown, event?: unknown) => void;
 
 type Done = (error: unknown) => void;
@@ -62,6 +67,9 @@ export class SlimWatch<T> extends Watch {
   ): Promise<AbortController> {
     if (this.#closed) return new AbortController();
     this.#events.starting();
+    // client-node has one private timeout. It reads it once before it connects, and then whenever data arrives.
+    const first = [connectTimeoutMs];
+    Object.defineProperty(this, 'requestTimeoutMs', { get: () => first.pop() ?? silenceTimeoutMs });
     const state = { connected: false, ended: false };
     const end: Done = (error) => {
       state.ended = true;

@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { openConnection } from '../../../src/clients/kubernetes/connection.ts';
 import { loadKubeConfig } from '../../../src/clients/kubernetes/kubeconfig.ts';
+import {
+  applyProxyVariables,
+  showPluginOutput,
+} from '../../../src/clients/kubernetes/personal-kubeconfig.ts';
+import { loadCredentials } from '../../../src/clients/kubernetes/request.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'chatelaine-kubeconfig-'));
 
@@ -48,4 +55,43 @@ test.each([
   ['clusters: [{ name: a, cluster: {} }]', '0: clusters[0].cluster.server is missing'],
 ])('names the file and the cause for %j', (content, cause) => {
   expect(() => load(content)).toThrow(cause);
+});
+
+function loadUser(user: object) {
+  return load(
+    complete(1)
+      .replace(', certificate-authority: ca.pem', '')
+      .replace('{ token: token-1 }', JSON.stringify(user)),
+  );
+}
+
+const logIn = (config: ReturnType<typeof load>) =>
+  loadCredentials(openConnection(config, systemClock, 'test'), 'logging in');
+
+test('reads tokenFile, relative to the kubeconfig', async () => {
+  writeFileSync(join(directory, 'token'), 'from-file\n');
+  const { headers } = await logIn(loadUser({ token: 'older', tokenFile: '../token' }));
+  expect(headers['Authorization']).toBe('Bearer from-file');
+});
+
+test('names a credential plugin that is missing', async () => {
+  await expect(logIn(loadUser({ exec: { command: 'no-such-plugin' } }))).rejects.toThrow(
+    /no-such-plugin.* isn’t installed/,
+  );
+});
+
+test('shows what a failing plugin prints, but keeps it out of the error', async () => {
+  const config = loadUser({ exec: { command: 'sh', args: ['-c', 'echo session expired >&2; exit 1'] } });
+  const shown: unknown[] = [];
+  showPluginOutput(config, { write: (text) => shown.push(text) > 0 });
+  await expect(logIn(config)).rejects.toMatchObject({
+    problem: expect.stringMatching(/plugin .sh. failed$/),
+  });
+  expect(shown.join('')).toBe('session expired\n');
+});
+
+test('applies HTTPS_PROXY to the API server', () => {
+  const config = load(complete(1).replace('127.0.0.1', 'api.test'));
+  applyProxyVariables(config, { HTTPS_PROXY: 'http://me:p%40ss@proxy.test:3128' });
+  expect(config.getCurrentCluster()?.proxyUrl).toBe('http://me:p%40ss@proxy.test:3128');
 });

@@ -1,0 +1,30 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { openConnection } from '../../../src/clients/kubernetes/connection.ts';
+import { loadKubeConfig } from '../../../src/clients/kubernetes/kubeconfig.ts';
+import { SlimWatch } from '../../../src/clients/kubernetes/slim-watch.ts';
+import { systemClock } from '../../../src/core/clock.ts';
+
+test('each watch gets 30 s to connect, and then waits long enough for a bookmark', async () => {
+  const api = createServer((_, response) => response.flushHeaders());
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const server = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
+  const connection = openConnection(loadKubeConfig({ how: 'server', server }), systemClock, 'test');
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  onTestFinished(async () => {
+    timers.mockRestore();
+    await connection.close();
+    api.close();
+  });
+  const ignore = () => undefined;
+  const watch = new SlimWatch(connection, ignore, {
+    starting: ignore,
+    connected: ignore,
+    unanswered: ignore,
+  });
+  for (const path of ['/first', '/second']) (await watch.watch(path, {}, ignore, ignore)).abort();
+  const timeouts = timers.mock.calls.filter(([expire]) => String(expire).includes('TimeoutError'));
+  expect(timeouts.map(([, ms]) => ms)).toEqual([30_000, 70_000, 30_000, 70_000]);
+});

@@ -6,6 +6,7 @@
  */
 
 import type { Call } from '../core/async/call.ts';
+import type { RepoPath } from '../core/names/git.ts';
 import type {
   CommitId,
   Namespace,
@@ -234,6 +235,8 @@ export interface CommitToApply {
    * waits for exactly `commit`.
    */
   readonly isDescendant?: (commit: CommitId, call: Call) => Promise<boolean>;
+  /** Reads a file of the repository at any commit. */
+  readonly readFile?: (path: RepoPath, at: CommitId, call: Call) => Promise<string | undefined>;
   readonly change: ObjectChange;
   /**
    * Called when the reason for a delay is first known, and whenever it changes. The wait continues afterwards. Only

@@ -192,6 +192,13 @@ describe('the admission policy', () => {
     expect([status, body.message]).toEqual([422, expect.stringContaining('chatelaine may')]);
   });
 
+  test('allows a request to hydrate an Application', async () => {
+    const patch = { metadata: { annotations: { 'argocd.argoproj.io/hydrate': 'normal' } } };
+    expect((await asBot.patch('merge', `${application('jellyfin').path}?dryRun=All`, patch)).status).toBe(
+      200,
+    );
+  });
+
   test('is backed by a role that allows no other write', async () => {
     const answers = await Promise.all([
       asBot.call('DELETE', application('jellyfin').path),

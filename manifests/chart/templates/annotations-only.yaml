@@ -74,7 +74,7 @@ spec:
         variables.isSecret ? ['force-sync'] :
         variables.isStore ? ['chatelaine.dev/look-again'] :
         variables.isFlux ? ['reconcile.fluxcd.io/requestedAt'] :
-        request.resource.resource == 'applications' ? ['argocd.argoproj.io/refresh'] :
+        request.resource.resource == 'applications' ? ['argocd.argoproj.io/refresh', 'argocd.argoproj.io/hydrate'] :
         request.resource.resource == 'applicationsets' ? ['argocd.argoproj.io/application-set-refresh'] :
         request.resource.resource == 'daemonsets' ? ['deprecated.daemonset.template.generation'] : []
     - name: now

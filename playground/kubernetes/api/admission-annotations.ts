@@ -78,7 +78,7 @@ function annotationsOf(resource: string): readonly string[] | undefined {
   if (resource === 'externalsecrets') return ['force-sync'];
   if (stores.includes(resource)) return ['chatelaine.dev/look-again'];
   if (fluxObjects.includes(resource)) return ['reconcile.fluxcd.io/requestedAt'];
-  if (resource === 'applications') return ['argocd.argoproj.io/refresh'];
+  if (resource === 'applications') return ['argocd.argoproj.io/refresh', 'argocd.argoproj.io/hydrate'];
   if (resource === 'applicationsets') return ['argocd.argoproj.io/application-set-refresh'];
   return workloads.includes(resource) ? [] : undefined;
 }

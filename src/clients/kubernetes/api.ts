@@ -50,7 +50,7 @@ export interface Annotation {
   readonly where: ResourceRef;
   /**
    * Which annotation to set. `sync` forces an ExternalSecret to sync. `revalidate` makes External Secrets check a
-   * store again. `reconcile` makes Flux reconcile an object. `refresh` and `refreshSet` make Argo CD read Git.
+   * store again. `reconcile` makes Flux reconcile an object. `refresh`, `hydrate` and `refreshSet` make Argo CD read Git.
    * `restart` changes a pod template, which restarts the workload.
    */
   readonly what: keyof typeof ownAnnotations | 'restart';
@@ -243,6 +243,7 @@ export const ownAnnotations = {
   revalidate: 'chatelaine.dev/look-again',
   reconcile: 'reconcile.fluxcd.io/requestedAt',
   refresh: 'argocd.argoproj.io/refresh',
+  hydrate: 'argocd.argoproj.io/hydrate',
   refreshSet: 'argocd.argoproj.io/application-set-refresh',
 } as const;
 

@@ -12,7 +12,8 @@ import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
 import { localObjects } from './deployments.ts';
 import { comparisonError, explainArgoFailure } from './explain-failure.ts';
 import { type Application, readApplication, readApplicationSet } from './objects.ts';
-import { type ArgoKind, Refresher, type RefreshOptions } from './refresh.ts';
+import { promotedSources, type ResolveSources } from './promoted-commits.ts';
+import { type ArgoKind, Refresher, type RefreshOptions, type RefreshTarget } from './refresh.ts';
 import { type ArgoReader, readArgoObjects } from './status.ts';
 import { nameApplication, type SyncProgress, syncProgress } from './sync-progress.ts';
 import { tracksBranch } from './units.ts';
@@ -39,7 +40,8 @@ export class ArgoApplyWatch {
   readonly #request: CommitToApply;
   readonly #call: Call;
   readonly #contains: (commit: CommitId | undefined) => Promise<boolean>;
-  readonly #refreshers: Readonly<Record<ArgoKind, Refresher>>;
+  readonly #refreshers: Readonly<Record<RefreshTarget, Refresher>>;
+  readonly #sourcesOf: ResolveSources;
   /**
    * The Application to watch. If the request names an ApplicationSet, this is undefined until the set has generated
    * the Application.
@@ -53,7 +55,9 @@ export class ArgoApplyWatch {
     this.#request = request;
     this.#call = call;
     this.#contains = commitMatcher(request, call);
+    this.#sourcesOf = promotedSources(request, call);
     this.#refreshers = {
+      hydrator: new Refresher(options, 'hydrator'),
       Application: new Refresher(options, 'Application'),
       ApplicationSet: new Refresher(options, 'ApplicationSet'),
     };
@@ -139,7 +143,7 @@ export class ArgoApplyWatch {
   async #checkApplication(application: Application): Promise<ApplyOutcome | Unfinished> {
     const { commit, change } = this.#request;
     const what = nameApplication(application);
-    const sources = application.sources.filter((each) => tracksBranch(each, change.file));
+    const sources = (await this.#sourcesOf(application)).filter((each) => tracksBranch(each, change.file));
     const [first] = sources;
     if (first === undefined)
       return {
@@ -147,19 +151,15 @@ export class ArgoApplyWatch {
         what: `${what} doesn’t track the branch ${change.file.branch}. Check its \`targetRevision\``,
       };
     const error = comparisonError(application);
-    const hasCommit = await this.#allContain(sources.map(({ compared }) => compared));
-    if (error !== undefined || !hasCommit) {
+    if (error !== undefined) {
       await this.#refreshers.Application.request(application, this.#call);
-      return error === undefined
-        ? this.#awaitingRefresh(
-            'Application',
-            `${what} has not ${application.isHydrated ? 'hydrated' : 'fetched'} commit ${commit.slice(0, 7)} yet`,
-          )
-        : {
-            state: 'blocked',
-            what: `${what} can’t be compared with Git. ${explainArgoFailure(application, error)}`,
-          };
+      return {
+        state: 'blocked',
+        what: `${what} can’t be compared with Git. ${explainArgoFailure(application, error)}`,
+      };
     }
+    if (!(await this.#allContain(sources.map(({ compared }) => compared))))
+      return this.#requestCommit(application);
     const isAttempted = await this.#allContain(sources.map(({ attempted }) => attempted));
     const sync = isAttempted ? application.lastSync : undefined;
     const progress = syncProgress(
@@ -171,8 +171,24 @@ export class ArgoApplyWatch {
       : progress;
   }
 
-  #awaitingRefresh(kind: ArgoKind, what: string): Unfinished {
-    const { refusal } = this.#refreshers[kind];
+  /** Asks Argo CD to read the commit, and says which step is missing. */
+  async #requestCommit(application: Application): Promise<Unfinished> {
+    const { isHydrated, hydrated, promotion } = application;
+    const [what, commit] = [nameApplication(application), this.#request.commit.slice(0, 7)];
+    const target = isHydrated && !(await this.#contains(hydrated)) ? 'hydrator' : 'Application';
+    await this.#refreshers[target].request(application, this.#call);
+    if (target === 'hydrator')
+      return this.#awaitingRefresh(target, `${what} has not hydrated commit ${commit} yet`);
+    if (promotion === undefined)
+      return this.#awaitingRefresh(target, `${what} has not fetched commit ${commit} yet`);
+    return {
+      state: 'blocked',
+      what: `${what} hydrated commit ${commit} to the branch ${promotion.from}. Promote it to ${promotion.to}`,
+    };
+  }
+
+  #awaitingRefresh(target: RefreshTarget, what: string): Unfinished {
+    const { refusal } = this.#refreshers[target];
     return {
       state: 'pending',
       what: refusal === undefined ? what : `${what}. The bot couldn’t request a refresh: ${refusal}`,

@@ -53,6 +53,20 @@ export interface Application extends PlainObjectName, ApplicationSpec {
    * applied nothing from Git.
    */
   readonly lastSync?: LastSync;
+  /** The source commit that the hydrator rendered last. */
+  readonly hydrated?: CommitId | undefined;
+  readonly promotion?: Promotion | undefined;
+}
+
+/** With `hydrateTo`, Argo CD renders to a staging branch, and something else has to promote that to the synced one. */
+export interface Promotion {
+  readonly from: string;
+  readonly to: string;
+  /** The directory with the rendered manifests. */
+  readonly path: string;
+  /** Like those of `ApplicationSource`, but commits of the synced branch. */
+  readonly compared: CommitId | undefined;
+  readonly attempted: CommitId | undefined;
 }
 
 export interface ApplicationSource {
@@ -92,6 +106,8 @@ export interface ManagedResource extends AppliedObject {
   readonly status: string;
   /** Whether it is in the cluster but no longer in Git. */
   readonly requiresPruning: boolean;
+  /** Whether it is a sync hook. Argo CD doesn't compare hooks with Git, and marks them all `requiresPruning`. */
+  readonly hook?: boolean | undefined;
 }
 
 export interface LastSync {
@@ -183,7 +199,13 @@ const Spec = z.object({
   project: Text,
   source: Source.nullish(),
   sources: shortList(Source),
-  sourceHydrator: z.object({ drySource: Source }).nullish(),
+  sourceHydrator: z
+    .object({
+      drySource: Source,
+      syncSource: z.object({ targetBranch: Text, path: Text }).prefault({}),
+      hydrateTo: z.object({ targetBranch: Text }).nullish(),
+    })
+    .nullish(),
   destination: z.object({ server: OptionalText, name: OptionalText, namespace: OptionalText }),
   syncPolicy: z
     .object({
@@ -218,7 +240,9 @@ const Status = z.object({
       comparedTo: z.object({ source: Source.nullish(), sources: shortList(Source) }).nullish(),
     })
     .prefault({}),
-  resources: listOf(z.object({ ...objectFields, status: Text, requiresPruning: Flag })),
+  resources: listOf(
+    z.object({ ...objectFields, status: Text, requiresPruning: Flag, hook: z.boolean().optional() }),
+  ),
   conditions: shortList(z.object({ type: Text, message: Text })),
   operationState: z
     .object({
@@ -231,7 +255,9 @@ const Status = z.object({
       syncResult: z
         .object({
           ...revisionFields,
-          resources: listOf(z.object({ ...objectFields, status: Text, message: Text })),
+          resources: listOf(
+            z.object({ ...objectFields, status: Text, message: Text, hookPhase: OptionalText }),
+          ),
         })
         .prefault({}),
     })
@@ -269,7 +295,23 @@ export function readApplication(object: unknown): Application | undefined {
     resources: status.resources,
     conditions: status.conditions,
     lastSync,
+    ...hydrationOf(spec, status),
   };
+}
+
+function hydrationOf({ sourceHydrator }: Spec, status: Status): Pick<Application, 'hydrated' | 'promotion'> {
+  if (sourceHydrator == null) return {};
+  const { hydrateTo, syncSource } = sourceHydrator;
+  const hydrated = CommitId.safeParse(status.sourceHydrator?.lastSuccessfulOperation?.drySHA).data;
+  if (hydrateTo == null) return { hydrated };
+  const promotion = {
+    from: hydrateTo.targetBranch,
+    to: syncSource.targetBranch,
+    path: repositoryPath(syncSource.path),
+    compared: CommitId.safeParse(status.sync.revision).data,
+    attempted: CommitId.safeParse(status.operationState?.syncResult.revision).data,
+  };
+  return { hydrated, promotion };
 }
 
 function identityOf(metadata: z.infer<typeof Metadata>, kind: keyof typeof refreshAnnotations) {
@@ -413,7 +455,11 @@ function lastSyncOf({ operationState }: Status): LastSync | undefined {
     // failed.
     message: `${message} ${withStatus('SyncFailed')[0]?.message ?? ''}`,
     retries: retryCount,
-    applied: withStatus('Synced'),
+    // The result for a hook may have only a phase.
+    applied: [
+      ...withStatus('Synced'),
+      ...withStatus('').filter(({ hookPhase }) => hookPhase === 'Succeeded'),
+    ],
     notPruned: withStatus('PruneSkipped'),
   };
 }

@@ -21,9 +21,13 @@ export interface RefreshOptions {
 const maxRequests = 4;
 
 const annotations = {
-  Application: { what: 'refresh', mark: 'normal' },
-  ApplicationSet: { what: 'refreshSet', mark: 'true' },
+  Application: { kind: 'Application', what: 'refresh', mark: 'normal' },
+  ApplicationSet: { kind: 'ApplicationSet', what: 'refreshSet', mark: 'true' },
+  // A refresh reads only the rendered branch. This makes the source hydrator read the branch that people edit.
+  hydrator: { kind: 'Application', what: 'hydrate', mark: 'normal' },
 } as const;
+
+export type RefreshTarget = keyof typeof annotations;
 
 /**
  * Sends the refresh requests for one object, with growing pauses between them. A refresh only makes Argo CD read Git:
@@ -31,7 +35,7 @@ const annotations = {
  */
 export class Refresher {
   readonly #options: RefreshOptions;
-  readonly #kind: ArgoKind;
+  readonly #target: RefreshTarget;
   #requests = 0;
   #nextAt = 0;
   /**
@@ -40,9 +44,9 @@ export class Refresher {
    */
   refusal: string | undefined;
 
-  constructor(options: RefreshOptions, kind: ArgoKind) {
+  constructor(options: RefreshOptions, target: RefreshTarget) {
     this.#options = options;
-    this.#kind = kind;
+    this.#target = target;
   }
 
   /**
@@ -53,12 +57,12 @@ export class Refresher {
     const { api, guard, clock, refetchAfterMs } = this.#options;
     if (object.isRefreshing || this.#requests >= maxRequests || clock.monotonic() < this.#nextAt) return;
     const { namespace, name, resourceVersion } = object;
-    const kind = this.#kind;
+    const { kind, ...annotation } = annotations[this.#target];
     const activity = `asking Argo CD to refresh ${kind} ${namespace}/${name}`;
     try {
       await guard.require(kind, activity, call);
       await api.annotate(
-        { where: { kind, namespace, name }, ...annotations[kind], resourceVersion, activity },
+        { where: { kind, namespace, name }, ...annotation, resourceVersion, activity },
         call,
       );
       this.refusal = undefined;

@@ -33,7 +33,10 @@ export interface ComparedApplication {
  */
 export function syncProgress(compared: ComparedApplication, change: ObjectChange): SyncProgress {
   const { database } = change;
-  const own = objectProgress(compared, change);
+  const isHook = compared.application.resources.some(
+    (each) => each.hook === true && isSameAppliedObject(each, change.object),
+  );
+  const own = isHook ? hookProgress(compared, change) : objectProgress(compared, change);
   const entry =
     database && compared.application.resources.find((each) => isSameAppliedObject(each, database));
   return own.state === 'applied' && entry !== undefined && entry.status !== 'Synced'
@@ -49,6 +52,19 @@ function objectProgress(compared: ComparedApplication, { object, isRemoved }: Ob
   if (entry !== undefined && isInGit !== isRemoved) return outOfSync(compared, entry);
   const what = `${nameApplication(application)} ${isRemoved ? 'still builds' : 'doesn’t build'} ${nameObject(object)}`;
   return blocked(`${what}. Check which files it includes, and whether the change was reverted`);
+}
+
+/** A changed hook doesn't make its Application OutOfSync, so only the result of a sync shows that it was applied. */
+function hookProgress(
+  { application, sync }: ComparedApplication,
+  { object, isRemoved }: ObjectChange,
+): SyncProgress {
+  const what = `${nameObject(object)} is a hook of ${nameApplication(application)}`;
+  if (isRemoved) return blocked(`${what}, and Argo CD doesn’t prune hooks. Delete it yourself`);
+  if (sync !== undefined && isFailing(application, sync)) return failedSync(application, sync);
+  if (application.isSyncing) return runningSync(application);
+  if (sync?.applied.some((each) => isSameAppliedObject(each, object)) === true) return { state: 'applied' };
+  return blocked(`${what}, and a changed hook doesn’t start a sync. Run \`${syncCommand(application)}\``);
 }
 
 function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncProgress {

@@ -164,7 +164,8 @@ export function applyCommit(
   const host = requireGitHost(ports);
   const isDescendant = (other: CommitId): Promise<boolean> =>
     retryWhileUnavailable(clock, call, () => carriesChange(host, merged, other, call));
-  return deployer.apply({ ...request, commit: merged.commit, isDescendant }, mark, call);
+  const readFile: CommitToApply['readFile'] = (path, at) => host.readFile(path, at, call);
+  return deployer.apply({ ...request, commit: merged.commit, isDescendant, readFile }, mark, call);
 }
 
 function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {

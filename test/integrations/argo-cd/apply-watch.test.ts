@@ -24,7 +24,7 @@ function lastSync(phase, revision, { resources = [], ...more } = {}) {
 }
 
 /** Runs the watch for ten simulated minutes. `read` returns the Application at a given time. */
-async function watch(read, { change = {}, guard = async () => {}, set = argoSet() } = {}) {
+async function watch(read, { change = {}, guard = async () => {}, set = argoSet(), files = {} } = {}) {
   const deadline = new AbortController();
   const [delays, refreshes] = [[], []];
   let now = 0;
@@ -38,7 +38,7 @@ async function watch(read, { change = {}, guard = async () => {}, set = argoSet(
   const api = {
     get: async ({ kind }) =>
       kind === 'ApplicationSet' ? set : typeof read === 'function' ? read(now) : read,
-    annotate: async ({ mark }) => refreshes.push(mark),
+    annotate: async ({ what, mark }) => refreshes.push(what === 'hydrate' ? what : mark),
   };
   const options = {
     api,
@@ -52,6 +52,7 @@ async function watch(read, { change = {}, guard = async () => {}, set = argoSet(
     unit: { kind: 'Application', namespace: 'argocd', name: 'web' },
     commit: merge,
     isDescendant: async (commit) => commit === later,
+    readFile: async (path, at) => files[`${at}:${path}`],
     change: {
       object: secretOfWeb,
       file: { ...mainBranch, path: 'apps/web/secret.yaml' },
@@ -102,6 +103,42 @@ test('with a hydrator, the cluster must be compared with the commit that was ren
   };
   expect([await stateAt('d'.repeat(40)), await stateAt('e'.repeat(40))]).toEqual(['applied', 'late']);
 });
+
+test('with hydrateTo, the change is hydrated, then waits for a promotion, which may be a squash', async () => {
+  const squash = 'e'.repeat(40);
+  const at = (drySHA, drySha) => {
+    const branches = {
+      hydrateTo: { targetBranch: 'next' },
+      syncSource: { targetBranch: 'live', path: 'web' },
+    };
+    const spec = { sourceHydrator: { drySource: source, ...branches } };
+    const status = { sourceHydrator: { lastSuccessfulOperation: { drySHA, hydratedSHA: 'd'.repeat(40) } } };
+    const files = { [`${squash}:web/hydrator.metadata`]: JSON.stringify({ drySha }) };
+    return watch(compared(squash, [synced], { spec, status }), { files });
+  };
+  expect((await at(before, before)).refreshes).toContain('hydrate');
+  expect((await at(merge, before)).delays).toEqual([
+    expect.stringMatching(/^blocked: .* next. Promote it to live/),
+  ]);
+  expect((await at(merge, undefined)).outcome.state).toBe('late');
+  expect((await at(merge, merge)).outcome).toMatchObject({ state: 'applied', commit: merge });
+});
+
+test.each([synced, { ...secretOfWeb, hookPhase: 'Succeeded' }])(
+  'a hook is applied only by a sync of the change (%#)',
+  async (result) => {
+    const after = (revision, resources = [result]) =>
+      compared(
+        merge,
+        [{ ...secretOfWeb, hook: true, requiresPruning: true }],
+        lastSync('Succeeded', revision, { resources }),
+      );
+    expect((await watch(after(merge))).outcome.state).toBe('applied');
+    expect((await watch(after(merge, []))).outcome.state).toBe('late');
+    expect((await watch(after(before))).delays.join()).toMatch(/^blocked: .* is a hook .*argocd app sync/);
+    expect((await watch(after(merge), removal)).delays.join()).toContain('doesn’t prune hooks');
+  },
+);
 
 const leaky = 'error when patching {"data":{"token":"CANARY"}}: field is immutable';
 const conditions = (type, message) => ({ status: { conditions: [{ type, message }] } });

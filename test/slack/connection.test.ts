@@ -1,6 +1,8 @@
 import { createHmac } from 'node:crypto';
 import { afterEach, describe, expect, test } from 'vitest';
 import { app, channels, people } from '../../playground/slack/seed.ts';
+import { silentLog } from '../../src/core/log.ts';
+import { connectSlack } from '../../src/slack/connect.ts';
 import { fastClock } from '../support/fast-clock.ts';
 import {
   closeAll,
@@ -42,6 +44,30 @@ describe('connections', () => {
       expect(logged.filter(({ message }) => message === 'Slack connection open')).toHaveLength(4);
     },
   );
+
+  test('of five pods survive a refresh, although Slack refuses an eleventh connection', async () => {
+    const { slack, bot, dispatcher, logged } = await startBot({ clock: fastClock(4) });
+    const others = Array.from({ length: 4 }, () =>
+      connectSlack({
+        mode: { mode: 'socket', appToken: app.appToken },
+        botToken: app.botToken,
+        slackApiUrl: slack.apiUrl,
+        commands: { '/secret': 'secret' },
+        clock: fastClock(4),
+        log: silentLog,
+      }),
+    );
+    try {
+      await Promise.all(others.map((each) => each.start(dispatcher)));
+      await slack.until(() => slack.connections === 10, 'ten connections');
+      slack.disconnect('refresh_requested', 'one');
+      await expect.poll(() => logged.some(({ message }) => message === 'Slack connection ended')).toBe(true);
+      expect((await slack.say({ ...robin, text: '/secret list' })).kind).toBe('acknowledged');
+      await expect.poll(() => bot.health(), { timeout: 20_000 }).toEqual({ connections: 2, problems: [] });
+    } finally {
+      await Promise.all(others.map((each) => each.close()));
+    }
+  }, 30_000);
 
   test('come back after the network was cut', async () => {
     const { slack, bot } = await startBot({ clock: fastClock(4) });

@@ -9,7 +9,7 @@ import { shell } from '../../core/cards/shell-command.ts';
  */
 export function reinstallCommand(namespace: string): Text {
   return [
-    'Reapply the chart’s manifests: ',
+    'If the chart is older than the image, upgrade the chart. Otherwise, reapply its manifests: ',
     shell`helm get manifest chatelaine -n ${namespace} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -`,
   ];
 }

@@ -192,6 +192,7 @@ describe('/vault doctor', () => {
       expect(wrong.text).toContain(
         '✗ Kubernetes: the admission policy is not enforced for ExternalSecret, Deployment',
       );
+      expect(wrong.text).toContain('older than the image, upgrade the chart');
       expect(wrong.text).toContain(
         'helm get manifest chatelaine -n chatelaine | kubectl apply --server-side --force-conflicts --field-manager=helm -f -',
       );

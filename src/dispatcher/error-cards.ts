@@ -21,6 +21,7 @@ const buttonLabels: Readonly<Record<string, string>> = {
   'secret set': 'Enter a value',
   'secret rotate': 'Rotate',
   'secret sync': 'Sync',
+  'secret thaw': 'Thaw',
   'secret status': 'Status',
   'secret list': 'All secrets',
   'secret history': 'History',

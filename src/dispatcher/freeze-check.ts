@@ -45,7 +45,7 @@ export async function assertNotFrozen(
   const isScoped = frozen.unreadable !== true && frozen.freezes.some(({ scope }) => scope !== everything);
   const touched = isScoped ? await touchedBy(context, command, args) : undefined;
   const freeze = findBlockingFreeze(frozen, () => touched, context.fleet.clusters);
-  if (freeze !== undefined) throw frozenError(freeze, { permissions: context.permissions });
+  if (freeze !== undefined) throw frozenError(freeze, context);
 }
 
 /** The commands with these permissions change only the path that supplies their keys. */

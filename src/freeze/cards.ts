@@ -1,6 +1,6 @@
 /** The cards for a freeze or a thaw. */
 
-import { type Card, formatMarkup, sentence } from '../core/cards/card.ts';
+import { type Card, formatMarkup, sentence, type Text } from '../core/cards/card.ts';
 import { quoted } from '../core/cards/message.ts';
 import { describeDuration } from '../core/time.ts';
 import { describeRejected, type RejectedRecord } from '../engine/records/rejected.ts';
@@ -17,13 +17,20 @@ export function unreadableCard(rejected: RejectedRecord): Card {
   };
 }
 
-export function frozenCard({ scope, by, since, reason }: Freeze): Card {
+export function freezeEndLines(until: Freeze['until']): readonly Text[] {
+  return until === undefined
+    ? []
+    : [['The freeze expires ', { time: until }, ', unless someone extends it.']];
+}
+
+export function frozenCard({ scope, by, since, until, reason }: Freeze): Card {
   return {
     state: 'warning',
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `Reason: ${quoted(reason)}.`,
       'Chatelaine won’t change these secrets until someone lifts the freeze. External Secrets will keep syncing them.',
+      ...freezeEndLines(until),
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     askedBy: by,
@@ -46,7 +53,7 @@ export function thawedCard(thawed: Thawed | undefined): Card {
     title: `${describeWritesFirst(freeze.scope)} are allowed again`,
     lines: [
       [
-        `The freeze lasted ${describeDuration(Date.parse(at) - Date.parse(freeze.since))}. It was created by `,
+        `The freeze ${at === freeze.until ? 'expired after' : 'lasted'} ${describeDuration(Date.parse(at) - Date.parse(freeze.since))}. It was created by `,
         { person: freeze.by },
         ` (reason: ${quoted(freeze.reason)}).`,
       ],

@@ -1,7 +1,8 @@
 /** Explains to a user why a freeze blocks their change. */
 
-import { commandExample, Message, quoted, say } from '../core/cards/message.ts';
+import { commandExample, Message, quoted, say, suggest } from '../core/cards/message.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import type { Actor } from '../core/names/names.ts';
 import { plural } from '../core/text.ts';
 import { describeRejected, type RejectedRecord, remedyFor } from '../engine/records/rejected.ts';
 import { describeWrites, everything, FreezeScope, scopeParts } from '../permissions/freeze-scope.ts';
@@ -23,19 +24,20 @@ export function thawCommand(scope: FreezeScope): string {
   return scope === everything ? 'secret thaw' : `secret thaw ${scope.replace(/:\*\*$/, ':')}`;
 }
 
-export function frozenError(
-  freeze: BlockingFreeze,
-  { permissions }: { readonly permissions: Permissions },
-): ChatelaineError {
+interface Requester {
+  readonly permissions: Permissions;
+  /** Set if only this user sees the error. */
+  readonly actor?: Actor;
+}
+
+export function frozenError(freeze: BlockingFreeze, requester: Requester): ChatelaineError {
   const isUnreadable = 'rejected' in freeze;
   return new ChatelaineError({
     code: 'frozen',
     activity: 'checking for a freeze',
     problem: isUnreadable ? describeUnreadable(freeze.rejected) : describeFreeze(freeze),
     state: `${isUnreadable ? '' : describeReach(freeze)}Nothing was changed.`,
-    next: isUnreadable
-      ? unreadableRemedy(freeze.rejected)
-      : nextStep(freeze, permissions.whoMay('thaw', freeze.scope)),
+    next: isUnreadable ? unreadableRemedy(freeze.rejected) : nextStep(freeze, requester),
   });
 }
 
@@ -55,19 +57,25 @@ function describeReach({
 }
 
 /** Returns text like `changes to secrets in media/** have been frozen by @ada since … (reason: “…”)`. */
-export function describeFreeze({ scope, since, by, reason }: Freeze): string {
-  return `${describeWrites(scope)} have been frozen by @${by.name} since ${withoutMilliseconds(since)} (reason: ${quoted(reason)})`;
+export function describeFreeze({ scope, since, until, by, reason }: Freeze): string {
+  const end = until === undefined ? '' : `, until ${withoutMilliseconds(until)}`;
+  return `${describeWrites(scope)} have been frozen by @${by.name} since ${withoutMilliseconds(since)}${end} (reason: ${quoted(reason)})`;
 }
 
 function withoutMilliseconds(iso: string): string {
   return `${iso.slice(0, 19)}Z`;
 }
 
-function nextStep(freeze: Freeze, permitted: Message): Message {
+function nextStep(freeze: Freeze, { permissions, actor }: Requester): Message {
   const command = thawCommand(freeze.scope);
+  const check =
+    actor?.id === freeze.by.id ? '' : `Check with @${freeze.by.name} whether the freeze is still needed. `;
+  if (actor !== undefined && permissions.mayThaw(actor, freeze.scope))
+    return say`${check}To lift the freeze, run ${suggest(`/${command}`)}`;
+  const permitted = permissions.whoMay('thaw', freeze.scope);
   const thaw =
     permitted.text === ''
       ? 'No one has permission to lift it, so an admin must first grant the `thaw` permission in the configuration.'
       : say`To lift it, ask ${permitted} to run ${commandExample(`/${command}`)}`;
-  return say`Check with @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
+  return say`${check}${thaw}`;
 }

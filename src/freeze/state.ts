@@ -31,6 +31,8 @@ export const Freeze = z.strictObject({
   scope: FreezeScope,
   by: StoredActor,
   since: z.iso.datetime(),
+  /** When it expires. Older releases ignore this, and keep the freeze until someone lifts it. */
+  until: z.iso.datetime().optional(),
   reason: z.string().min(1).max(maxReasonLength),
 });
 
@@ -103,6 +105,20 @@ export function withThaw(
       [list]: [...(state[list] ?? []), thawed].slice(-maxThawed),
     },
   };
+}
+
+/** Lifts the freezes that have expired, in the name of their authors. Every reader does this, so it needs no write. */
+export function withoutExpired(state: FreezeState, now: number): FreezeState {
+  let current = state;
+  for (const { scope, by, until } of state.freezes)
+    if (until !== undefined && Date.parse(until) <= now)
+      current = withThaw(current, scope, by, until)?.state ?? current;
+  return current;
+}
+
+/** Whether a freeze ends before another one. */
+export function endsBefore({ until }: Freeze, other: Freeze): boolean {
+  return until !== undefined && (other.until === undefined || Date.parse(until) < Date.parse(other.until));
 }
 
 export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };

@@ -40,7 +40,7 @@ export async function freezeLines(
 
 const minuteMs = 60_000;
 
-export function freezeLine({ scope, by, since, reason }: Freeze, now: number): Text {
+export function freezeLine({ scope, by, since, until, reason }: Freeze, now: number): Text {
   const age = describeDuration(now - Date.parse(since));
   return [
     `${describeWritesFirst(scope)} have been frozen by `,
@@ -48,5 +48,6 @@ export function freezeLine({ scope, by, since, reason }: Freeze, now: number): T
     ' since ',
     { time: since },
     `${now - Date.parse(since) < minuteMs ? '' : ` (${age} ago)`}. Reason: ${quoted(reason)}.`,
+    ...(until === undefined ? [] : [' The freeze expires ', { time: until }, '.']),
   ];
 }

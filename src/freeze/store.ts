@@ -9,6 +9,7 @@ import type { ReadRecord, RecordStore, Records } from '../engine/records/records
 import type { RejectedRecord } from '../engine/records/rejected.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';
 import {
+  endsBefore,
   Freeze,
   FreezeState,
   type FreezeStatus,
@@ -17,6 +18,7 @@ import {
   nothingFrozen,
   Thawed,
   withFreeze,
+  withoutExpired,
   withThaw,
 } from './state.ts';
 
@@ -86,6 +88,12 @@ export class Freezes {
     return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
       if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
       const before = frozen.freezes.find(({ scope }) => scope === freeze.scope);
+      // A second request can extend a freeze. It can't shorten one, because that takes the `thaw` permission.
+      if (before !== undefined && endsBefore(before, freeze)) {
+        const extended = { ...before, until: freeze.until };
+        const freezes = frozen.freezes.map((each) => (each === before ? extended : each));
+        return { state: { ...frozen, freezes }, answer: { outcome: 'already', freeze: extended } };
+      }
       if (before !== undefined) return { answer: { outcome: 'already', freeze: before } };
       const state = frozen.freezes.length < maxFreezes ? withFreeze(frozen, freeze) : undefined;
       return state === undefined ? { answer: { outcome: 'full' } } : { state, answer: { outcome: 'done' } };
@@ -117,7 +125,7 @@ export class Freezes {
     const call = { signal: new AbortController().signal, requestId: 'freeze' };
     try {
       this.#known = await within(call, readTimeoutMs, 'checking for a freeze', async (limited) =>
-        statusOf(await this.#records.get(limited)),
+        statusOf(await this.#records.get(limited), this.#clock.now()),
       );
       return this.#known;
     } catch (error) {
@@ -134,7 +142,7 @@ export class Freezes {
   ): Promise<Answer> {
     for (let tries = 0; tries < maxTries; tries += 1) {
       const stored = await this.#records.get(call);
-      const { state, answer } = change(statusOf(stored));
+      const { state, answer } = change(statusOf(stored, this.#clock.now()));
       if (state === undefined) return answer;
       call.beforeSave?.();
       const saved = await (stored?.rejected === undefined
@@ -174,9 +182,11 @@ export type ThawResult =
  * Returns the freezes in a stored record. If the record was rejected as unsigned or unreadable, everything is treated
  * as frozen. Threat: the record was forged, or written by a newer release.
  */
-function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
+function statusOf(stored: ReadRecord<FreezeState> | undefined, now: number): FreezeStatus {
   if (stored === undefined) return nothingFrozen;
-  return stored.rejected === undefined ? stored.record : { unreadable: true, rejected: stored.rejected };
+  return stored.rejected === undefined
+    ? withoutExpired(stored.record, now)
+    : { unreadable: true, rejected: stored.rejected };
 }
 
 function readError({ code, problem }: ChatelaineError): ChatelaineError {

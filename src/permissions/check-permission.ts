@@ -86,6 +86,7 @@ export function permissionsFrom(
       const where = scope === everything ? ' everywhere' : ` in ${describePlace(scope)}`;
       throw notPermittedError(permission, where, giving, explanation);
     },
+    mayThaw: (actor, scope) => grantsOver('thaw', scope).some((grant) => appliesTo(grant, actor)),
     whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ' or '),
   };
 }

@@ -38,6 +38,8 @@ export interface Permissions {
   require(actor: Actor, permission: Permission, scope: Scope): void;
   /** Throws not-permitted unless a single grant gives the permission for everything that this freeze would block. */
   requireForFreeze(actor: Actor, permission: Permission, scope: FreezeScope): void;
+  /** Whether `requireForFreeze` would let the actor lift this freeze. */
+  mayThaw(actor: Actor, scope: FreezeScope): boolean;
   /** Lists who has the permission for the whole scope. The text is empty if nobody has. */
   whoMay(permission: Permission, scope: FreezeScope): Message;
 }

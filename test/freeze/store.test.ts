@@ -28,6 +28,23 @@ function asked(): { readonly leases: FakeLeases; readonly gets: string[] } {
 }
 
 describe('freezes', () => {
+  const at = (hour: number | undefined) => (hour === undefined ? undefined : `2026-11-25T${hour}:00:00.000Z`);
+
+  test.each([
+    [11, 11, false],
+    [11, 13, true],
+    [13, 11, true],
+    [11, undefined, true],
+    [undefined, 11, true],
+  ])('until %s, then requested until %s, still apply at 12: %s', async (first, second, applies) => {
+    let hour = 10;
+    const clock = { ...systemClock, now: () => Date.parse(at(hour) ?? '') };
+    const freezes = new Freezes({ records: recordsIn(new FakeLeases()), clock });
+    for (const end of [first, second]) await freezes.freeze({ ...freezeOf('media'), until: at(end) }, call);
+    hour = 12;
+    expect(findBlockingFreeze(await freezes.read(), () => ['media'], []) !== undefined).toBe(applies);
+  });
+
   test('of several scopes apply in all pods until each is thawed', async () => {
     const leases = new FakeLeases();
     const [a, b] = [1, 2].map(() => new Freezes({ records: recordsIn(leases), clock: systemClock })) as [

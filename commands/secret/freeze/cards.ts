@@ -4,6 +4,7 @@ import { type Card, formatMarkup } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
+import { freezeEndLines } from '../../../src/freeze/cards.ts';
 import { thawCommand, unreadableRemedy } from '../../../src/freeze/frozen-error.ts';
 import { type Freeze, maxFreezes } from '../../../src/freeze/state.ts';
 import { freezeLine } from '../../../src/freeze/status-lines.ts';
@@ -54,10 +55,11 @@ export function nothingCoveredCard(scope: FreezeScope, { fleet }: CommandContext
 }
 
 export function frozenCard(
-  { permissions, fleet }: CommandContext,
-  { scope, reason }: Freeze,
+  { permissions, fleet, actor }: CommandContext,
+  { scope, reason, until }: Freeze,
   covered: string | undefined,
 ): Card {
+  const mayThaw = permissions.mayThaw(actor, scope);
   const may = permissions.whoMay('thaw', scope);
   return {
     state: 'success',
@@ -69,16 +71,16 @@ export function frozenCard(
             `This freezes the namespace ${scope}. To freeze the cluster with the same name, use the scope \`${scope}:\`.`,
           ]
         : []),
+      ...freezeEndLines(until),
       may.text === ''
         ? 'No one has permission to lift this freeze. To let someone lift it, grant them the “thaw” permission in the configuration.'
         : [
-            'To lift the freeze, ask ',
-            ...formatMarkup(may.text, may.mentions),
-            ' to run ',
+            'To lift the freeze, ',
+            ...(mayThaw ? ['run '] : ['ask ', ...formatMarkup(may.text, may.mentions), ' to run ']),
             { command: `/${thawCommand(scope)}` },
           ],
     ],
-    actions: [{ label: 'Thaw', command: thawCommand(scope) }],
+    actions: mayThaw ? [{ label: 'Thaw', command: thawCommand(scope) }] : [],
     details: [
       'Within about a second, running operations stop making changes and report which steps they completed.',
       'Alerts and verification continue, and External Secrets keeps syncing.',
@@ -90,7 +92,11 @@ export function alreadyFrozenCard({ clock }: CommandContext, freeze: Freeze): Ca
   return {
     state: 'success',
     title: `${describeWritesFirst(freeze.scope)} are already frozen`,
-    lines: [freezeLine(freeze, clock.now()), 'The existing freeze and its reason were kept.'],
+    lines: [
+      freezeLine(freeze, clock.now()),
+      'The existing freeze and its reason were kept.',
+      ...(freeze.until === undefined ? ['It lasts until someone lifts it.'] : []),
+    ],
   };
 }
 

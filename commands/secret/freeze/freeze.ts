@@ -2,7 +2,10 @@
 
 import { z } from 'zod';
 import { commandExample } from '../../../src/core/cards/message.ts';
+import { parseDuration } from '../../../src/core/time.ts';
+import type { Parsed } from '../../../src/core/typed-time.ts';
 import { freezeCluster } from '../../../src/dispatcher/arguments/schemas.ts';
+import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { type Freeze, maxReasonLength } from '../../../src/freeze/state.ts';
 import { everything, FreezeScope, parseScope } from '../../../src/permissions/freeze-scope.ts';
@@ -45,22 +48,31 @@ export const freeze = defineCommand({
       description: 'Reason to show to anyone whose change is blocked',
       isFreeText: true,
     }),
+    for: durationArgument(formatMinutes).optional().meta({
+      title: 'Duration',
+      description: 'How long the freeze lasts, such as 2h (default: until someone lifts it)',
+    }),
     cluster: freezeCluster('Cluster to freeze (default: all clusters)'),
   }),
   positional: ['scope'],
-  async handler(context, { scope: typedScope, cluster, reason }) {
+  async handler(context, { scope: typedScope, cluster, reason, for: length }) {
     const { permissions, actor, freezes, clock, call } = context;
     const scope = parseScope(typedScope, cluster);
     permissions.requireForFreeze(actor, 'freeze', scope);
     assertKnownCluster(scope, context);
     const { id, name, surface } = actor;
     const since = new Date(clock.now()).toISOString();
-    const requested: Freeze = { scope, by: { id, name, surface }, since, reason };
+    const requested: Freeze = { scope, by: { id, name, surface }, since, reason, ...expiryOf(since, length) };
     const covered = scope === everything ? undefined : await coveredBy(scope, context);
     if (covered === '') return { card: nothingCoveredCard(scope, context) };
     const beforeSave = (): void =>
       context.reviewPlan([
-        { action: 'freeze', name: scope, message: scope === everything ? 'all secrets' : covered },
+        {
+          action: 'freeze',
+          name: scope,
+          message: scope === everything ? 'all secrets' : covered,
+          ...(length !== undefined && { settings: { for: length } }),
+        },
       ]);
     const answer = await freezes.freeze(requested, { ...call, beforeSave });
     if (answer.outcome === 'done') {
@@ -74,3 +86,16 @@ export const freeze = defineCommand({
     };
   },
 });
+
+const maxMinutes = 365 * 24 * 60;
+
+function formatMinutes(milliseconds: number): Parsed<{ readonly text: string }> {
+  const minutes = Math.ceil(milliseconds / 60_000);
+  return minutes > maxMinutes ? { problem: 'must be at most 1y' } : { text: `${minutes}m` };
+}
+
+function expiryOf(since: string, length: string | undefined): Pick<Freeze, 'until'> {
+  return length === undefined
+    ? {}
+    : { until: new Date(Date.parse(since) + parseDuration(length)).toISOString() };
+}

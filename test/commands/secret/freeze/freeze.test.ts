@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Actor } from '../../../../src/core/names/names.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { admin, mediaPerson, openHarness, syncPerson } from '../../../support/harness.ts';
+import { admin, grant, mediaPerson, openHarness, syncPerson } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
 
 describe('secret freeze and thaw', () => {
@@ -13,7 +13,7 @@ describe('secret freeze and thaw', () => {
       state: 'success',
       title: 'Changes to all secrets are frozen',
     });
-    expect(wordsOf(frozen)).toContain('To lift the freeze, ask @platform-admins to run /secret thaw');
+    expect(wordsOf(frozen)).toContain('To lift the freeze, run /secret thaw');
     for (const line of [
       'secret rotate media/jellyfin',
       'secret sync media/jellyfin',
@@ -24,12 +24,31 @@ describe('secret freeze and thaw', () => {
       expect(wordsOf(card)).toMatch(
         /^\S.* was not .*\nChanges to all secrets have been frozen by @robin since \S+Z \(reason: “maintenance”\)/,
       );
-      expect(wordsOf(card)).toContain('To lift it, ask @platform-admins to run /secret thaw');
+      expect(card.actions).toEqual([{ label: 'Thaw', command: 'secret thaw' }]);
     }
     expectUntouched(harness);
     const thawed = await harness.ask('secret thaw');
     expect(thawed.title).toBe('Changes to all secrets are allowed again');
     expect((await harness.ask('secret rotate media/jellyfin')).state).toBe('success');
+  });
+
+  test('offer no Thaw button to someone who can only freeze', async () => {
+    const harness = openHarness({ grants: [grant(3, mediaPerson.id, ['freeze'], ['*'])] });
+    for (const line of ['secret freeze --reason maintenance', 'secret rotate media/jellyfin']) {
+      const card = await harness.ask(line, mediaPerson);
+      expect(wordsOf(card)).toContain('ask @platform-admins to run /secret thaw');
+      expect(card.actions ?? []).toEqual([]);
+    }
+  });
+
+  test('say when a freeze with --for expires', async () => {
+    const harness = openHarness();
+    expect(wordsOf(await harness.ask('secret freeze --for 2h --reason moving'))).toContain(
+      'The freeze expires',
+    );
+    const [, since = '', until = ''] =
+      /since (\S+), until (\S+)/.exec(wordsOf(await harness.ask('secret rotate media/jellyfin'))) ?? [];
+    expect(Date.parse(until) - Date.parse(since)).toBe(2 * 3_600_000);
   });
 
   test('use every word as the reason, so that none becomes the scope', async () => {

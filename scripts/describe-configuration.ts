@@ -185,7 +185,11 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'gitops.issuer.name': { value: 'letsencrypt' },
   'recovery.shareHolders': { value: ['platform-admins'] },
   proxy: {
-    value: { url: 'http://proxy.example.org:3128', credentials: { env: 'PROXY_LOGIN' }, for: ['slack', 'git'] },
+    value: {
+      url: 'http://proxy.example.org:3128',
+      credentials: { env: 'PROXY_LOGIN' },
+      for: ['slack', 'git'],
+    },
     off: true,
   },
   docsUrl: { value: 'https://github.com/home/chatelaine/blob/main/docs', off: true },

@@ -46,6 +46,13 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: security
+    - to:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: openshift-dns
+      ports:
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
 ---
 # Source: chatelaine/templates/snapshots/network-policy.yaml
 # No ingress. Egress only to DNS and Vault. The node mounts the volume, so the pod needs no access to the storage.
@@ -67,6 +74,13 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: security
+    - to:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: openshift-dns
+      ports:
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
 ---
 # Source: chatelaine/templates/snapshots/namespace.yaml
 apiVersion: v1
@@ -206,6 +220,7 @@ data:
     #   KEEP_COUNT  the number of recent snapshots to keep, whatever their age
     #   KEEP_DAYS   newer snapshots are always kept, so that frequent requests can't push out good ones
     #   BAO         the CLI: bao (default) or vault
+    #   CLI_FOLDER  a directory for a copy of the CLI, if one is needed
     set -eu
     umask 077
     bao=${BAO:-bao}
@@ -213,7 +228,16 @@ data:
     export BAO_ADDR="$ADDRESS" VAULT_ADDR="$ADDRESS"
     
     # Keep both tokens out of the process list: one is read from a file, the other from the environment.
-    token=$("$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt")
+    login() { "$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt"; }
+    token=$(login) || {
+      status=$?
+      [ "$status" -eq 126 ] || exit "$status"
+      # In some images, such as Vault 2.0.1, the program file asks for IPC_LOCK, so a pod without capabilities can't start
+      # it. The CLI doesn't need that capability, and a copy doesn't ask for it.
+      cp "$(command -v "$bao")" "${CLI_FOLDER:-/cli}/copy"
+      bao=${CLI_FOLDER:-/cli}/copy
+      token=$(login)
+    }
     export BAO_TOKEN="$token" VAULT_TOKEN="$token"
     
     # Remove partial files from runs that were killed.
@@ -492,10 +516,10 @@ spec:
       # Gives the bot time to finish the current step and release its Leases.
       terminationGracePeriodSeconds: 30
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
@@ -533,9 +557,10 @@ spec:
               memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - { name: config, mountPath: /etc/chatelaine, readOnly: true }
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
@@ -616,11 +641,11 @@ spec:
           enableServiceLinks: false
           restartPolicy: Never
           securityContext:
-            runAsNonRoot: true
-            runAsUser: 65534
-            runAsGroup: 65534
             fsGroup: 65534
             fsGroupChangePolicy: OnRootMismatch
+            runAsGroup: 65534
+            runAsNonRoot: true
+            runAsUser: 65534
             seccompProfile:
               type: RuntimeDefault
           containers:
@@ -634,16 +659,17 @@ spec:
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: "20" }
                 - { name: KEEP_DAYS, value: "14" }
-                # The only writable directory apart from the snapshot volume.
+                # The root file system is read-only.
                 - { name: HOME, value: /tmp }
               resources:
                 requests: { cpu: 25m, memory: 64Mi }
                 limits: { memory: 256Mi }
               securityContext:
                 allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
                 capabilities:
-                  drop: [ALL]
+                  drop:
+                  - ALL
+                readOnlyRootFilesystem: true
               volumeMounts:
                 - { name: scripts, mountPath: /scripts, readOnly: true }
                 - { name: snapshots, mountPath: /snapshots }
@@ -747,7 +773,7 @@ spec:
         variables.isSecret ? ['force-sync'] :
         variables.isStore ? ['chatelaine.dev/look-again'] :
         variables.isFlux ? ['reconcile.fluxcd.io/requestedAt'] :
-        request.resource.resource == 'applications' ? ['argocd.argoproj.io/refresh'] :
+        request.resource.resource == 'applications' ? ['argocd.argoproj.io/refresh', 'argocd.argoproj.io/hydrate'] :
         request.resource.resource == 'applicationsets' ? ['argocd.argoproj.io/application-set-refresh'] :
         request.resource.resource == 'daemonsets' ? ['deprecated.daemonset.template.generation'] : []
     - name: now

@@ -32,6 +32,13 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: security
+    - to:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: openshift-dns
+      ports:
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
 ---
 # Source: chatelaine/templates/worker/namespace.yaml
 apiVersion: v1
@@ -189,10 +196,10 @@ spec:
       # Gives the bot time to finish the current step and release its Leases.
       terminationGracePeriodSeconds: 30
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
@@ -230,9 +237,10 @@ spec:
               memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - { name: config, mountPath: /etc/chatelaine, readOnly: true }
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
@@ -321,10 +329,10 @@ spec:
           restartPolicy: Never
           terminationGracePeriodSeconds: 5
           securityContext:
+            fsGroup: 65532
+            runAsGroup: 65532
             runAsNonRoot: true
             runAsUser: 65532
-            runAsGroup: 65532
-            fsGroup: 65532
             seccompProfile:
               type: RuntimeDefault
           containers:
@@ -360,9 +368,10 @@ spec:
                 limits: { memory: 256Mi }
               securityContext:
                 allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
                 capabilities:
-                  drop: [ALL]
+                  drop:
+                  - ALL
+                readOnlyRootFilesystem: true
               volumeMounts:
                 - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
           volumes:

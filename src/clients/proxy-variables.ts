@@ -6,10 +6,7 @@ import type { HttpProxy } from './proxy.ts';
 const loopback = 'localhost,127.0.0.0/8,::1';
 
 /** Returns the proxy for an HTTPS URL, or undefined if the connection is direct. */
-export function proxyFromVariables(
-  address: string,
-  env: NodeJS.ProcessEnv,
-): HttpProxy | undefined {
+export function proxyFromVariables(address: string, env: NodeJS.ProcessEnv): HttpProxy | undefined {
   const read = (name: string): string => env[name] || env[name.toLowerCase()] || '';
   const setting = read('HTTPS_PROXY');
   const proxy = URL.parse(setting.includes('://') ? setting : `http://${setting}`);

@@ -11,7 +11,7 @@ export const searchText = {
     'src/clients/kubernetes/errors.ts': 1,
     'src/clients/kubernetes/kubeconfig-files.ts': 1,
     'src/clients/vault/access.ts': 1,
-    'src/clients/vault/errors.ts': 1,
+    'src/clients/vault/errors.ts': 2,
     'src/clients/vault/raft.ts': 1,
     'src/init/checkout.ts': 3,
     'src/integrations/argo-cd/new-directories.ts': 1,

@@ -246,7 +246,13 @@ function openCluster(
   let surveyor: Surveyor | undefined;
   const open = async (): Promise<Surveyor> => {
     const file = kubeconfig === undefined ? findKubeconfig(options) : resolveUserPath(options, kubeconfig);
-    surveyor ??= openSurveyor({ access: { how: 'kubeconfig', file, context }, clock, log, version });
+    surveyor ??= openSurveyor({
+      access: { how: 'kubeconfig', file, context },
+      env: options.env,
+      clock,
+      log,
+      version,
+    });
     return surveyor;
   };
   return Object.assign(open, { close: async () => surveyor?.close() });

@@ -73,9 +73,6 @@ export async function readInstallPage() {
   return {
     commands: {
       withAnswers: find(/^(chatelaine init --yes --answers answers\.yaml)$/m),
-      init: find(/^ +(chatelaine init)$/m),
-      uses: find(/^ +(\/secret uses .*)$/m),
-      rotate: find(/^ +(\/secret rotate .*)$/m),
       vault: find(/`(chatelaine init vault)`/),
     },
     answers: find(/```yaml\n(botToken:[^`]+)```/),

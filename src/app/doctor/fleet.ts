@@ -199,7 +199,8 @@ function checksIn(context: Context, name: ClusterName | undefined): readonly Doc
       .filter(({ area }) => at === 0 || mountAreas.includes(area))
       .map((check) => ({
         ...check,
-        inspect: async (call) => (await check.inspect(call)).map((each) => findingForVault(each, vault)),
+        inspect: async (call: Call) =>
+          (await check.inspect(call)).map((each) => findingForVault(each, vault)),
       }));
   });
   return [...perMount, unmanagedSecretsCheck(used.map(({ mount }) => fleet.clusterOf(name, mount)))];

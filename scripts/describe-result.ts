@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { errorCodes } from '../src/core/errors.ts';
 import { planActions } from '../src/core/plan.ts';
-import { CommandResult, resultVersion } from '../src/core/result.ts';
+import { resultVersion } from '../src/core/result/facts.ts';
+import { CommandResult } from '../src/core/result/schema.ts';
 
 interface Schema {
   readonly type?: string;
@@ -215,6 +216,6 @@ The \`error.code\` field contains one of the following codes. In codes that star
 ${asCode(errorCodes)}
 
 ---
-This page is generated from src/core/result.ts by \`npm run docs\`.
+This page is generated from src/core/result/schema.ts by \`npm run docs\`.
 `;
 }

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
 import { quoted } from '../../src/core/cards/message.ts';
-import type { ResultEntry } from '../../src/core/result.ts';
+import type { ResultEntry } from '../../src/core/result/schema.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';

@@ -3,7 +3,7 @@
 import { sentence } from '../core/cards/card.ts';
 import { formatObjectName } from '../core/names/names.ts';
 import { describeReason } from '../core/reasons/reason.ts';
-import type { ResultEntry, ResultFacts } from '../core/result.ts';
+import type { ResultEntry, ResultFacts } from '../core/result/schema.ts';
 import type { Holder, Inventory } from '../verdict/inventory.ts';
 import { consumerHolder, databaseUserHolder, otherHolder, readerHolder } from './inventory.ts';
 import type { ConsumerProgress, TargetedDelivery } from './state.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Text } from '../core/cards/card.ts';
-import type { ResultFacts } from '../core/result.ts';
+import type { ResultFacts } from '../core/result/schema.ts';
 import { freezeLines } from '../freeze/status-lines.ts';
 import { type FreezeViewer, maySeeFreeze } from '../freeze/visible-freezes.ts';
 import type { CommandContext } from './command.ts';

@@ -8,7 +8,7 @@ import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names/names.ts';
 import type { PlannedOperation } from '../core/plan.ts';
-import type { ResultFacts } from '../core/result.ts';
+import type { ResultFacts } from '../core/result/schema.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';

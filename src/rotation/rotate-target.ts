@@ -5,7 +5,7 @@ import { renewCertificate } from '../certificates/renew/renew.ts';
 import type { Answer, Card } from '../core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { KeyName, type VaultPath } from '../core/names/names.ts';
-import { errorFacts } from '../core/result.ts';
+import { errorFacts } from '../core/result/facts.ts';
 import { restartModeOf } from '../delivery/plan/restart-decision.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';

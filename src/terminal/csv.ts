@@ -1,12 +1,13 @@
 /** Writes the keys of `secret list` as CSV (RFC 4180). */
 
-import { CommandResult, type ResultEntry } from '../core/result.ts';
+import { exportedKeys } from '../core/result/keys.ts';
+import type { ResultEntry } from '../core/result/schema.ts';
 import { sanitise } from './render-card.ts';
 
 type Key = ResultEntry<'keys'>;
 
 export function keysAsCsv(keys: readonly Key[]): string {
-  const columns = CommandResult.shape.keys.unwrap().unwrap().element.keyof().options;
+  const columns = exportedKeys.unwrap().element.keyof().options;
   return [columns, ...keys.map((key) => columns.map((column) => key[column]))]
     .map((row) => `${row.map(cellOf).join(',')}\r\n`)
     .join('');

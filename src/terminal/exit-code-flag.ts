@@ -1,6 +1,6 @@
 /** Decides whether the answer to a query counts as failing for `--exit-code`. */
 
-import type { CommandResult } from '../core/result.ts';
+import type { CommandResult } from '../core/result/schema.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { Report } from './result.ts';
 

@@ -2,7 +2,8 @@
 
 import type { Answer, Card } from '../core/cards/card.ts';
 import type { ErrorCode } from '../core/errors.ts';
-import { type CommandResult, type ResultFacts, resultVersion } from '../core/result.ts';
+import { resultVersion } from '../core/result/facts.ts';
+import type { CommandResult, ResultFacts } from '../core/result/schema.ts';
 import { type Command, isReadOnly } from '../dispatcher/command.ts';
 
 /** The final card of a command, with the same outcome as data. Only for output: it must never be stored. */

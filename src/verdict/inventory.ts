@@ -4,7 +4,7 @@
  */
 
 import type { Reason } from '../core/reasons/reason.ts';
-import type { ResultEntry } from '../core/result.ts';
+import type { ResultEntry } from '../core/result/schema.ts';
 
 /**
  * - verified: observed to have the new value.

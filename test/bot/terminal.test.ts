@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { freePort } from '../../playground/free-port.ts';
 import { app } from '../../playground/slack/seed.ts';
-import type { CommandResult } from '../../src/core/result.ts';
+import type { CommandResult } from '../../src/core/result/schema.ts';
 import { findLeaks, type SearchedValue } from './find-leaks.ts';
 import { openShell, type Ran, type RunOptions, type Shell } from './run-terminal.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { rotate } from '../../commands/secret/rotate.ts';
 import type { Actor } from '../../src/core/names/names.ts';
-import { CommandResult } from '../../src/core/result.ts';
+import { CommandResult } from '../../src/core/result/schema.ts';
 import { runCli } from '../../src/terminal/cli.ts';
 import { toolResult } from '../../src/terminal/mcp/tools.ts';
 import { type Report, reportAnswer } from '../../src/terminal/result.ts';

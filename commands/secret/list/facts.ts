@@ -1,7 +1,7 @@
 /** The JSON result of `secret list`, which is also the source of its CSV export. */
 
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { ResultEntry, ResultFacts } from '../../../src/core/result.ts';
+import type { ResultEntry, ResultFacts } from '../../../src/core/result/schema.ts';
 import { daysSince } from '../../../src/core/time.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';

@@ -1,7 +1,7 @@
 /** The JSON result of `secret status`. */
 
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { ResultFacts } from '../../../src/core/result.ts';
+import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { otherHolderFacts } from '../../../src/delivery/facts.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';

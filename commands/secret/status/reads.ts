@@ -4,7 +4,7 @@ import { type Field, mentionActor, type Text } from '../../../src/core/cards/car
 import { quoted } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
-import type { ResultEntry } from '../../../src/core/result.ts';
+import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';

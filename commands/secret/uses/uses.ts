@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { ResultFacts } from '../../../src/core/result.ts';
+import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { uniqueHolders } from '../../../src/delivery/other-holders.ts';
 import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
 import { previewDelivery } from '../../../src/delivery/plan/plan.ts';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { locate, noFocus } from '../../../src/core/names/locate.ts';
 import type { Actor, QualifiedNamespace } from '../../../src/core/names/names.ts';
-import type { ResultFacts } from '../../../src/core/result.ts';
+import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
 import { reportFreezes } from '../../../src/dispatcher/signed-state.ts';

@@ -5,7 +5,7 @@ import type { Answer } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { defineOperation, type RequestContext, type StepContext } from '../../engine/operation.ts';
 import { start } from '../../engine/start.ts';
 import type { Certificate, RenewalTicket } from '../../ports/certificates.ts';

@@ -3,7 +3,7 @@
 import { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
 import type { PlannedOperation, PlanStep } from '../plan.ts';
-import type { CommandResult, ResultFacts } from '../result.ts';
+import type { CommandResult, ResultFacts } from '../result/schema.ts';
 import { isCommandLine, quotation } from './message.ts';
 import { parseShellCommand, renderShellCommand, type ShellCommand } from './shell-command.ts';
 

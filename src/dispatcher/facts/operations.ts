@@ -1,7 +1,7 @@
 /** Derives the machine-readable fields of a command's result (its "facts") from the state of its operation. */
 
 import { renew } from '../../certificates/renew/renew.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import type { OperationStatus, OperationType } from '../../engine/operation.ts';
 import { proposeType } from '../../proposals/propose/propose.ts';
 import { batchType } from '../../rotation/batch/batch.ts';

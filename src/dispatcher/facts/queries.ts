@@ -1,7 +1,7 @@
 /** Builds the machine-readable result fields that several read-only commands share. */
 
 import { formatObjectName } from '../../core/names/names.ts';
-import type { ResultEntry } from '../../core/result.ts';
+import type { ResultEntry } from '../../core/result/schema.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { Cluster } from '../../ports/cluster.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';

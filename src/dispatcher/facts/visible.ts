@@ -2,7 +2,7 @@
 
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import type { Secrets } from '../../permissions/visible-secrets.ts';
 
 /**

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 
 export type ShownPlan = NonNullable<ResultFacts['plan']>;
 

@@ -4,7 +4,8 @@ import type { Answer, Card, CardState, Text } from '../../core/cards/card.ts';
 import { targetCommandsInCard } from '../../core/cards/commands.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
-import { factsInVault, joinFacts, type ResultFacts } from '../../core/result.ts';
+import { factsInVault, joinFacts } from '../../core/result/facts.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import type { Stage } from '../../ports/fleet.ts';
 
 interface StageAnswer extends Pick<Answer, 'facts'> {

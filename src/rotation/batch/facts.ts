@@ -1,6 +1,6 @@
 /** Describes a batch of rotations for JSON output. */
 
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { workloadFacts } from '../../delivery/facts.ts';
 import { failingWorkloads, hasFailedDelivery, writtenVersion } from './progress.ts';
 import { runningRotations } from './running.ts';

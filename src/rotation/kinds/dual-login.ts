@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { namespaceOf, VaultPath } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { afterDelivery } from '../../delivery/afterwards.ts';
 import { deliveryFacts, writeStates } from '../../delivery/facts.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';

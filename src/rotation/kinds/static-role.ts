@@ -7,7 +7,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { namespaceOf, RoleName, VaultMount, VaultPath } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import { afterDelivery } from '../../delivery/afterwards.ts';

@@ -1,6 +1,6 @@
 /** Describes an automatic rollback for JSON output. */
 
-import type { ResultEntry, ResultFacts } from '../../core/result.ts';
+import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import {
   failedForMs,

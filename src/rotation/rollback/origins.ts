@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { Card } from '../../core/cards/card.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { isFailingConsumer } from '../../delivery/cards/failures.ts';
 import type { ConsumerProgress, TargetedDelivery } from '../../delivery/state.ts';
 import type { Operation, OperationStatus } from '../../engine/operation.ts';

@@ -10,7 +10,8 @@ import {
   type Text,
 } from '../../core/cards/card.ts';
 import { clusterOf } from '../../core/names/cluster-prefix.ts';
-import { factsInVault, joinFacts, type ResultFacts } from '../../core/result.ts';
+import { factsInVault, joinFacts } from '../../core/result/facts.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { describeDuration } from '../../core/time.ts';
 import { reasonLines } from '../../delivery/cards/delivery.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';

@@ -2,7 +2,7 @@
 
 import { type Link, mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
-import type { ResultEntry } from '../../core/result.ts';
+import type { ResultEntry } from '../../core/result/schema.ts';
 import type { RenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 import type { WorkItem } from './items.ts';
 import { kindsOfWork } from './kinds.ts';

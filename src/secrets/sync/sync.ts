@@ -2,7 +2,7 @@
 
 import { waitUntil } from '../../core/async/poll.ts';
 import { isFailure } from '../../core/reasons/pods.ts';
-import type { ResultEntry, ResultFacts } from '../../core/result.ts';
+import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import { afterDelivery } from '../../delivery/afterwards.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import { findHealthProblem, hasSettled, listPodsOf } from '../../delivery/observe-pods.ts';

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { VaultPath } from '../../core/names/names.ts';
-import type { ResultFacts } from '../../core/result.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameKeys } from '../../core/text.ts';
 import { deliveryFacts, writeStates } from '../../delivery/facts.ts';
 import { touchedByWrite } from '../../delivery/reach.ts';

@@ -3,7 +3,7 @@
 import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { plainText } from '../../core/cards/card.ts';
-import type { CommandResult } from '../../core/result.ts';
+import type { CommandResult } from '../../core/result/schema.ts';
 import { count } from '../../core/text.ts';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import { type Command, isReadOnly } from '../../dispatcher/command.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { commands } from '../../../commands/index.ts';
 import { RoleName } from '../../../src/core/names/names.ts';
 import type { PlanAction } from '../../../src/core/plan.ts';
-import { CommandResult } from '../../../src/core/result.ts';
+import { CommandResult } from '../../../src/core/result/schema.ts';
 import { isReadOnly } from '../../../src/dispatcher/command.ts';
 import { toolOf } from '../../../src/terminal/mcp/tools.ts';
 import { exitCodeOf } from '../../../src/terminal/result.ts';

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { commands } from '../../../commands/index.ts';
 import { type Clock, systemClock } from '../../../src/core/clock.ts';
-import { CommandResult } from '../../../src/core/result.ts';
+import { CommandResult } from '../../../src/core/result/schema.ts';
 import { parseWords } from '../../../src/dispatcher/arguments/parse-words.ts';
 import type { Dispatcher, DispatchRequest } from '../../../src/dispatcher/dispatcher-interface.ts';
 import { permissionNames } from '../../../src/permissions/permissions.ts';

@@ -3,31 +3,10 @@
  */
 
 import { z } from 'zod';
-import type { ChatelaineError } from './errors.ts';
-import { PlanStep } from './plan.ts';
-
-/*
- * Scripts depend on the format. Add fields and enum values freely, but raise this version to remove or redefine any.
- */
-
-export const resultVersion = 1;
-
-const text = (description: string): z.ZodString => z.string().describe(description);
-
-const integer = (description: string): z.ZodInt => z.int().describe(description);
-
-const flag = (description: string): z.ZodBoolean => z.boolean().describe(description);
-
-function texts(description: string): z.ZodReadonly<z.ZodArray<z.ZodString>> {
-  return z.array(z.string()).readonly().describe(description);
-}
-
-function listOf<Shape extends z.ZodRawShape>(
-  description: string,
-  shape: Shape,
-): z.ZodReadonly<z.ZodArray<z.ZodObject<Shape, z.core.$strict>>> {
-  return z.array(z.strictObject(shape)).readonly().describe(description);
-}
+import { PlanStep } from '../plan.ts';
+import { resultVersion } from './facts.ts';
+import { flag, integer, listOf, text, texts, vaultName } from './fields.ts';
+import { exportedKeys } from './keys.ts';
 
 const delivery = {
   state: z
@@ -55,10 +34,6 @@ const write = z
   .describe(
     'Whether this command changed the value. `uncertain` means that the bot sent the change to Vault but received no response',
   );
-
-const vaultName = text(
-  'Name of the Vault server. Only present if Chatelaine is configured with several clusters or KV mounts',
-).optional();
 
 const paths = listOf('Paths in the Vault KV secrets engine', {
   vault: vaultName,
@@ -99,39 +74,6 @@ const paths = listOf('Paths in the Vault KV secrets engine', {
   }).optional(),
   historyFull: flag('Whether details of changes were dropped, because the metadata has no room').optional(),
 });
-
-const keys = listOf(
-  'One entry for each key of the secrets that `secret list` shows. These are also the columns of `--output csv`',
-  {
-    vault: vaultName,
-    mount: text('Mount of the KV or database secrets engine'),
-    path: text('Path under the mount'),
-    key: text('Name of the key. Absent if there is a `problem`').optional(),
-    location: text('Recorded location, such as `vault-only` or `not-secret`').optional(),
-    changedAt: text('When the value last changed').optional(),
-    ageDays: integer('Whole days since `changedAt`').optional(),
-    estimated: flag(
-      'Whether `changedAt` is the date of a version that may not have changed this key',
-    ).optional(),
-    rotation: z
-      .enum(['automatic', 'reminder', 'paused', 'none'])
-      .optional()
-      .describe('What happens when a rotation is due'),
-    everyDays: integer('Rotation interval, in days').optional(),
-    dueAt: text('When the next rotation is due').optional(),
-    expiresOn: text('Date on which the current value expires').optional(),
-    renewUrl: text('Page where the value is renewed').optional(),
-    todo: texts('Kinds of open work for this key').optional(),
-    externalSecrets: texts('Listed ExternalSecrets that fetch the key'),
-    workloads: texts(
-      'Kind and name of each workload that may get the value from those ExternalSecrets',
-    ).optional(),
-    problem: z
-      .enum(['unreadable', 'search'])
-      .optional()
-      .describe('Why the keys under this path are unknown. `search` means `dataFrom.find`'),
-  },
-);
 
 const roles = listOf('Roles in the Vault database secrets engine', {
   vault: vaultName,
@@ -342,7 +284,7 @@ export const CommandResult = z.strictObject({
     'Whether the bot verified that everything that uses the secret has the newest value. Only returned by `secret status`',
   ).optional(),
   paths: paths.optional(),
-  keys: keys.optional(),
+  keys: exportedKeys.optional(),
   keysReadAt: text('When the oldest data in `keys` was read from Vault').optional(),
   unclassified: listOf('Keys that have no location. Only returned by `secret classify`', {
     id: text('Name of the key for `--set`'),
@@ -429,29 +371,3 @@ export type ResultFacts = Omit<CommandResult, 'version' | 'command' | 'outcome' 
 /** One element of a list in the result. */
 export type ResultEntry<List extends keyof ResultFacts> =
   NonNullable<ResultFacts[List]> extends readonly (infer Entry)[] ? Entry : never;
-
-export function errorFacts({ code, outcomeUnknown = false, candidates }: ChatelaineError): ResultFacts {
-  return { error: { code, mayHaveChanged: outcomeUnknown || code === 'stopping', candidates } };
-}
-
-/** Concatenates the lists in several results. Their other fields are left out. */
-export function joinFacts(all: readonly ResultFacts[]): ResultFacts {
-  const lists = all
-    .flatMap((facts) => Object.entries<unknown>(facts))
-    .filter(([, value]) => Array.isArray(value));
-  const joined = [...Map.groupBy(lists, ([key]) => key)].map(([key, group]) => [
-    key,
-    [...new Set(group.flatMap(([, list]) => list))],
-  ]);
-  return Object.fromEntries(joined) as ResultFacts;
-}
-
-/** Names the Vault of each path and role that doesn't name one yet, because several Vaults can have the same path. */
-export function factsInVault(name: string | undefined, facts: ResultFacts): ResultFacts {
-  if (name === undefined) return facts;
-  return {
-    ...facts,
-    ...(facts.paths && { paths: facts.paths.map((each) => ({ vault: name, ...each })) }),
-    ...(facts.roles && { roles: facts.roles.map((each) => ({ vault: name, ...each })) }),
-  };
-}

@@ -159,6 +159,7 @@ describe('a user-supplied value for an existing secret', () => {
       expect.arrayContaining(['smtp', 'token']),
     );
     expect(stepsOf(cardOf(harness))).toContain('done wrote v9 of kv/media/jellyfin to Vault');
+    expect(harness.vault.secrets.get(path)?.custom['chatelaine-proven']).toBe('v9');
   });
 
   test('is not awaited forever', async () => {

@@ -100,7 +100,9 @@ async function areEarlierWritesVerified(
   try {
     const { custom } = await context.vault.metadata(path, context.call);
     const verified = readVerifiedVersion(custom) ?? 0;
-    return readVersionRecords(custom).every((each) => each.version <= verified || each.version >= version);
+    return readVersionRecords(custom).every(
+      (each) => each.version <= verified || each.version >= version || each.operation === context.id,
+    );
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
     return false;

@@ -84,7 +84,9 @@ interface Failure {
 function awaitEnd(context: JobContext, name: string, call: Call): Promise<'succeeded' | Failure | undefined> {
   // Kubernetes deletes a pod that hasn't started by the deadline, and the reason goes with it.
   let obstacle: WorkerFailure | undefined;
-  return pollUntilDeadline({ clock: context.clock, call }, { intervalMs: context.pollMs }, async () => {
+  // An app may be down until the Job ends, which normally takes a few seconds.
+  const intervalMs = (pauses: number): number => context.pollMs / (pauses < 40 ? 4 : 1);
+  return pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, async () => {
     // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
     const job = await fetchJob(context, name, call);
     if (job !== undefined && job !== 'gone' && findCondition(job, 'Complete')) return 'succeeded';

@@ -114,6 +114,21 @@ describe('a new key for an existing secret', () => {
     expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-locations']).toContain(entry);
   });
 
+  test.each([
+    ['v7', 'v8'],
+    ['v6', 'v6'],
+  ])('counts as verified only if the bot’s previous write was (%s becomes %s)', async (before, after) => {
+    const harness = openGitHarness();
+    harness.cluster.external.delete('home/homarr');
+    const custom = { 'chatelaine-versions': 'v7=U1|abc|2026-01-01T00:00:00Z', 'chatelaine-proven': before };
+    harness.vault.put('media/jellyfin', { 'api-key': 'old' }, custom);
+    await harness.ask(ask);
+    harness.gitHost.merge(1);
+    applied(harness);
+    await harness.follow(() => lastOf(harness).state === 'success');
+    expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven']).toBe(after);
+  });
+
   test('is generated after the merge next to the existing keys, and goes live', async () => {
     const harness = openGitHarness();
     await harness.ask(ask);

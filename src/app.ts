@@ -207,7 +207,7 @@ export async function startTerminal(
         mount.clusters.map((name) => parts.connections.clusterOf(name, mount).cluster),
       );
       const isLoading = (cluster: Cluster): boolean =>
-        !hasSettled(cluster) && cluster.health().problems.length === 0;
+        !hasSettled(cluster) && cluster.health().isStarting === true;
       await waitUntil(
         waiting,
         { intervalMs: 10, timeoutMs: otherClustersTimeoutMs },

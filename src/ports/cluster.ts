@@ -40,6 +40,8 @@ export interface ClusterHealth {
   readonly cause?: string | undefined;
   /** Set if the watches of all kinds are failing, so that `cause` applies to the whole cluster. */
   readonly isDown?: true | undefined;
+  /** Set while the first list of some kind has neither arrived nor failed. */
+  readonly isStarting?: true | undefined;
   /** Set if all `problems` are watches that dropped a moment ago, so that the caches are still nearly current. */
   readonly isInterrupted?: true;
   readonly externalSecrets: number;

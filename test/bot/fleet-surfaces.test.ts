@@ -110,12 +110,13 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     ).toBe('success');
     await ask(world, `/secret leaked ${name} --confirm`, { about: 'Leak report' });
     await world.restart();
-    await untilLoaded(world);
+    await untilLoaded(world, 'leaked|Ready');
     const report = await tool('secret todo', { kind: 'leaked' });
     expect(report.result.todo, JSON.stringify(report)).toMatchObject([{ secret: name, next: 'revoke' }]);
     const listed = await ask(world, '/secret todo', { about: 'has leaked' });
     await pressAndSee(world, listed.entry, `I revoked api-key in ${name}`, { about: 'Recorded that' });
-    const link = await ask(world, '/secret set staging:media/jellyfin api-key', { about: 'one-time page' });
+    const first = await ask(world, '/secret set staging:media/jellyfin api-key');
+    const link = isShared ? await pressAndSee(world, first.entry, 'Run anyway', { about: 'Enter' }) : first;
     await enter(world, link.entry, 'from-the-vendor');
     const isListed = async () =>
       (await ask(world, '/secret todo', { about: ' item' })).text.includes('has leaked');

@@ -50,11 +50,13 @@ export function clustersOf(world: ClustersWorld): Pick<FleetWorld, 'staging' | '
 }
 
 /** Waits until the bot is ready, and its cache shows `media/jellyfin` as Ready in both clusters. */
-export async function untilLoaded(world: FleetWorld): Promise<void> {
+export async function untilLoaded(world: FleetWorld, state = 'Ready'): Promise<void> {
   await until('the bot to be ready', () => world.bot.problems().length === 0);
   const list = async () => (await world.say('/secret list media')).text;
   for (const cluster of ['staging', 'production'])
-    await expect.poll(list, { timeout: 30_000 }).toMatch(new RegExp(`${cluster}:media/jellyfin\\W+Ready`));
+    await expect
+      .poll(list, { timeout: 30_000 })
+      .toMatch(new RegExp(`${cluster}:media/jellyfin\\W+(?:${state})`));
 }
 
 export function sealVault(vault: VaultStandIn): void {

@@ -172,6 +172,7 @@ export class ClusterCache {
       problems,
       cause,
       isDown: isDown || undefined,
+      isStarting: states.some(({ isStarting }) => isStarting) || undefined,
       ...(failing.length > 0 && failing.every((each) => each.isInterrupted) && { isInterrupted: true }),
       externalSecrets,
       isUnreachable,

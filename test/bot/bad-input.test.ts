@@ -98,7 +98,7 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     ['an unknown flag', '--frobnicate', 'unknown flag “--frobnicate”'],
     ['an unknown flag with a value', '--frobnicate=1', 'unknown flag “--frobnicate”'],
     ['a hostile flag', '--<!channel>', 'unknown flag'],
-    ['an unknown flag after words', 'media --dry-run', 'unknown flag “--dry-run”'],
+    ['an unknown flag after words', 'media --pretend', 'unknown flag “--pretend”'],
   ])('refuses %s and shows the correct usage', async (_, words, why) => {
     const text = await refused(`/${name} ${words}`);
     expect(text).toContain(`/${name} was not run: `);

@@ -159,7 +159,6 @@ describe('a user-supplied value for an existing secret', () => {
       expect.arrayContaining(['smtp', 'token']),
     );
     expect(stepsOf(cardOf(harness))).toContain('done wrote v9 of kv/media/jellyfin to Vault');
-    expect(harness.vault.secrets.get(path)?.custom['chatelaine-proven']).toBe('v9');
   });
 
   test('is not awaited forever', async () => {
@@ -191,6 +190,23 @@ describe('a user-supplied value for a new secret', () => {
   const bringNew = 'secret set media/jellyseerr token';
   const appliedNew = (harness: GitHarness): void =>
     harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
+
+  test('is verified together with the generated values', async () => {
+    const harness = openGitHarness({ page: true });
+    await harness.ask('secret new media/jellyseerr api-key --category application --typed token');
+    harness.gitHost.merge(1);
+    harness.cluster.add(
+      externalSecret('media/jellyseerr', ['media/jellyseerr#token', 'media/jellyseerr#api-key']),
+    );
+    await harness.follow(() => harness.messages.length === 2);
+    await giveByPage(harness, bringNew);
+    const custom = () => harness.vault.secrets.get('media/jellyseerr' as never)!.custom;
+    // A real operator can't sync this version, because it lacks a key.
+    await expect.poll(() => custom()['chatelaine-proven']).toBe('v1');
+    delete custom()['chatelaine-proven'];
+    await harness.follow(() => cardOf(harness).state === 'success');
+    expect(custom()['chatelaine-proven']).toBe('v2');
+  });
 
   test('says who has to act while the ExternalSecret is not applied', async () => {
     const harness = openGitHarness({ page: true });

@@ -6,6 +6,7 @@ import type { VaultPath } from '../../core/names/names.ts';
 import type { Random } from '../../core/secret-value.ts';
 import { defineOperation, type Operation, type StepContext } from '../../engine/operation.ts';
 import { start } from '../../engine/start.ts';
+import { readChanges } from '../../secrets/metadata/changes.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
 import { readVerifiedVersion, readVersionRecords } from '../../secrets/metadata/versions.ts';
 import { keyNamesOf, userProvidedNames } from '../../secrets/values/sources.ts';
@@ -100,8 +101,17 @@ async function areEarlierWritesVerified(
   try {
     const { custom } = await context.vault.metadata(path, context.call);
     const verified = readVerifiedVersion(custom) ?? 0;
+    // The values that a person enters for this proposal are written first, and may not sync without the others.
+    const [changes, added] = [readChanges(custom), keyNamesOf(context.state.sources)];
+    const isFirstValue = (earlier: number): boolean => {
+      const change = changes.get(earlier);
+      return (
+        change?.action === 'set' &&
+        change.keys.filter((key) => added.includes(key)).length === change.keyCount
+      );
+    };
     return readVersionRecords(custom).every(
-      (each) => each.version <= verified || each.version >= version || each.operation === context.id,
+      (each) => each.version <= verified || each.version >= version || isFirstValue(each.version),
     );
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;

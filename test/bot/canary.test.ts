@@ -118,7 +118,8 @@ function linesFor(name: string): readonly string[] {
     '/secret todo media',
     `/secret revoked ${target} --version 99`,
     `/secret dismiss ${target} --kind paused --reason canary`,
-    `/secret undo ${target}`,
+    // A real undo would wait for a person to run its command.
+    `/secret undo ${target} --dry-run`,
     `/secret leaked ${target}`,
     '/secret activity',
     `/secret new media/${name}-new api-key --category application --reason canary`,

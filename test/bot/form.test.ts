@@ -123,6 +123,7 @@ describe('/secret new', () => {
       'Length',
       'Alphabet',
       'Additional key names',
+      'Location',
       'Reason',
     ];
     expect(labels(opened)).toEqual(ofApplication);
@@ -147,6 +148,7 @@ describe('/secret new', () => {
       'Keys',
       'Kind',
       'Additional key names',
+      'Location',
       'Reason',
     ]);
     await choose('kind', 'hex');

@@ -63,6 +63,8 @@ export async function openForm(
     const rawArgs = { ...content?.defaults, ...ask.rawArgs };
     return buildForm({ command, rawArgs, why, problems, content, channel, thread }, context.commandNames);
   };
+  // Loading may outlast the time for the acknowledgement, and nothing is lost if this bot pod dies.
+  if (command.prepareForm !== undefined) await interaction.acknowledger.acknowledge();
   const loading = loadFormContent(context, interaction, ask);
   const placeholder = { notes: ['Loading…'], hidden: fieldsOf(command).map(({ key }) => key) };
   const content = await untilAborted(loading, AbortSignal.timeout(contentWaitMs)).catch(() => placeholder);
@@ -71,7 +73,6 @@ export async function openForm(
     if (id === undefined) return;
     if (interaction.responseUrl !== undefined) context.responseUrls.set(id, interaction.responseUrl);
     if (content !== placeholder) return;
-    await interaction.acknowledger.acknowledge();
     await context.call('views.update', { view_id: id, view: viewOf(await loading) });
   } catch (error) {
     context.log.info({ code: toSlackError(error).code, command: command.name }, 'form not opened');

@@ -11,6 +11,7 @@ import { restoreWithOwnLogin } from './app/connect/own-login.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { runInit } from './app/init/init.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
+import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
 import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
 import { waitUntil } from './core/async/poll.ts';
@@ -33,7 +34,6 @@ import { createShellFormatter } from './terminal/shell-commands.ts';
 import { stopSignal } from './terminal/stop-signal.ts';
 import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
-import { readValueFile } from './terminal/value-file.ts';
 import { version } from './version.ts';
 import { serveHealth } from './web/monitoring.ts';
 

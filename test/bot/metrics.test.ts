@@ -172,7 +172,7 @@ describe('metrics', () => {
     await becomes('chatelaine_ready', 1, other.port);
     expect(await value('chatelaine_leader', other.port)).toBe(0);
     expect(leadersOwn(await samples(other.port))).toEqual([]);
-    expect(new Set(leadersOwn(await samples())).size).toBe(8);
+    expect(new Set(leadersOwn(await samples())).size).toBe(9);
     // Another pod becomes the leader.
     const [lease] = world.kubernetes.objects('Lease').filter(({ metadata }) => metadata.name === 'leader');
     const spec = { ...(lease?.['spec'] as object), holderIdentity: 'somebody-else' };

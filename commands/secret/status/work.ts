@@ -7,6 +7,7 @@ import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import { type CatalogPath, gapLines } from '../../../src/rotation/catalog/catalog.ts';
 import { dismissAction, mayWorkOn, nextActions } from '../../../src/rotation/todo/actions.ts';
 import { workLines } from '../../../src/rotation/todo/cards.ts';
+import type { WorkItem } from '../../../src/rotation/todo/items.ts';
 import { kindsOfWork, type WorkKind } from '../../../src/rotation/todo/kinds.ts';
 import type { WorkList } from '../../../src/rotation/todo/read.ts';
 import { renewalLinks, workLabel, workSubject } from '../../../src/rotation/todo/wording.ts';
@@ -51,7 +52,7 @@ export function withWork(
 }
 
 /** The most urgent warning becomes the title, unless the card already has bad news. */
-function headline({ state }: Card, items: WorkList['open']): Partial<Card> {
+function headline({ state }: Card, items: readonly WorkItem[]): Partial<Card> {
   const worst = items.find(({ kind }) => kindsOfWork[kind].isWarning);
   if (worst === undefined || state === 'failure' || state === 'warning') return {};
   return { state: 'warning', title: `${workSubject(worst)} needs attention: ${workLabel(worst)}` };

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { readValueFile } from '../../src/terminal/value-file.ts';
+import { readValueFile } from '../../src/app/value-file.ts';
 import { openShell } from '../bot/run-terminal.ts';
 import { openHarness, shownText } from '../support/harness.ts';
 

@@ -22,6 +22,7 @@ const noNode = /does not have a host assigned/;
  */
 export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl get namespaces': {},
+  'kubectl get mutatingwebhookconfigurations': {},
   'helm get manifest chatelaine -n ${} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -':
     { fill: [['chatelaine']] },
   'helm upgrade --install chatelaine CHART --namespace ${} --create-namespace --values ${}': {

@@ -135,7 +135,7 @@ function pluginError(activity: string, plugin: string, error: unknown): Chatelai
     state: 'Nothing was changed.',
     next: isMissing
       ? 'Install the plugin, or use a token. The bot’s image includes no plugins.'
-      : 'Log in again, and check that kubectl works with this kubeconfig.',
+      : 'Log in again, and test this kubeconfig with kubectl.',
   });
 }
 

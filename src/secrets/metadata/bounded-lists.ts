@@ -1,7 +1,7 @@
 /** Stores a list in custom_metadata without using up the entries that rotations and other tools need. */
 
 import { ChatelaineError } from '../../core/errors.ts';
-import { type CustomMetadata, listPatch, type MetadataPatch } from './lists.ts';
+import { type CustomMetadata, listPatch, type MetadataPatch, maxEntryBytes } from './lists.ts';
 
 /** KV v2 allows 64 entries. The rest is kept for a write to record its author and its verification. */
 const maxEntries = 56;
@@ -17,7 +17,7 @@ export function boundedListPatch(
   const added = parts.length - Object.keys(patch).filter((name) => name in custom).length;
   const hasRoom =
     added <= 0 || (parts.length <= maxParts && Object.keys(custom).length + added <= maxEntries);
-  if (hasRoom && parts.every((text) => Buffer.byteLength(text) <= 512)) return patch;
+  if (hasRoom && parts.every((text) => Buffer.byteLength(text) <= maxEntryBytes)) return patch;
   throw new ChatelaineError({
     code: 'limit-reached',
     activity: 'updating the secret’s metadata',

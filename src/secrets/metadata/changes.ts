@@ -7,7 +7,7 @@ import {
   type CustomMetadata,
   entriesPatch,
   type MetadataPatch,
-  maxValueBytes,
+  maxEntryBytes,
   readEntries,
   roomForList,
 } from './lists.ts';
@@ -46,7 +46,7 @@ const maxMetadataKeys = 6;
 const reservedMetadataKeys = 12;
 
 /** Leaves room for the version and the outcome. */
-const maxEntryLength = maxValueBytes - 32;
+const maxEntryLength = maxEntryBytes - 32;
 
 const maxKeysLength = 140;
 
@@ -118,7 +118,7 @@ function fittingPatch(custom: CustomMetadata, entries: Map<string, string>): Met
   for (const name of oldestFirst) {
     const patch = entriesPatch(custom, changesKey, entries);
     const values = Object.values(patch).filter((value) => value !== null);
-    if (values.length <= room(custom) && values.every((value) => Buffer.byteLength(value) <= maxValueBytes))
+    if (values.length <= room(custom) && values.every((value) => Buffer.byteLength(value) <= maxEntryBytes))
       return patch;
     entries.delete(name);
     entries.set(droppedName, name);

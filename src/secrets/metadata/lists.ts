@@ -9,7 +9,7 @@ export type MetadataPatch = Record<string, string | null>;
  * Lists are stored in a secret's custom_metadata as `name=text,name=text`. KV v2 allows 64 keys of 512 bytes
  * each, so a longer list continues in `<key>-2`, `<key>-3` …
  */
-export const maxValueBytes = 512;
+export const maxEntryBytes = 512;
 
 const maxKeys = 64;
 
@@ -75,7 +75,7 @@ export function listPatch(custom: CustomMetadata, key: string, items: readonly s
   const parts: string[] = [];
   for (const item of items) {
     const last = parts.at(-1);
-    if (last !== undefined && Buffer.byteLength(`${last},${item}`) <= maxValueBytes)
+    if (last !== undefined && Buffer.byteLength(`${last},${item}`) <= maxEntryBytes)
       parts[parts.length - 1] = `${last},${item}`;
     else parts.push(item);
   }

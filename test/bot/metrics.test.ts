@@ -155,6 +155,8 @@ describe('metrics', () => {
         'rotate-role',
         'rotate-user',
         'switch-login',
+        'restore',
+        'rollback',
       ],
       outcome: ['success', 'warning', 'failure', 'info', 'working', 'waiting'],
       code: errorCodes,

@@ -9,7 +9,7 @@ import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
 import { readOnlyContext } from './read-only.ts';
-import { stepsOfWork } from './steps.ts';
+import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
 import { findSurprises, planId, shownPlan } from './summary.ts';
 
 /** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
@@ -46,8 +46,11 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     throw new PlanShown(planAnswer(context, steps, occasion, typedCommand(command, rest).slice(1)));
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
-    if (isDryRun(rawArgs) || rawArgs['plan'] !== undefined || mayAsk(request))
-      reviewPlan(await stepsOfWork(context, work));
+    if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
+    const steps = await stepsOfWork(context, work);
+    if (occasionToShow(context, request, steps) === undefined) return;
+    await assertWorkNotFrozen(context, work);
+    reviewPlan(steps);
   };
   return {
     ...context,

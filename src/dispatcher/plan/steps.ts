@@ -2,20 +2,18 @@
 
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
-import { type ChildState, touchedByChild } from '../../engine/child.ts';
 import type { PlannedPart, PlannedWork } from '../../engine/operation.ts';
-import { frozenError } from '../../freeze/frozen-error.ts';
-import { type FreezeStatus, findBlockingFreeze } from '../../freeze/state.ts';
-import { touchedInClusters } from '../../freeze/touched-clusters.ts';
+import type { FreezeStatus } from '../../freeze/state.ts';
 import { shownVaultName } from '../../ports/fleet.ts';
 import { batchType } from '../../rotation/batch/batch.ts';
 import type { BatchState } from '../../rotation/batch/state.ts';
 import { type DualLoginState, dualLoginRotation } from '../../rotation/kinds/dual-login.ts';
 import { planStage } from '../../rotation/staged/plan.ts';
 import { staged } from '../../rotation/staged/staged.ts';
-import { operationOf, type StagedState } from '../../rotation/staged/state.ts';
+import type { StagedState } from '../../rotation/staged/state.ts';
 import type { CommandContext } from '../command.ts';
 import { otherHolderStep, type PlanViewer, stepObject } from './delivery-steps.ts';
+import { predictFreeze } from './freezes.ts';
 import { roleStep, stepsOfOperation } from './operation-steps.ts';
 import { noteSteps } from './proposal-steps.ts';
 
@@ -93,19 +91,12 @@ function behindFreeze(stop: PlanStep | undefined, steps: readonly PlanStep[]): r
 
 /** A freeze only stops these operations when their turn comes, so it hasn't refused the command. */
 function frozenStep(frozen: FreezeStatus, part: PlannedPart, viewer: PlanViewer): PlanStep | undefined {
-  const state = part.state as ChildState;
-  const operation = operationOf({ kind: part.kind, state });
-  const freeze = findBlockingFreeze(
-    frozen,
-    () => touchedInClusters(touchedByChild(operation, state), viewer),
-    viewer.fleet.clusters,
-  );
-  return (
-    freeze && {
-      action: 'skip',
-      name: part.target,
-      reason: 'frozen',
-      message: frozenError(freeze, viewer).problem,
-    }
-  );
+  const error = predictFreeze(frozen, part, viewer);
+  return error && { action: 'skip', name: part.target, reason: error.code, message: error.problem };
+}
+
+/** Throws `frozen`, so that nobody is shown a plan that can't start. */
+export async function assertWorkNotFrozen(context: CommandContext, work: PlannedWork): Promise<void> {
+  const error = predictFreeze(await context.freezes.readRecent(), work, viewerOf(context, work));
+  if (error !== undefined) throw error;
 }

@@ -36,6 +36,7 @@ import type { DatabasesCheckOptions } from './databases/doctor/context.ts';
 import { createDatabasesCheck } from './databases/doctor/doctor.ts';
 import { createDeployer } from './deployers.ts';
 import { createDeployersCheck } from './deployers-doctor.ts';
+import { derivedHolders } from './derived-secrets.ts';
 import { createClusterCheck } from './doctor.ts';
 import { createExternalSecretsCheck, type ExternalSecretsCheckOptions } from './external-secrets/doctor.ts';
 import type { SecretIndex } from './external-secrets/secret-index.ts';
@@ -216,6 +217,7 @@ function createAdapter(
       workloads: cache.workloads,
       secrets,
       mount: options.vault.mount,
+      derivedHolders: (locations) => derivedHolders({ secrets, workloads: cache.workloads }, locations),
       cacheGaps: () => cache.gaps(),
       requireCaches() {
         cache.requireSecrets();

@@ -8,7 +8,6 @@ import type { UnverifiableHolder } from '../../ports/other-holders.ts';
 import type { HolderSearch } from '../../ports/workloads.ts';
 import type { HoldersContext } from './context.ts';
 import { flaggerPrimaries, secretCopies } from './copies.ts';
-import { derivedHolders } from './derived-secrets.ts';
 import { agentWorkloads, directReaderSources } from './direct-readers.ts';
 import { type HolderSource, listHolders } from './list-holders.ts';
 import { pushSecretSource } from './push-secrets.ts';
@@ -53,7 +52,7 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
         ...secretCopies(context, secret),
         ...flaggerPrimaries(context, secret),
       ]),
-      ...derivedHolders(context, locations),
+      ...context.derivedHolders(locations),
       ...agentWorkloads(context, locations),
       ...listed.flat(),
     ];

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
-import { readGenerator, readStore } from '../../../src/integrations/external-secrets/stores/stores.ts';
-import { derivedHolders } from '../../../src/integrations/other-holders/derived-secrets.ts';
-import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
-import { WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';
-import { name } from '../cluster.ts';
-import { identity, secretSummary } from '../manifests.ts';
-import { deployment, podUsing } from './objects.ts';
+import { derivedHolders } from '../../src/integrations/derived-secrets.ts';
+import { SecretIndex } from '../../src/integrations/external-secrets/secret-index.ts';
+import { readGenerator, readStore } from '../../src/integrations/external-secrets/stores/stores.ts';
+import { readWorkload } from '../../src/integrations/workloads/workload.ts';
+import { WorkloadIndex } from '../../src/integrations/workloads/workload-index.ts';
+import { name } from './cluster.ts';
+import { identity, secretSummary } from './manifests.ts';
+import { deployment, podUsing } from './other-holders/objects.ts';
 
 const source = { ...name('login/client'), keys: ['token'] };
 const stored = { uid: 'u', resourceVersion: '1' };
@@ -34,7 +34,7 @@ function open() {
       workloads.put(readWorkload('Deployment', deployment(at, podUsing(secret), { metadata: stored }))),
     find: (locations: object = { secrets: [source] }) => [
       ...new Set(
-        derivedHolders({ secrets, workloads, mount: 'kv' } as never, { secrets: [], ...locations }).map(
+        derivedHolders({ secrets, workloads }, { secrets: [], ...locations }).map(
           (each) => `${each.kind} ${each.namespace}/${each.name}`,
         ),
       ),

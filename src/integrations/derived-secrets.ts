@@ -3,18 +3,24 @@
  * their workloads. Reads only the caches.
  */
 
-import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
-import type { Reason } from '../../core/reasons/reason.ts';
-import type { SecretLocation, UnverifiableHolder, ValueLocations } from '../../ports/other-holders.ts';
-import { credentialsPath } from '../../ports/vault.ts';
-import { readsAnyKey } from '../../ports/workloads.ts';
-import { readLogin } from '../external-secrets/engine-logins.ts';
-import type { Reference, SecretSummary } from '../external-secrets/external-secret.ts';
-import { findMayMatch } from '../external-secrets/find.ts';
-import { mayTakeKeys } from '../external-secrets/resolve-secret.ts';
-import type { StoreSummary } from '../external-secrets/stores/stores.ts';
-import type { HoldersContext } from './context.ts';
-import { readsLocation } from './direct-readers.ts';
+import { formatObjectName, type ObjectName } from '../core/names/names.ts';
+import type { Reason } from '../core/reasons/reason.ts';
+import type { SecretLocation, UnverifiableHolder, ValueLocations } from '../ports/other-holders.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import { readsAnyKey } from '../ports/workloads.ts';
+import { readLogin } from './external-secrets/engine-logins.ts';
+import type { Reference, SecretSummary } from './external-secrets/external-secret.ts';
+import { findMayMatch } from './external-secrets/find.ts';
+import { mayTakeKeys } from './external-secrets/resolve-secret.ts';
+import type { SecretIndex } from './external-secrets/secret-index.ts';
+import type { StoreSummary } from './external-secrets/stores/stores.ts';
+import { readsLocation } from './other-holders/direct-readers.ts';
+import type { WorkloadIndex } from './workloads/workload-index.ts';
+
+interface Indexes {
+  readonly secrets: SecretIndex;
+  readonly workloads: WorkloadIndex;
+}
 
 interface DerivedSecret {
   readonly secret: ObjectName;
@@ -23,12 +29,9 @@ interface DerivedSecret {
   readonly source?: UnverifiableHolder;
 }
 
-type Stores = ReturnType<HoldersContext['secrets']['indirectStores']>;
+type Stores = ReturnType<SecretIndex['indirectStores']>;
 
-export function derivedHolders(
-  context: HoldersContext,
-  locations: ValueLocations,
-): readonly UnverifiableHolder[] {
+export function derivedHolders(context: Indexes, locations: ValueLocations): readonly UnverifiableHolder[] {
   const stores = context.secrets.indirectStores();
   const remoteStores = stores.filter(({ store }) => store.kubernetes?.mayBeRemote);
   const copiesOf = (secret: SecretLocation): readonly DerivedSecret[] => [
@@ -73,11 +76,11 @@ function entriesFor({ references }: SecretSummary, { kind, name }: StoreSummary)
 
 /** Finds the generators that read the value, and the stores with an unknown URL that read a database password. */
 function vaultReaders(
-  { secrets, mount }: HoldersContext,
+  { secrets }: Indexes,
   stores: Stores,
   locations: ValueLocations,
 ): readonly DerivedSecret[] {
-  const matches = (path: string): boolean => readsLocation(path, mount, locations);
+  const matches = (path: string): boolean => readsLocation(path, secrets.mount, locations);
   const readsRole = (user: SecretSummary, store: StoreSummary): boolean =>
     entriesFor(user, store).some((entry) => {
       const login = store.vault && readLogin(entry, store.vault);
@@ -105,7 +108,7 @@ function providerCopies(stores: Stores, { namespace, name, keys }: SecretLocatio
     .map((user) => builtBy(user, { code: 'copies-secret', through: 'provider' }));
 }
 
-function templateCopies({ secrets }: HoldersContext, secret: SecretLocation): readonly DerivedSecret[] {
+function templateCopies({ secrets }: Indexes, secret: SecretLocation): readonly DerivedSecret[] {
   return secrets
     .templateUsers(secret)
     .filter((user) =>
@@ -115,7 +118,7 @@ function templateCopies({ secrets }: HoldersContext, secret: SecretLocation): re
 }
 
 function substitutedCopies(
-  { workloads }: HoldersContext,
+  { workloads }: Indexes,
   { namespace, name }: SecretLocation,
 ): readonly DerivedSecret[] {
   return workloads

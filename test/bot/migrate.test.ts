@@ -10,6 +10,7 @@ import { silentLog } from '../../src/core/log.ts';
 import { exitCodes } from '../../src/terminal/result.ts';
 import { acceptAll, capturedAt, oldLeases, oldPulls, scriptedTerminal } from '../migration/old-release.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import { ask } from './ask.ts';
 
 /* An upgrade from d520297 with the whole bot: its records are migrated, and the running bot then acts on them. */
 
@@ -88,10 +89,11 @@ test('after the migration, only the old scope is frozen and the old confirmation
   );
   const { code, text } = await migrate();
   expect(code, text).toBe(exitCodes.done);
-  expect((await world.say('/vault status')).text).toMatch(
+  // The messages of the migrated pull requests are updated meanwhile.
+  expect((await ask(world, '/vault status')).text).toMatch(
     /Changes to secrets in observability\S* have been frozen by/,
   );
-  expect((await world.say('/vault readiness')).text).toMatch(/Age key: confirmed .*in the safe/);
+  expect((await ask(world, '/vault readiness')).text).toMatch(/Age key: confirmed .*in the safe/);
 });
 
 test('a migrated addition gets its value only after someone else approves it', async () => {

@@ -206,16 +206,17 @@ describe('on real servers', () => {
       );
       // Answers to the previous commands may still arrive.
       const isResult = (text: string) => text.includes(`media/${name}`) || text.includes('`/secret rotate`');
-      await until(async () => settled(before).some(isResult), { what: 'the rotation to end' });
+      const withMessages = (error: Error): never => {
+        const open = site.slack.history.slice(before).map(({ versions }) => versions.at(-1)?.text);
+        throw new Error(`${error.message}; Slack shows ${JSON.stringify(open)}`);
+      };
+      await until(async () => settled(before).some(isResult), { what: 'the rotation to end' }).catch(withMessages);
       const lines = linesFor(name);
       await Promise.all(lines.map(say));
       await until(async () => settled(before).length > lines.length, {
         what: 'the answers',
         deadlineMs: 90_000,
-      }).catch((error: Error) => {
-        const open = site.slack.history.slice(before).map(({ versions }) => versions.at(-1)?.text);
-        throw new Error(`${error.message}; Slack shows ${JSON.stringify(open)}`);
-      });
+      }).catch(withMessages);
     } finally {
       await end();
     }

@@ -72,7 +72,8 @@ export async function startHttpStandIn(
   const faults: CommonFaults = options.faults ?? noFaults();
   const { host = '127.0.0.1' } = options;
   const sockets = new Set<Socket>();
-  const server = createServer((request, response) => {
+  // Only clients close idle connections. On a busy machine, the server could close one that already carries a request.
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
     void serve(request, response).catch(() => request.socket.destroy());
   });
   server.on('connection', (socket) => {

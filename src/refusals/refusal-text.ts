@@ -330,7 +330,7 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   'login-path-ambiguous': ({ target, path, otherPath }) => ({
     activity: changingLogin(target),
     problem: `the key that fetches the \`${activeLogin}\` setting starts with the mount’s name, so the path that it reads depends on the External Secrets version`,
-    next: `In the ExternalSecret, change that key to \`${path}\`. If the mount has a directory with its own name, use \`/${otherPath}\` instead.`,
+    next: `In the ExternalSecret, change that key to \`${path}\`. If the mount has a directory with its own name, use \`${otherPath}\` with a leading slash instead.`,
   }),
   'active-login-unknown': ({ target, where, keys: [one, other] }) => ({
     activity: changingLogin(target),

@@ -156,18 +156,7 @@ data:
       - platform-admins
     grants:
     - may:
-      - read
-      - rotate
-      - set
-      - sync
-      - policy
-      - inspect
-      - freeze
-      - thaw
-      - snapshot
-      - confirm
-      - propose
-      - lease
+      - admin
       namespaces:
       - '*'
       to:
@@ -508,7 +497,7 @@ spec:
         app.kubernetes.io/instance: chatelaine
       annotations:
         # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
-        checksum/config: f1c8298a471f5980819a93ad1a91e2d969d0c32e0bb78bce54a9ac1aba9315b0
+        checksum/config: 2f768533677390bb395e91fa859005f8487f7d5176ad0ca25c801a024a005950
     spec:
       serviceAccountName: chatelaine
       automountServiceAccountToken: true

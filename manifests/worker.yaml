@@ -81,18 +81,7 @@ data:
       - platform-admins
     grants:
     - may:
-      - read
-      - rotate
-      - set
-      - sync
-      - policy
-      - inspect
-      - freeze
-      - thaw
-      - snapshot
-      - confirm
-      - propose
-      - lease
+      - admin
       namespaces:
       - '*'
       to:
@@ -188,7 +177,7 @@ spec:
         app.kubernetes.io/instance: chatelaine
       annotations:
         # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
-        checksum/config: d759833dae99253ca0b9e4af4b09d32c801b941a833fd6a8f9e9ad39939b0075
+        checksum/config: 9c48f1cadf2778a71189ee30569487db76ffc64ba0292d9d21468cd07e0749ac
     spec:
       serviceAccountName: chatelaine
       automountServiceAccountToken: true

@@ -17,6 +17,11 @@ const sampleValues: Readonly<Record<string, readonly string[]>> = {
   dns: ['web.example.org'],
   properties: ['one two'],
   reason: ['two words'],
+  plan: ['0123456789ab'],
+  from: ['2'],
+  expires: ['2099-01-01', '90d', 'never'],
+  renewUrl: ['https://example.org/tokens', 'none'],
+  set: ['kv/media/app/user=not-secret'],
 };
 
 /** Throws if the current code refuses one of the lines. */
@@ -71,10 +76,11 @@ function lineWith(command: CommandSyntax, chosen: Readonly<Record<string, string
 /** Arguments that a command needs although its schema calls them optional. */
 function dependentArguments(
   command: string,
-  { category, sharedDatabase }: Readonly<Record<string, string | undefined>>,
+  { category, sharedDatabase, reopen }: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string>> {
   if (command === 'secret policy')
     return { properties: 'one', every: '30d', ...(sharedDatabase && { location: 'vault-only' }) };
+  if (command === 'secret dismiss') return reopen === 'yes' ? {} : { reason: 'word' };
   if (command !== 'secret new') return {};
   return category === 'certificate' ? { dns: 'web.example.org' } : { properties: 'one' };
 }

@@ -2,8 +2,9 @@
  * Uses each record that an installation with several clusters stores differently. Freezing a release stores what this
  * leaves behind. Only add to it: the samples of earlier releases depend on these names.
  */
-import type { FleetShape } from '../../../playground/clusters/world.ts';
+import type { ClustersWorld, FleetShape } from '../../../playground/clusters/world.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import { clustersOf } from '../../support/fleet-world.ts';
 import { ada, Installation, robin } from './installation.ts';
 import { hasRecord, journalOf, roleOf } from './leases.ts';
 import { locksByOperation, recordLeases } from './observations.ts';
@@ -31,6 +32,7 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     await run('/secret freeze staging:media/radarr --reason staging-is-moving');
     const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
+    await rollBack(installation);
     const locks = locksByOperation(versions);
     const used = [...listOperations()].filter(([kind]) => kind in locks);
     return {
@@ -44,6 +46,13 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
   } finally {
     await installation.close();
   }
+}
+
+/** Runs an undo through the worker, and a rotation that is rolled back automatically. */
+async function rollBack(installation: Installation<ClustersWorld>): Promise<void> {
+  await runOrThrow(installation, '/secret undo staging:media/preview --confirm', ada);
+  clustersOf(installation.world).staging.kubernetes.setBehavior('media/preview', { crashes: 'on new value' });
+  await runOrThrow(installation, '/secret rotate staging:media/preview api-key', ada);
 }
 
 /** Names the samples by the number of their operation, and by its kind, phase and step: `1 rotate working 0`. */

@@ -77,6 +77,7 @@ export class Installation<Servers extends World = World> {
     const world = await startClustersWorld({
       ...quickServers,
       shape,
+      worker: true,
       record: (request) => void requests.push(request),
       configuration: {
         signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },

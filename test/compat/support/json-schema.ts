@@ -30,11 +30,18 @@ export function breakingChanges(before: JsonSchema, after: JsonSchema): readonly
     return variants?.flatMap((each) => expand(root, { ...shared, ...each })) ?? [schema];
   };
   // Each old variant must fit one of the new variants. If none fits, the closest one is reported.
-  const compare = (was: JsonSchema, is: JsonSchema, path: string): readonly string[] =>
-    expand(before, was).flatMap((old) => {
-      const results = expand(after, is).map((each) => compareVariants(old, each, path));
+  const compare = (was: JsonSchema, is: JsonSchema, path: string): readonly string[] => {
+    const variants = expand(after, is);
+    const byCode = new Map(variants.map((each) => [each.properties?.['code']?.const, each]));
+    return expand(before, was).flatMap((old) => {
+      // There are hundreds of reasons, so the one with the same code is tried first.
+      const code = old.properties?.['code']?.const;
+      const namesake = code === undefined ? undefined : byCode.get(code);
+      if (namesake !== undefined && compareVariants(old, namesake, path).length === 0) return [];
+      const results = variants.map((each) => compareVariants(old, each, path));
       return results.toSorted((a, b) => a.length - b.length)[0] ?? [];
     });
+  };
   const compareVariants = (was: JsonSchema, is: JsonSchema, path: string): readonly string[] => [
     ...narrowedRules(was, is).map((rule) => `${path || '.'}: ${rule}`),
     ...Object.entries(was.properties ?? {}).flatMap(([key, old]) => {

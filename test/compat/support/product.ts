@@ -82,6 +82,13 @@ export interface OperationFormat {
 }
 
 export function listOperations(): ReadonlyMap<string, OperationFormat> {
+  operations ??= describeOperations();
+  return operations;
+}
+
+let operations: ReadonlyMap<string, OperationFormat> | undefined;
+
+function describeOperations(): ReadonlyMap<string, OperationFormat> {
   const all = operationKinds({ pendingValues: new PendingValues(), random: randomBytes, gitops: undefined });
   return new Map(
     all.map(({ kind, steps, state }) => [

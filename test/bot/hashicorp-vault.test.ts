@@ -39,7 +39,7 @@ test.each(['history', 'status'])(
   async (command) => {
     world.vault.write('sonarr', world.vault.read('sonarr')?.data ?? {}, 'oidc-kim');
     expect((await ask(world, `/secret ${command} media/sonarr`)).text).toContain(
-      'by the Vault user “oidc-kim”',
+      'the Vault user “oidc-kim” wrote it',
     );
   },
 );

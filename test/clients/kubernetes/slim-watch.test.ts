@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -12,7 +13,13 @@ test('each watch gets 30 s to connect, and then waits long enough for a bookmark
   await once(api.listen(0, '127.0.0.1'), 'listening');
   const server = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
   const connection = openConnection(loadKubeConfig({ how: 'server', server }), systemClock, 'test');
-  const timers = vi.spyOn(globalThis, 'setTimeout');
+  // Watches from other test files may still be running in this process.
+  const recorded = new AsyncLocalStorage<unknown[]>();
+  const original = setTimeout;
+  const timers = vi.spyOn(globalThis, 'setTimeout').mockImplementation((expire, ms, ...args) => {
+    if (String(expire).includes('TimeoutError')) recorded.getStore()?.push(ms);
+    return original(expire, ms, ...args);
+  });
   onTestFinished(async () => {
     timers.mockRestore();
     await connection.close();
@@ -24,7 +31,9 @@ test('each watch gets 30 s to connect, and then waits long enough for a bookmark
     connected: ignore,
     unanswered: ignore,
   });
-  for (const path of ['/first', '/second']) (await watch.watch(path, {}, ignore, ignore)).abort();
-  const timeouts = timers.mock.calls.filter(([expire]) => String(expire).includes('TimeoutError'));
-  expect(timeouts.map(([, ms]) => ms)).toEqual([30_000, 70_000, 30_000, 70_000]);
+  const timeouts: unknown[] = [];
+  for (const path of ['/first', '/second'])
+    (await recorded.run(timeouts, () => watch.watch(path, {}, ignore, ignore))).abort();
+  recorded.disable();
+  expect(timeouts).toEqual([30_000, 70_000, 30_000, 70_000]);
 });

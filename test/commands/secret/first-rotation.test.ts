@@ -21,7 +21,9 @@ test.each(['secret rotate media/son*', 'secret leaked media/sonarr', 'secret lea
   '%s gives the warnings when it offers to mark values as Vault-only',
   async (line) => {
     const card = await openHarness().ask(line);
-    expect(card.actions?.map(({ command }) => command)).toContainEqual(expect.stringContaining('--location vault-only'));
+    expect(card.actions?.map(({ command }) => command)).toContainEqual(
+      expect.stringContaining('--location vault-only'),
+    );
     for (const warning of locationWarnings) expect(wordsOf(card)).toContain(warning);
   },
 );

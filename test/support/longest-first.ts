@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const longest = [
-  // These spend the most time waiting, and .ci/run runs the storm test at the same time.
+  // These spend the most time waiting.
   'real/seals',
   'real/databases',
   'real/lease',

@@ -200,7 +200,7 @@ describe('a user-supplied value for a new secret', () => {
     );
     await harness.follow(() => harness.messages.length === 2);
     await giveByPage(harness, bringNew);
-    const custom = () => harness.vault.secrets.get('media/jellyseerr' as never)!.custom;
+    const custom = () => harness.vault.secrets.get('media/jellyseerr')!.custom;
     // A real operator can't sync this version, because it lacks a key.
     await expect.poll(() => custom()['chatelaine-proven']).toBe('v1');
     delete custom()['chatelaine-proven'];

@@ -11,7 +11,7 @@ import { readValueRecords } from '../../secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 import type { Catalog, CatalogPath } from '../catalog/catalog.ts';
 import { preferredReader } from '../schedule/metadata-cache.ts';
-import type { LocatedFinding, Subject } from './item.ts';
+import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
 
 export interface WorkItem extends LocatedFinding {
@@ -78,9 +78,9 @@ function pathSubject({ path, readers, facts }: CatalogPath): Subject {
 }
 
 function itemsOf(subject: Subject, now: number, custom: CustomMetadata = {}): readonly WorkItem[] {
-  const found = workKinds.flatMap((kind) =>
-    kindsOfWork[kind].find(subject, now).map((each) => ({ ...each, kind })),
-  );
+  const found: (WorkFinding & Pick<WorkItem, 'kind'>)[] = [];
+  for (const kind of workKinds)
+    for (const each of kindsOfWork[kind].find(subject, now)) found.push({ ...each, kind });
   if (found.length === 0) return [];
   const { path, role, readers, failure } = subject;
   const dismissals = readDismissals(custom);

@@ -23,6 +23,8 @@ export function roomForList(custom: CustomMetadata, key: string): number {
  * too.
  */
 export function readList(custom: CustomMetadata, key: string): readonly string[] {
+  // Most paths lack most lists, and `secret list` asks for ten thousand of them.
+  if (!Object.keys(custom).some((each) => each.startsWith(key))) return [];
   return partsOf(custom, key)
     .flatMap((part) => (custom[partKey(key, part)] ?? '').split(','))
     .map((item) => item.trim())

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { errorCodes } from '../src/core/errors.ts';
 import { planActions } from '../src/core/plan.ts';
-import { resultVersion } from '../src/core/result/facts.ts';
+import { resultVersion } from '../src/core/result/format.ts';
 import { CommandResult } from '../src/core/result/schema.ts';
 
 interface Schema {

@@ -2,7 +2,7 @@
 
 import type { Answer, Card } from '../core/cards/card.ts';
 import type { ErrorCode } from '../core/errors.ts';
-import { resultVersion } from '../core/result/facts.ts';
+import { resultVersion } from '../core/result/format.ts';
 import type { CommandResult, ResultFacts } from '../core/result/schema.ts';
 import { type Command, isReadOnly } from '../dispatcher/command.ts';
 

@@ -3,9 +3,6 @@
 import type { ChatelaineError } from '../errors.ts';
 import type { ResultFacts } from './schema.ts';
 
-/** Scripts depend on the format. Add fields and enum values freely, but raise this version to remove or redefine any. */
-export const resultVersion = 1;
-
 export function errorFacts({ code, outcomeUnknown = false, candidates }: ChatelaineError): ResultFacts {
   return { error: { code, mayHaveChanged: outcomeUnknown || code === 'stopping', candidates } };
 }

@@ -4,8 +4,8 @@
 
 import { z } from 'zod';
 import { PlanStep } from '../plan.ts';
-import { resultVersion } from './facts.ts';
 import { flag, integer, listOf, text, texts, vaultName } from './fields.ts';
+import { resultVersion } from './format.ts';
 import { exportedKeys } from './keys.ts';
 
 const delivery = {

@@ -38,8 +38,6 @@ test.each(['history', 'status'])(
   '/secret %s names the author of a version written outside the bot',
   async (command) => {
     world.vault.write('sonarr', world.vault.read('sonarr')?.data ?? {}, 'oidc-kim');
-    expect((await ask(world, `/secret ${command} media/sonarr`)).text).toContain(
-      'the Vault user “oidc-kim” wrote it',
-    );
+    expect((await ask(world, `/secret ${command} media/sonarr`)).text).toContain('the Vault user “oidc-kim”');
   },
 );

@@ -36,6 +36,13 @@ const backingOff = { ready: false, state: waiting('CrashLoopBackOff'), lastState
 const healthy = pod('Running', 'True', { name: 'app', ready: true, restartCount: 0, state: running });
 const restarted = { ...healthy, metadata: { annotations: { restarted: 'yes' } } };
 const finished = { type: 'Progressing', status: 'True', reason: 'NewReplicaSetAvailable' };
+
+/** Which reason remains depends on the order of the controller's own updates. The bot treats them alike. */
+const unfinished = {
+  type: 'Progressing',
+  status: 'True',
+  reason: expect.stringMatching(/^(?:NewReplicaSetCreated|FoundNewReplicaSet|ReplicaSetUpdated)$/),
+};
 const rejects: AppBehavior = { crashes: 'on new value' };
 
 function waiting(reason: string): object {
@@ -146,7 +153,7 @@ export const podCases: readonly PodCase[] = [
     async play(trial) {
       await rotate(trial);
       await trial.podsBecome([healthy, pod('Running', 'False', backingOff)]);
-      const conditions = including({ type: 'Available', status: 'True' }, { reason: 'ReplicaSetUpdated' });
+      const conditions = including({ type: 'Available', status: 'True' }, unfinished);
       await trial.statusBecomes({
         replicas: 2,
         updatedReplicas: 1,
@@ -163,7 +170,7 @@ export const podCases: readonly PodCase[] = [
     async play(trial) {
       await rotate(trial);
       await trial.podsBecome([pod('Running', 'False', backingOff)]);
-      const conditions = including({ type: 'Available', status: 'False' }, { reason: 'ReplicaSetUpdated' });
+      const conditions = including({ type: 'Available', status: 'False' }, unfinished);
       await trial.statusBecomes({ replicas: 1, updatedReplicas: 1, unavailableReplicas: 1, conditions });
     },
   },

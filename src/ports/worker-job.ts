@@ -23,6 +23,18 @@ export const workerExitCodes = {
   'vault-unexpected': 26,
   'invalid-request': 27,
   'write-unanswered': 28,
+  'issuer-unreachable': 29,
+  'issuer-denied': 30,
+  'issuer-rate-limited': 31,
+  'issuer-unexpected': 32,
+  'key-limit': 33,
+  'stored-invalid': 34,
+  'wrong-identity': 35,
+  'new-invalid': 36,
+  'lifetime-required': 37,
+  'confirmation-required': 38,
+  'credential-deleted': 39,
+  'apply-unconfirmed': 40,
 } as const satisfies Partial<Record<WorkerFailure, number>>;
 
 export type ReportedFailure = keyof typeof workerExitCodes;

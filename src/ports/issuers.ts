@@ -1,0 +1,79 @@
+/** The port for issuers: systems such as Garage or PostgreSQL, at which the worker replaces a credential. */
+
+import type { Call } from '../core/async/call.ts';
+import type { KeyName, VaultPath } from '../core/names/names.ts';
+import type { PolicyStatus } from './admission.ts';
+import type { WorkerFailure } from './worker.ts';
+
+/** The issuers' entries in one KV mount. */
+export interface Issuers {
+  readonly entries: readonly IssuerEntry[];
+
+  /** Like `Worker.policyStatus`, for the Job of the entry's issuer. */
+  policyStatus(entry: IssuerEntry, call: Call): Promise<PolicyStatus>;
+
+  /** Creates the Job. Counts as a write, is safe to repeat, and throws like `Worker.startRestore`. */
+  start(request: IssuerRequest, call: Call): Promise<void>;
+
+  /** Waits until the request's Job has ended, like `Worker.awaitRestore`. */
+  awaitOutcome(request: IssuerRequest, call: Call): Promise<IssuerOutcome>;
+}
+
+/** One credential that an issuer manages. It comes from the configuration, never from Vault. */
+export interface IssuerEntry {
+  /** The issuer's name in the configuration. */
+  readonly issuer: string;
+  /** `issue`: the issuer makes a second credential. `apply`: the bot generates a password that replaces the only one. */
+  readonly method: 'issue' | 'apply';
+  readonly path: VaultPath;
+  readonly secretKey: KeyName;
+  /** The key with the credential's ID, which changes together with the secret. */
+  readonly idKey?: KeyName | undefined;
+  /** Whose credential it is at the issuer: the name of a key, a token, a user or a login. */
+  readonly identity: string;
+  /** How long a new credential is valid. Absent if it doesn't expire. */
+  readonly lifetimeMs?: number | undefined;
+  /** How long a disabled credential is kept. Absent if the issuer can't disable, or is configured to delete at once. */
+  readonly deleteAfterMs?: number | undefined;
+}
+
+export type IssuerAction =
+  /** Changes nothing. Tests the admin credential, and that the entry can be rotated. */
+  | { readonly action: 'check' }
+  /** Creates a credential, tests it, and writes it as version `current + 1`. Never deletes. */
+  | { readonly action: 'issue' }
+  /** Sets the stored value as the login's password, and logs in with it. Never writes to Vault. */
+  | { readonly action: 'apply' }
+  /** Enables the credential in `version` if it is disabled, and tests it. */
+  | { readonly action: 'enable'; readonly version: number }
+  /**
+   * `disable` and `delete` revoke every credential that the worker issued for the entry, except the stored one, which
+   * has to work. `prune` deletes only those that no app can be using: the disabled ones, and those that were never
+   * stored.
+   *
+   * `version` holds the credential that was replaced. If the worker didn't issue that one, it is included only if a
+   * person has confirmed that or the configuration has its ID. Otherwise the rest are revoked, and the action fails
+   * with `confirmation-required`. Success therefore means that the credential in `version` no longer works.
+   */
+  | {
+      readonly action: 'disable' | 'delete' | 'prune';
+      readonly version?: number | undefined;
+      readonly isConfirmed: boolean;
+    };
+
+export type IssuerRequest = IssuerAction & {
+  /** Any text that identifies the attempt and stays the same when it is resumed. */
+  readonly id: string;
+  readonly entry: Pick<IssuerEntry, 'issuer' | 'path' | 'secretKey'>;
+  /** The action stops with `conflict` unless this is still the newest version of the path. */
+  readonly current: number;
+};
+
+export type IssuerOutcome =
+  | { readonly state: 'done' }
+  /** After `issue` Vault is unchanged, and after `apply` the password is. Other actions may be partly done. */
+  | { readonly state: 'failed'; readonly reason: WorkerFailure }
+  /** The action may or may not have taken effect. */
+  | { readonly state: 'unconfirmed'; readonly reason: WorkerFailure }
+  /** The Job hasn't ended, and may still act. */
+  | { readonly state: 'running' };

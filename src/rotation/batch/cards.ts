@@ -94,7 +94,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
     state: 'info',
     title: `Rotate ${count(values, 'value')} in ${describeScope(scope)}?`,
     lines: [
-      `Nothing has changed yet. If you confirm, Chatelaine will rotate ${plural(names.length, '', `these secrets, ${isLeak ? 'first one and then several at a time' : 'one at a time'}: `)}${listSome(names)}.`,
+      'Nothing has changed yet.',
       isLeak
         ? 'The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.'
         : 'Workloads will be restarted if necessary.',
@@ -103,6 +103,8 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
         : []),
       ...open,
       ...batchWarnings(plan),
+      // Last, because a phone shows only the lines just above the button.
+      ...confirmedLines(state),
     ],
     details: [...names, ...(isLeak ? [leakCoverage(state)] : [])],
     actions: [
@@ -114,6 +116,15 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
       ...confirmUnknown,
     ],
   };
+}
+
+function confirmedLines({ rotations, isLeak }: BatchState): readonly Text[] {
+  const pace = isLeak ? 'first one and then several at a time' : 'one at a time';
+  return [
+    `If you confirm, Chatelaine will rotate${plural(rotations.length, '', ` these secrets, ${pace}`)}:`,
+    ...rotations.slice(0, maxNamed).map((each) => `• ${describeItem(each)}`),
+    ...(rotations.length > maxNamed ? [`… and ${rotations.length - maxNamed} more.`] : []),
+  ];
 }
 
 /** The warnings that `secret rotate` gives before it rotates a key for the first time. */

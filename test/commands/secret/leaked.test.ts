@@ -38,7 +38,7 @@ describe('secret leaked', () => {
     const card = await harness.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "· Rotate 1 value in “home” and media/jellyfin?
-        Nothing has changed yet. If you confirm, Chatelaine will rotate api-key in media/jellyfin.
+        Nothing has changed yet.
         The affected workloads will be restarted. Old versions will be deleted once they are no longer in use.
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
@@ -49,6 +49,8 @@ describe('secret leaked', () => {
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
         Chatelaine doesn’t know the current format of api-key in media/jellyfin, so it will generate: password, 32 characters, alphanumeric (190 bits). If an app needs another format, rotate its key separately with --kind.
+        If you confirm, Chatelaine will rotate:
+        • api-key in media/jellyfin
         api-key in media/jellyfin
         Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\"" --plan ID

@@ -101,6 +101,7 @@ export const rotate = defineCommand({
   args,
   acceptsCertificates: true,
   positional: ['target', 'properties'],
+  moreOptions: ['kind', 'length', 'alphabet', 'restart'],
   acceptsStages: true,
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,

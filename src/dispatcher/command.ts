@@ -51,11 +51,12 @@ export interface CommandContext extends RequestContext {
 }
 
 interface CommandDefinition<Args extends z.ZodObject>
-  extends Omit<Command, 'args' | 'run' | 'positional' | 'keywordFlags' | 'viewFor'> {
+  extends Omit<Command, 'args' | 'run' | 'positional' | 'keywordFlags' | 'moreOptions' | 'viewFor'> {
   readonly viewFor?: (fleet: Fleet, args: z.infer<Args>, actor: Actor) => ViewName | undefined;
   readonly args: Args;
   readonly positional: readonly (keyof z.infer<Args> & string)[];
   readonly keywordFlags?: readonly (keyof z.infer<Args> & string)[];
+  readonly moreOptions?: readonly (keyof z.infer<Args> & string)[];
   readonly handler: (context: CommandContext, args: z.infer<Args>) => Promise<Answer>;
 }
 
@@ -103,6 +104,8 @@ export interface Command {
   readonly positional: readonly string[];
   /** Flags that work without dashes after the first argument: `every 90d`. */
   readonly keywordFlags?: readonly string[];
+  /** Fields that the form keeps behind "More options", unless they have a value. */
+  readonly moreOptions?: readonly string[];
   /**
    * Chooses the Vault mount and clusters (the view) that the command runs in, if several are configured. If this is
    * absent or returns undefined, the command runs in the mount that has its target secret (src/dispatcher/routing/route.ts), or in the main

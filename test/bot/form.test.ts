@@ -21,11 +21,32 @@ async function search(view: OpenView, actionId: string, value: string): Promise<
   return found.options.map((option) => option.value);
 }
 
+/** Selects an option as a user would, keeping the other input, and waits for the form to update. */
+async function choose(key: string, value?: string, values: Record<string, string> = {}): Promise<OpenView> {
+  const { hash, id } = world.slack.modal(people.admin) ?? {};
+  const pressed = { user: people.admin, actionId: `field:${key}`, value, values };
+  await world.slack.press({ ...pressed, ...(id === undefined ? {} : { viewId: id }) });
+  return world.slack.until(() => {
+    const view = world.slack.modal(people.admin);
+    return view !== undefined && view.hash !== hash && view;
+  }, 'the form to follow');
+}
+
+test('shows a typed option without "More options", so that it isn’t lost', async () => {
+  const text = formText(world, await askForForm(world, '/secret rotate --no-restart'));
+  expect(text).toContain('Restart (optional): No');
+  expect(text).toContain('Kind · Length · Alphabet');
+  world.slack.closeView(people.admin);
+});
+
 test('opens a form for /secret rotate without arguments, validates it and rotates', async () => {
   const opened = await askForForm(world, '/secret rotate');
   expect(formText(world, opened)).toContain('Required: Secret.');
   expect(await search(opened, 'field:target', 'FORM')).toEqual(['media/formed']);
   expect(await search(opened, 'field:target', 'no such thing')).toEqual([]);
+
+  expect(formText(world, opened)).not.toContain('Length (optional)');
+  const expanded = await choose('more-options');
 
   // Choosing a target updates the form immediately with that target's keys.
   await world.slack.press({
@@ -36,7 +57,7 @@ test('opens a form for /secret rotate without arguments, validates it and rotate
   });
   const narrowed = await world.slack.until(() => {
     const view = world.slack.modal(people.admin);
-    return view !== undefined && view.hash !== opened.hash && view;
+    return view !== undefined && view.hash !== expanded.hash && view;
   }, 'the form to follow');
   expect(await search(narrowed, 'field:properties', '')).toEqual(['first', 'second']);
 
@@ -101,17 +122,6 @@ describe('/secret new', () => {
       .split('\n')
       .flatMap((line) => /^ {2}([A-Z][\w ]+?)(?: \(optional\))?:/.exec(line)?.[1] ?? [])
       .filter((label) => label !== 'Choose');
-
-  /** Selects an option as a user would, keeping the other input, and waits for the form to update. */
-  async function choose(key: string, value: string, values: Record<string, string> = {}): Promise<OpenView> {
-    const { hash, id } = world.slack.modal(people.admin) ?? {};
-    const pressed = { user: people.admin, actionId: `field:${key}`, value, values };
-    await world.slack.press({ ...pressed, ...(id === undefined ? {} : { viewId: id }) });
-    return world.slack.until(() => {
-      const view = world.slack.modal(people.admin);
-      return view !== undefined && view.hash !== hash && view;
-    }, 'the form to follow');
-  }
 
   test('asks for the category first, then for that category’s fields', async () => {
     const opened = await askForForm(world, '/secret new');

@@ -6,9 +6,9 @@ import { currentButtonCommand } from '../../dispatcher/arguments/old-spellings.t
 import { containsSecret } from '../../dispatcher/arguments/raw.ts';
 import { describeSlackFailure, toSlackError } from '../api/errors.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
-import { buildForm, fieldPrefix } from '../forms/build.ts';
+import { buildForm, fieldPrefix, moreOptionsId } from '../forms/build.ts';
 import { loadFormContent } from '../forms/content.ts';
-import { parseFieldKey } from '../forms/read.ts';
+import { isCollapsed, parseFieldKey } from '../forms/read.ts';
 import { showModal } from '../forms/show-modal.ts';
 import { removeLinkAfterUse } from '../messages/remove-used-link.ts';
 import { reportErrors } from '../messages/reply.ts';
@@ -105,7 +105,8 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
 }
 
 /**
- * Updates a form after a choice that other fields depend on. Choosing another secret clears the selected properties.
+ * Updates a form after "More options", or after a choice that other fields depend on. Choosing another secret clears
+ * the selected properties.
  */
 async function updateForm(
   context: SlackContext,
@@ -120,13 +121,14 @@ async function updateForm(
   if (containsSecret(rawArgs)) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';
+  const isExpanded = actionId === moreOptionsId || !isCollapsed(view);
   const content = await loadFormContent(context, interaction, found);
   await context
     .call('views.update', {
       view_id: view.id,
       hash: view.hash,
       view: buildForm(
-        { command, rawArgs, why, problems: {}, content, channel, thread },
+        { command, rawArgs, why, problems: {}, content, isExpanded, channel, thread },
         context.commandNames,
       ),
     })

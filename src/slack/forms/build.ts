@@ -19,6 +19,8 @@ export interface Form {
   readonly why: Text;
   readonly problems: Readonly<Record<string, string>>;
   readonly content?: FormContent | undefined;
+  /** Whether the fields behind "More options" are shown. */
+  readonly isExpanded?: boolean;
   /** The channel in which the command was typed, and in which its card will appear. */
   readonly channel: string | undefined;
   readonly thread?: string | undefined;
@@ -62,8 +64,13 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   const fields = all.filter(
     (field) => form.content?.hidden?.includes(field.key) !== true && isShown(field, form, all),
   );
-  const required = fields.filter((field) => isNeeded(field, form));
-  const optional = fields.filter((field) => !isNeeded(field, form));
+  const {
+    required = [],
+    usual = [],
+    more = [],
+    collapsed = [],
+  } = Object.groupBy(fields, (field) => sectionOf(field, form));
+  const optional = [...usual, ...more];
   const verb = form.command.name.split(' ').at(-1) ?? '';
   const metadata: FormMetadata = {
     command: storedCommandName(form.command.name, form.rawArgs),
@@ -88,6 +95,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
       ...checklistBlocks(form.content?.checklist),
       ...(optional.length === 0 ? [] : optionalHeading),
       ...optional.map((field) => inputBlock(field, form, fields)),
+      ...moreOptionsBlocks(collapsed),
     ].slice(0, 100),
   };
 }
@@ -104,6 +112,13 @@ function isShown(field: FormField, { rawArgs, problems }: Form, all: readonly Fo
   const { kind } = applicabilityOf(field, rawArgs, all);
   const { key } = field;
   return kind === 'fits' || problems[key] !== undefined || (kind === 'open' && rawArgs[key] !== undefined);
+}
+
+function sectionOf(field: FormField, form: Form): 'required' | 'usual' | 'more' | 'collapsed' {
+  const { command, rawArgs, problems, isExpanded = false } = form;
+  if (command.moreOptions?.includes(field.key) === true && problems[field.key] === undefined)
+    return isExpanded || rawArgs[field.key] !== undefined ? 'more' : 'collapsed';
+  return isNeeded(field, form) ? 'required' : 'usual';
 }
 
 /**
@@ -143,6 +158,24 @@ function introduction(
 
 /** Prefix of the block ids and action ids of fields. */
 export const fieldPrefix = 'field:';
+
+/**
+ * The block ID and action ID of the "More options" button. A bot pod of an earlier release takes it for a changed
+ * field, and shows the form with all its fields.
+ */
+export const moreOptionsId = `${fieldPrefix}more-options`;
+
+function moreOptionsBlocks(collapsed: readonly FormField[]): readonly KnownBlock[] {
+  if (collapsed.length === 0) return [];
+  return [
+    {
+      type: 'actions',
+      block_id: moreOptionsId,
+      elements: [{ type: 'button', action_id: moreOptionsId, text: plainTextElement('More options', 75) }],
+    },
+    { type: 'context', elements: [plainTextElement(collapsed.map(({ label }) => label).join(' · '), 150)] },
+  ];
+}
 
 /** The block ID of a checklist's row is this prefix, the field's key, a colon and the row's ID. */
 export const rowPrefix = 'row:';

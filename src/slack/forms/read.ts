@@ -5,7 +5,7 @@ import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
 import type { FormView } from '../payloads.ts';
-import { type FormMetadata, fieldPrefix, noAnswer, rowPrefix } from './build.ts';
+import { type FormMetadata, fieldPrefix, moreOptionsId, noAnswer, rowPrefix } from './build.ts';
 
 /** The values of a yes-or-no field. Its third choice, "Automatic", leaves the argument unset. */
 const answerValues: ReadonlyMap<string, boolean> = new Map([
@@ -72,6 +72,12 @@ function initialTarget(fields: readonly FormField[], view: FormView): Record<str
     if (parseFieldKey(block.data.block_id) === target.key) return { [target.key]: chosen };
   }
   return {};
+}
+
+/** Whether the form still has its "More options" button. */
+export function isCollapsed({ blocks }: FormView): boolean {
+  const Button = z.object({ block_id: z.literal(moreOptionsId) });
+  return blocks.some((block) => Button.safeParse(block).success);
 }
 
 /** The field's key in a block id or action id. */

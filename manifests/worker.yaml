@@ -52,7 +52,7 @@ spec:
   hard:
     count/jobs.batch: '50'
 ---
-# Source: chatelaine/templates/worker/service-account.yaml
+# Source: chatelaine/templates/worker/cron-job.yaml
 # The worker's Vault role is bound to this name. The account has no Kubernetes role, and its only token is for Vault.
 apiVersion: v1
 kind: ServiceAccount
@@ -278,8 +278,8 @@ spec:
                   expirationSeconds: 600
 ---
 # Source: chatelaine/templates/worker/cron-job.yaml
-# The template for restores: the bot creates a copy of jobTemplate, with parameters. A scheduled run has no parameters,
-# and only tests that the worker can log in to Vault. The doctor reports its result.
+# The bot creates a copy of jobTemplate, with parameters. A scheduled run has no parameters, and only tests the worker's
+# access. The doctor reports its result.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -306,7 +306,7 @@ spec:
       podFailurePolicy:
         rules:
           - action: FailJob
-            onExitCodes: { operator: In, values: [20, 21, 22, 23, 24, 25, 26, 27, 28] }
+            onExitCodes: { containerName: worker, operator: In, values: [20,21,22,23,24,25,26,27,28,29,30,31,32,33,34,35,36,37,38,39,40,41,42,43,44,45,46,47,48,49,50,51,52,53,54,55,56,57,58,59,60,61,62,63] }
       template:
         metadata:
           labels:
@@ -332,10 +332,10 @@ spec:
               env:
                 - name: WORKER_SETTINGS
                   value: "{\"role\":\"chatelaine-restore\",\"tokenFile\":\"/var/run/secrets/vault/token\",\"vaults\":[{\"address\":\"http://vault-active.security.svc:8200\",\"login\":\"kubernetes\",\"mounts\":[\"kv\"],\"name\":\"vault\"}]}"
-                - name: RESTORE_VAULT
+                - name: RESTORE_CURRENT
                   valueFrom:
                     fieldRef:
-                      fieldPath: metadata.annotations['restore.chatelaine.dev/vault']
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/current']
                 - name: RESTORE_MOUNT
                   valueFrom:
                     fieldRef:
@@ -344,14 +344,14 @@ spec:
                   valueFrom:
                     fieldRef:
                       fieldPath: metadata.annotations['restore.chatelaine.dev/path']
+                - name: RESTORE_VAULT
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['restore.chatelaine.dev/vault']
                 - name: RESTORE_VERSION
                   valueFrom:
                     fieldRef:
                       fieldPath: metadata.annotations['restore.chatelaine.dev/version']
-                - name: RESTORE_CURRENT
-                  valueFrom:
-                    fieldRef:
-                      fieldPath: metadata.annotations['restore.chatelaine.dev/current']
               resources:
                 requests: { cpu: 25m, memory: 64Mi }
                 limits: { memory: 256Mi }
@@ -499,7 +499,7 @@ spec:
     name: vault-snapshots
     namespace: vault-snapshots
     parameterNotFoundAction: Allow
-  # Another policy of this kind applies in that namespace.
+  # Another policy of this kind applies to the remaining Jobs.
   matchResources:
     namespaceSelector:
       matchExpressions:
@@ -522,7 +522,7 @@ spec:
     name: restore
     namespace: chatelaine-worker
     parameterNotFoundAction: Allow
-  # Another policy of this kind applies in that namespace.
+  # Another policy of this kind applies to the remaining Jobs.
   matchResources:
     namespaceSelector:
       matchExpressions:

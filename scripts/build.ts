@@ -23,6 +23,7 @@ const playgroundFiles = [
   'playground/page/assets',
   'manifests/chatelaine.yaml',
   'manifests/worker.yaml',
+  'manifests/issuer.yaml',
   'manifests/flux/namespace.yaml',
   'manifests/vault',
 ];

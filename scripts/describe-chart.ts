@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { IssuersSection } from '../src/config/schema/issuers.ts';
 import { Configuration } from '../src/config/schema/schema.ts';
 
 const text = z.string();
@@ -53,7 +54,13 @@ export const ChartValues = z.strictObject({
   // add the defaults of a newer chart, so they can be missing in an upgrade from an older release.
   clusterSecrets: texts.optional(),
   remoteCluster: z.strictObject({ enabled: z.boolean(), tokenSecret: z.boolean() }).optional(),
-  worker: z.strictObject({ enabled: z.boolean(), caCertificates: text.optional() }).optional(),
+  worker: z
+    .strictObject({
+      enabled: z.boolean(),
+      caCertificates: text.optional(),
+      issuers: IssuersSection.optional(),
+    })
+    .optional(),
   commonLabels: texts.optional(),
   podLabels: texts.optional(),
   priorityClassName: text.optional(),

@@ -64,6 +64,7 @@ function isSecretSource({ anyOf = [] }: Schema): boolean {
 function describeType(schema: Schema): string {
   if (isSecretSource(schema)) return '`file: /path` or `env: NAME`';
   if (schema.anyOf?.some(({ type }) => type === 'integer') === true) return 'numeric ID';
+  if (schema.anyOf?.[0]?.type === 'string') return 'string';
   if (schema.anyOf !== undefined) {
     return schema.anyOf.map(({ required = [] }) => `\`${required.join(', ')}\``).join(' or ');
   }
@@ -184,6 +185,45 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'git.people': { value: { U0000000001: ['ada'], U0000000002: ['robin', 'robin-work'] } },
   'gitops.issuer.name': { value: 'letsencrypt' },
   'recovery.shareHolders': { value: ['platform-admins'] },
+  'worker.issuers': {
+    value: [
+      {
+        name: 'garage',
+        type: 'garage',
+        url: 'http://garage.storage.svc:3903',
+        secretName: 'garage-admin',
+        entries: [
+          {
+            path: 'storage/backups',
+            idKey: 'access-key-id',
+            secretKey: 'secret-access-key',
+            identity: 'backups',
+          },
+        ],
+      },
+      {
+        name: 'minio',
+        type: 'custom',
+        image: 'registry.example.org/minio-issuer:1',
+        command: ['/issuer.sh'],
+        secretName: 'minio-admin',
+        options: {},
+        caCertificates: '',
+        deleteAfter: '1d',
+        entries: [
+          {
+            path: 'storage/photos',
+            idKey: 'id',
+            secretKey: 'secret',
+            identity: 'photos',
+            initialId: 'photos-1',
+            lifetime: '90d',
+          },
+        ],
+      },
+    ],
+    off: true,
+  },
   proxy: {
     value: {
       url: 'http://proxy.example.org:3128',

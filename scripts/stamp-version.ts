@@ -8,6 +8,7 @@ import { version } from '../src/version.ts';
 const prefixes: Readonly<Record<string, string>> = {
   'manifests/chart/Chart.yaml': '^(?:version|appVersion): ',
   'manifests/chatelaine.yaml': 'image: "chatelaine:',
+  'manifests/issuer.yaml': 'image: "chatelaine:',
   'manifests/worker.yaml': 'image: "chatelaine:',
   'manifests/flux/app/gitrepository.yaml': '/chatelaine, tag: ',
   'manifests/flux/app/ocirepository.yaml': '^ +tag: ',

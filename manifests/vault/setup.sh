@@ -12,7 +12,8 @@
 # Optional:
 #   BOT_NAMESPACE         the bot's namespace (default: chatelaine)
 #   BOT_ACCOUNT           the bot's ServiceAccount (default: chatelaine)
-#   WORKER                set to true if the chart has worker.enabled. Its role can read secrets.
+#   WORKER                set to true if the chart has worker.enabled. Its role can read secrets. Afterwards, run
+#                         add-issuer.sh for each item of worker.issuers.
 #   WORKER_NAMESPACE      the worker's namespace (default: chatelaine-worker)
 #   KV_REQUESTS_PER_HOUR  the rate limit for each client address (default: 6000). External Secrets reads every entry
 #                         of every ExternalSecret once per refreshInterval. Allow several times that many.

@@ -6,6 +6,7 @@ import { decodeText } from '../core/formats/yaml.ts';
 import type { Grant, Permission } from '../permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
 import { fleetProblems, grantClusterProblems } from './problems/fleet.ts';
+import { issuerProblems } from './problems/issuers.ts';
 import type { Problem } from './problems/schema.ts';
 import type { SecretSource } from './schema/fields.ts';
 import { Configuration } from './schema/schema.ts';
@@ -64,8 +65,8 @@ export interface CheckedConfiguration {
 function checkConfiguration(text: string, environment: Environment): CheckedConfiguration {
   const checked = checkFile(text, Configuration);
   if ('errors' in checked) return { faults: checked.errors };
-  // Clusters and Vaults that contradict each other can't be connected to, not even by the doctor.
-  const contradictions = fleetProblems(checked.value);
+  // Clusters, Vaults and issuers that contradict each other can't be connected to, not even by the doctor.
+  const contradictions = [...fleetProblems(checked.value), ...issuerProblems(checked.value)];
   if (contradictions.length > 0) return { faults: contradictions.map(checked.describe) };
   const secrets = environment.terminal === true ? [] : secretProblems(checked.value, environment);
   const loaded: LoadedConfiguration = {

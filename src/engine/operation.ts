@@ -18,11 +18,11 @@ import type { Databases } from '../ports/databases.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { FleetLayout, ViewName } from '../ports/fleet.ts';
 import type { GitHost } from '../ports/git-host.ts';
+import type { WorkerWithIssuers } from '../ports/issuers.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { MessageRef, ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
-import type { Worker } from '../ports/worker.ts';
 import type { Workloads } from '../ports/workloads.ts';
 import type { JournalEntry, JournalState } from './journal/entry.ts';
 import { safeParseStored } from './records/unknown-fields.ts';
@@ -352,7 +352,7 @@ export interface Ports {
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
   /** Absent if the worker isn't enabled. */
-  readonly worker?: Worker | undefined;
+  readonly worker?: WorkerWithIssuers | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;
   /** Absent if no Git host is configured. */

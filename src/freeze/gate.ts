@@ -147,10 +147,10 @@ export function readOnlyPorts(ports: Ports): Ports {
 }
 
 function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Promise<void>): Ports {
-  const guard = <Port extends object>(port: Port, methods: Methods<Port>): Port =>
+  const guard = <Port extends object>(port: Port, methods: Methods<Port>, nested: Partial<Port> = {}): Port =>
     new Proxy(port, {
       get(target, name) {
-        const member: unknown = Reflect.get(target, name);
+        const member: unknown = Reflect.get(Object.hasOwn(nested, name) ? nested : target, name);
         if (typeof member !== 'function') return member;
         if (methods.includes(name as keyof Port)) return member.bind(target);
         // The `Call` is the last argument of every method.
@@ -162,6 +162,7 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
     });
   const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
     ports;
+  const issuers = ports.worker?.issuers && guard(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
   return {
     vault: guard(vault, allowed.vault),
     cluster: guard(cluster, allowed.cluster),
@@ -169,7 +170,7 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
     workloads: guard(workloads, allowed.workloads),
     databases: guard(databases, allowed.databases),
     snapshots: snapshots && guard(snapshots, allowed.snapshots),
-    worker: ports.worker && guard(ports.worker, allowed.worker),
+    worker: ports.worker && guard(ports.worker, allowed.worker, { issuers }),
     deployer: guard(deployer, allowed.deployer),
     certificates: guard(certificates, allowed.certificates),
     gitHost: gitHost && guard(gitHost, allowed.gitHost),

@@ -18,11 +18,12 @@ import type { Cluster, FetchSchema } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
+import { issuerLabel } from '../ports/issuer-job.ts';
+import type { WorkerWithIssuers } from '../ports/issuers.ts';
 import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { Replication } from '../ports/vault.ts';
-import type { Worker } from '../ports/worker.ts';
 import type { Workloads } from '../ports/workloads.ts';
 import { type GuardOptions, PolicyGuard } from './admission/policy-guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
@@ -48,7 +49,8 @@ import type { JobContext } from './jobs/cron-job.ts';
 import { createHolderSearch } from './other-holders/other-holders.ts';
 import { findProbes } from './probes.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
-import { createWorker, type WorkerTarget } from './worker/worker.ts';
+import type { WorkerTarget } from './worker/task.ts';
+import { createWorker } from './worker/worker.ts';
 import { createWorkloads } from './workloads/workloads.ts';
 
 export interface KubernetesOptions {
@@ -112,7 +114,7 @@ export interface KubernetesAdapter {
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
   /** Returns the worker for one KV mount. Undefined if the worker isn't enabled. */
-  workerFor(target: WorkerTarget): Worker | undefined;
+  workerFor(target: WorkerTarget): WorkerWithIssuers | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;
   readonly leases: Leases;
@@ -318,7 +320,15 @@ function jobContextsOf(
       policy: 'snapshot-job-only',
       pollMs: fallbackPollMs,
     },
-    worker: worker && { api, clock, cronJob: worker, purpose: 'worker', policy: 'restore-job-only', pollMs },
+    worker: worker && {
+      api,
+      clock,
+      cronJob: worker,
+      purpose: 'worker',
+      policy: 'restore-job-only',
+      labelSelector: `!${issuerLabel}`,
+      pollMs,
+    },
   };
 }
 

@@ -3,7 +3,12 @@
 import type { Call } from '../core/async/call.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import type { PolicyStatus } from './admission.ts';
-import type { WorkerFailure } from './worker.ts';
+import type { Worker, WorkerFailure } from './worker.ts';
+
+export interface WorkerWithIssuers extends Worker {
+  /** Absent if no issuer has an entry in the mount. */
+  readonly issuers?: Issuers | undefined;
+}
 
 /** The issuers' entries in one KV mount. */
 export interface Issuers {

@@ -29,8 +29,31 @@ const workerHeader = `# The objects that the chart value worker.enabled adds or 
 # docs/testing.md has how it is made.
 `;
 
+const issuerHeader = `# An example of the objects that one item of worker.issuers adds to worker.yaml, or changes. To get them for your own
+# issuers, run helm template. Not to be edited: docs/testing.md has how it is made.
+`;
+
+const garage = {
+  name: 'garage',
+  type: 'garage',
+  url: 'http://garage.storage.svc:3903',
+  secretName: 'garage-admin',
+  entries: [
+    { path: 'storage/backups', idKey: 'access-key-id', secretKey: 'secret-access-key', identity: 'backups' },
+  ],
+};
+
+const database = {
+  // The longest name.
+  name: 'postgresql-for-home-apps',
+  type: 'postgresql',
+  url: 'postgresql://db.example.org/app',
+  secretName: 'db-admin',
+  entries: [{ path: 'home/app', secretKey: 'password', identity: 'app$(ISSUER_KEY)' }],
+};
+
 const severalClusters = {
-  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n' },
+  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n', issuers: [garage, database] },
   config: {
     worker: { namespace: 'restores', role: 'restore' },
     vaults: [
@@ -214,20 +237,26 @@ test('manifests/chatelaine.yaml matches the chart rendered with the sample (upda
   await expect(header + (await renderChart(release))).toMatchFileSnapshot(join(manifests, 'chatelaine.yaml'));
 });
 
-test('manifests/worker.yaml has the objects that worker.enabled adds or changes (update with -u)', async () => {
-  const values = (await sampleValues()) as object;
-  const render = async (worker: object): Promise<readonly string[]> => {
-    const text = await renderChart({
-      name: 'chatelaine',
-      namespace: 'chatelaine',
-      values: { ...values, worker },
-    });
-    return text.split(/^(?=---\n)/m);
-  };
-  const [without, all] = [await render({ enabled: false }), await render({ enabled: true })];
-  const changed = all.filter((document) => !without.includes(document)).join('');
-  await expect(workerHeader + changed).toMatchFileSnapshot(join(manifests, 'worker.yaml'));
-});
+test.each([
+  ['worker.yaml', workerHeader, { enabled: false }, { enabled: true }],
+  ['issuer.yaml', issuerHeader, { enabled: true }, { enabled: true, issuers: [garage] }],
+])(
+  'manifests/%s has the objects that its chart value adds or changes (update with -u)',
+  async (file, comment, before, after) => {
+    const values = (await sampleValues()) as object;
+    const render = async (worker: object): Promise<readonly string[]> => {
+      const text = await renderChart({
+        name: 'chatelaine',
+        namespace: 'chatelaine',
+        values: { ...values, worker },
+      });
+      return text.split(/^(?=---\n)/m);
+    };
+    const [without, all] = [await render(before), await render(after)];
+    const changed = all.filter((document) => !without.includes(document)).join('');
+    await expect(comment + changed).toMatchFileSnapshot(join(manifests, file));
+  },
+);
 
 test('the sample installs without `snapshots`, as its comment suggests', async () => {
   const { snapshots: _, ...values } = (await sampleValues()) as Record<string, unknown>;
@@ -263,6 +292,27 @@ test.each<[what: string, values: object, said: RegExp]>([
   ],
   ['more pods than Socket Mode can serve', { replicas: 6 }, /at most 5 with Socket Mode/],
   ['a Secret for an unknown cluster', { clusterSecrets: { staging: 'token' } }, /not a remote cluster/],
+  ['issuers without the worker', { worker: { issuers: [garage] } }, /requires worker\.enabled/],
+  [
+    'two issuers with one name',
+    { worker: { enabled: true, issuers: [garage, garage] } },
+    /two issuers named garage/,
+  ],
+  [
+    'issuers that would have no Jobs',
+    { worker: { enabled: true }, config: { worker: { issuers: [garage] } } },
+    /move config/,
+  ],
+  [
+    'an entry in an unknown Vault',
+    {
+      worker: {
+        enabled: true,
+        issuers: [{ ...garage, entries: [{ ...garage.entries[0], vault: 'other' }] }],
+      },
+    },
+    /storage\/backups of garage names a Vault/,
+  ],
   ['settings for a worker that isn’t installed', { config: { worker: {} } }, /requires worker\.enabled/],
   [
     'a worker in the bot’s namespace',

@@ -18,7 +18,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "chatelaine.userLabels" -}}
 {{- $labels := deepCopy (.root.Values.commonLabels | default dict) -}}
 {{- if .isPod }}{{ range $key, $value := .root.Values.podLabels }}{{ $_ := set $labels $key $value }}{{ end }}{{ end -}}
-{{- range list "app.kubernetes.io/name" "app.kubernetes.io/instance" "pod-security.kubernetes.io/enforce" -}}
+{{- range list "app.kubernetes.io/name" "app.kubernetes.io/instance" "pod-security.kubernetes.io/enforce" "chatelaine.dev/issuer" -}}
 {{- if hasKey $labels . }}{{ fail (printf "commonLabels and podLabels can't set %s, because the chart depends on it" .) }}{{ end -}}
 {{- end -}}
 {{- if $labels }}{{ toYaml $labels | nindent (int .indent) }}{{ end -}}
@@ -89,6 +89,11 @@ priorityClassName: {{ quote . }}
 {{- $_ := set $config "worker" dict -}}
 {{- else if and (not $hasWorker) (hasKey $config "worker") -}}
 {{- fail "config.worker requires worker.enabled" -}}
+{{- end -}}
+{{- if ($config.worker | default dict).issuers }}{{ fail "move config.worker.issuers to worker.issuers" }}{{ end -}}
+{{- with (.Values.worker | default dict).issuers -}}
+{{- if not $hasWorker }}{{ fail "worker.issuers requires worker.enabled" }}{{ end -}}
+{{- $_ := set $config.worker "issuers" . -}}
 {{- end -}}
 {{- toYaml $config -}}
 {{- end }}
@@ -165,7 +170,7 @@ URLs that Traefik may serve need rules of their own, which apply only to those p
 {{- if regexMatch "\\.svc(\\.|$)" $host -}}
 {{- $namespaces = append $namespaces (regexReplaceAll "^(?:.*\\.)?([a-z0-9-]+)\\.svc(?:\\..*)?$" $host "${1}") -}}
 {{- else -}}
-{{- $usual := ternary "443" "80" (eq $url.scheme "https") -}}
+{{- $usual := get (dict "https" "443" "postgresql" "5432" "postgres" "5432" "mariadb" "3306" "mysql" "3306") $url.scheme | default "80" -}}
 {{- $ports = append $ports (regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default $usual) -}}
 {{- if ne $host "github.com" }}{{ $traefikPorts = append $traefikPorts (get (dict "443" "8443" "80" "8000") (last $ports)) }}{{ end -}}
 {{- end -}}

@@ -33,20 +33,16 @@ subjects:
 {{/*
 An admission policy that limits the bot to copies of a CronJob's Job. It takes:
   root, policy     the chart's context, and a suffix for the policy's name
-  namespace, name  the CronJob
   purpose          what the CronJob is called in messages
   parameters       optional: the pod annotations that the bot may set, each with a pattern for its value. The CronJob
                    must have no pod annotations of its own.
-  exempt           optional: another such CronJob, whose namespace is left to its own policy
+  pruneLast        optional: makes Argo CD remove the object only after it has updated the others
 */}}
 {{- define "chatelaine.jobPolicy" -}}
 {{- $root := .root -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
-metadata:
-  name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
-  labels:
-    {{- include "chatelaine.labels" $root | nindent 4 }}
+{{ include "chatelaine.jobPolicyMetadata" (list . .policy) }}
 spec:
   # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
@@ -150,24 +146,54 @@ spec:
         variables.podMetadata.annotations[k].matches(variables.parameters[k]))
       message: the pod annotations must be valid parameters
     {{- end }}
+{{- end }}
+
+{{/* Takes a list: the arguments of chatelaine.jobPolicy, and a suffix for the object's name. */}}
+{{- define "chatelaine.jobPolicyMetadata" -}}
+metadata:
+  name: {{ include "chatelaine.fullname" (first .).root }}-{{ last . }}
+  labels:
+    {{- include "chatelaine.labels" (first .).root | nindent 4 }}
+  {{- if (first .).pruneLast }}
+  annotations:
+    argocd.argoproj.io/sync-options: PruneLast=true
+  {{- end }}
+{{- end }}
+
+{{- define "chatelaine.issuerSelector" -}}
+objectSelector:
+  matchExpressions:
+    - { key: chatelaine.dev/issuer, operator: {{ .operator }}, values: {{ toJson .values }} }
+{{- end }}
+
+{{/*
+Binds such a policy to a CronJob. It takes the arguments of chatelaine.jobPolicy, and:
+  namespace, name  the CronJob
+  binding          optional: a suffix for the bindings' names, if the policy has several CronJobs
+  exempt           optional: another such CronJob, whose namespace is left to its own policy
+  issuers          optional: the `operator` and `values` that select Jobs by their issuer label
+*/}}
+{{- define "chatelaine.jobBindings" -}}
+{{- $root := .root -}}
+{{- $binding := .binding | default .policy -}}
 ---
 # The API server looks up the CronJob before it checks who made the request. With Deny, a missing CronJob would
 # therefore block everyone's Jobs and CronJobs in the whole cluster.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
-  labels:
-    {{- include "chatelaine.labels" $root | nindent 4 }}
+{{ include "chatelaine.jobPolicyMetadata" (list . $binding) }}
 spec:
   policyName: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   paramRef:
     name: {{ .name }}
     namespace: {{ .namespace }}
     parameterNotFoundAction: Allow
-  {{- with .exempt }}
-  # Another policy of this kind applies in that namespace.
+  {{- if or .exempt .issuers }}
+  # Another policy of this kind applies to the remaining Jobs.
   matchResources:
+  {{- end }}
+  {{- with .issuers }}{{ include "chatelaine.issuerSelector" . | nindent 4 }}{{ end }}
+  {{- with .exempt }}
     namespaceSelector:
       matchExpressions:
         - { key: kubernetes.io/metadata.name, operator: NotIn, values: [{{ .namespace }}] }
@@ -177,10 +203,7 @@ spec:
 # While the CronJob is missing, this denies all new Jobs in its namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: {{ include "chatelaine.fullname" $root }}-{{ .policy }}-strict
-  labels:
-    {{- include "chatelaine.labels" $root | nindent 4 }}
+{{ include "chatelaine.jobPolicyMetadata" (list . (printf "%s-strict" $binding)) }}
 spec:
   policyName: {{ include "chatelaine.fullname" $root }}-{{ .policy }}
   paramRef:
@@ -188,6 +211,7 @@ spec:
     namespace: {{ .namespace }}
     parameterNotFoundAction: Deny
   matchResources:
+    {{- with .issuers }}{{ include "chatelaine.issuerSelector" . | nindent 4 }}{{ end }}
     namespaceSelector:
       matchExpressions:
         - { key: kubernetes.io/metadata.name, operator: In, values: [{{ .namespace }}] }

@@ -4,6 +4,7 @@
  */
 
 import { layoutOf } from '../../config/fleet-layout.ts';
+import { issuerEntriesIn } from '../../config/issuers.ts';
 import type { LoadedConfiguration } from '../../config/load.ts';
 import type { ClusterName } from '../../core/names/names.ts';
 import type { Fleet, View } from '../../engine/operation.ts';
@@ -74,7 +75,11 @@ function createView(
     }),
     // Only mounts of the main Vault get snapshots, because the snapshot CronJob backs up only that Vault.
     snapshots: mount.vault === fleet.main.vault ? connections.home.snapshots : undefined,
-    worker: connections.home.workerFor({ name: mount.vault, vault: connections.vaultOf(mount).vault }),
+    worker: connections.home.workerFor({
+      name: mount.vault,
+      vault: connections.vaultOf(mount).vault,
+      issuerEntries: issuerEntriesIn(loaded.configuration, mount),
+    }),
     gitHost,
     permissions: permissionsFrom(
       loaded.grants,

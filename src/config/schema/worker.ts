@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { Namespace, RoleName } from '../../core/names/names.ts';
+import { IssuersSection } from './issuers.ts';
 
 export const WorkerSection = z.strictObject({
   namespace: Namespace.default('chatelaine-worker' as Namespace).meta({
@@ -10,5 +11,9 @@ export const WorkerSection = z.strictObject({
   }),
   role: RoleName.default('chatelaine-restore' as RoleName).meta({
     description: 'Vault role that the worker logs in with, in every configured Vault',
+  }),
+  issuers: IssuersSection.optional().meta({
+    description:
+      'Systems at which the worker replaces credentials. With the chart, set the value `worker.issuers` instead, which also installs their Jobs.',
   }),
 });

@@ -78,8 +78,12 @@ function fromObject(object: BuiltObject, deployer: Site['deployer'], namespace: 
 function settings(values: unknown, namespace: unknown) {
   const configuration = valueAt(values, 'config');
   const hasWorker = valueAt(values, 'worker', 'enabled') === true;
+  const issuers = hasWorker ? valueAt(values, 'worker', 'issuers') : undefined;
+  const added = issuers ? { worker: { ...(valueAt(configuration, 'worker') as object), issuers } } : {};
   return {
-    configuration: isRecord(configuration) ? withWorker(configuration, hasWorker) : undefined,
+    configuration: isRecord(configuration)
+      ? withWorker({ ...configuration, ...added }, hasWorker)
+      : undefined,
     namespace: Namespace.safeParse(namespace).data ?? Namespace.parse(releaseName),
   };
 }

@@ -3,6 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import type { ShellCommand, VaultProduct } from '../../core/cards/shell-command.ts';
 import type { Namespace } from '../../core/names/names.ts';
+import type { IssuerEntry } from '../../ports/issuers.ts';
 
 /** Accesses Vault with the user's own token. It is used only for settings, never for secrets. */
 export interface VaultSettings {
@@ -28,6 +29,8 @@ export interface VaultSetupTarget {
   readonly vaultNamespace?: string | undefined;
   /** Absent if the worker isn't enabled. */
   readonly worker?: { readonly namespace: Namespace; readonly role: string } | undefined;
+  /** The issuers' entries in this Vault. */
+  readonly issuerEntries?: readonly (IssuerEntry & { readonly mount: string })[];
   /** The URL at which the bot reaches Vault. */
   readonly address: string;
 }

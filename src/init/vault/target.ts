@@ -1,7 +1,8 @@
 /** Reads from the repository which Vault settings the bot needs. */
 
 import { dirname } from 'node:path/posix';
-import { allVaults } from '../../config/fleet-layout.ts';
+import { allVaults, mountsOf } from '../../config/fleet-layout.ts';
+import { issuerEntriesIn } from '../../config/issuers.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
 import type { VaultSection } from '../../config/schema/vault.ts';
 import { quoted } from '../../core/cards/message.ts';
@@ -58,6 +59,9 @@ export function vaultTargetOf(
     login: kubernetes.mount,
     ...('role' in kubernetes && { role: kubernetes.role }),
     worker: configuration.worker,
+    issuerEntries: mountsOf(vault).flatMap((mount) =>
+      issuerEntriesIn(configuration, { vault: vault.name, mount }).map((entry) => ({ ...entry, mount })),
+    ),
     address: vault.address,
     vaultNamespace: vault.namespace,
     name: vault.name,

@@ -3,6 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
+import { issuerCronJob } from '../../ports/issuer-job.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
 import { textOf } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
@@ -93,7 +94,7 @@ function policySetting(name: string, purpose: string, policy: string): RequiredS
 
 interface Role {
   readonly name: string;
-  readonly owner: 'bot' | 'worker';
+  readonly owner: 'bot' | 'worker' | 'issuer';
   readonly account: string;
   readonly namespace: string;
   readonly policy: string;
@@ -128,6 +129,8 @@ function roleSetting(
   };
 }
 
+const workerToken = { token_type: 'batch', token_ttl: '2m' };
+
 function workerSettings({
   worker,
   login,
@@ -136,7 +139,6 @@ function workerSettings({
 }: VaultSetupTarget): readonly RequiredSetting[] {
   if (worker === undefined) return [];
   const policy = 'chatelaine-restore';
-  const token = { token_type: 'batch', token_ttl: '2m' };
   return [
     policySetting(
       policy,
@@ -149,9 +151,48 @@ function workerSettings({
       account: restoreCronJob,
       namespace: worker.namespace,
       policy,
-      token,
+      token: workerToken,
     }),
   ];
+}
+
+/** The same rules as in manifests/vault/add-issuer.sh, which explains them. */
+function issuerRules(mount: string, path: string, writes: boolean): string {
+  if (!writes) return `path "${mount}/data/${path}" {\n  capabilities = ["read"]\n}`;
+  return `path "${mount}/data/${path}" {
+  capabilities = ["read", "update"]
+}
+path "${mount}/metadata/${path}" {
+  capabilities       = ["patch"]
+  allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
+}`;
+}
+
+/** A policy and a role for each issuer, which reach only the paths of its entries. */
+export function issuerVaultSettings({
+  worker,
+  login,
+  issuerEntries = [],
+}: VaultSetupTarget): readonly RequiredSetting[] {
+  if (worker === undefined) return [];
+  return [...Map.groupBy(issuerEntries, ({ issuer }) => issuer)].flatMap(([issuer, entries]) => {
+    const name = `${worker.role}-${issuer}`;
+    const writes = entries.some(({ method }) => method === 'issue');
+    const rules = entries.map(({ mount, path }) => issuerRules(mount, path, writes));
+    const purpose = `lets the issuer ${issuer} ${writes ? 'read and write' : 'read'} only the paths of its entries`;
+    const account = issuerCronJob(issuer);
+    return [
+      policySetting(name, purpose, [...new Set(rules)].join('\n')),
+      roleSetting(login, {
+        name,
+        owner: 'issuer',
+        account,
+        namespace: worker.namespace,
+        policy: name,
+        token: workerToken,
+      }),
+    ];
+  });
 }
 
 function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
@@ -162,6 +203,7 @@ function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] 
     policySetting(policy, 'can write secrets, but not read them', policyFor(mount, otherMounts)),
     roleSetting(login, { name, owner: 'bot', account: releaseName, namespace, policy, token }),
     ...workerSettings(target),
+    ...issuerVaultSettings(target),
     ...(target.vaultNamespace === undefined ? headerSettings() : []),
   ];
 }

@@ -17,6 +17,8 @@ export interface JobContext {
   readonly purpose: 'snapshot' | 'worker';
   /** No Job is created unless this ValidatingAdmissionPolicy is enforced. Without its release name prefix. */
   readonly policy: string;
+  /** Selects the CronJob's Jobs, if it shares its namespace with other CronJobs. */
+  readonly labelSelector?: string;
   readonly pollMs: number;
 }
 
@@ -88,17 +90,19 @@ export function findCondition({ status }: Job, type: string): Conditions[number]
 
 const JobList = z.object({ items: z.array(Job) });
 
-/** The page size for listing Jobs. One page is enough, because the namespace's quota allows fewer Jobs than this. */
+/** The page size for listing Jobs. One page is enough, because a CronJob keeps far fewer Jobs than this. */
 const maxJobs = '100';
 
-/** All Jobs in the CronJob's namespace. */
+/** The Jobs in the CronJob's namespace. */
 export async function listJobs(
-  { api, cronJob }: Pick<JobContext, 'api' | 'cronJob'>,
+  { api, cronJob, labelSelector }: Pick<JobContext, 'api' | 'cronJob' | 'labelSelector'>,
   call: Call,
 ): Promise<readonly Job[]> {
   const where = { kind: 'Job', namespace: cronJob.namespace } as const;
   const activity = `listing the Jobs in ${cronJob.namespace}`;
-  const read = JobList.safeParse(await api.get(where, activity, call, { limit: maxJobs }));
+  const read = JobList.safeParse(
+    await api.get(where, activity, call, { limit: maxJobs, ...(labelSelector && { labelSelector }) }),
+  );
   if (read.success) return read.data.items;
   throw unexpectedResponse({ verb: 'list', where, activity });
 }

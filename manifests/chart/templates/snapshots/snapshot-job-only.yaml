@@ -7,5 +7,7 @@
 # over all keys, so they deny fields that Kubernetes adds later. If a mutating webhook changes Jobs, exclude this
 # namespace from it. Otherwise, the policy denies the bot's Jobs.
 {{- $worker := include "chatelaine.worker" $ | fromYaml }}
-{{ include "chatelaine.jobPolicy" (merge (dict "root" $ "policy" "snapshot-job-only" "purpose" "snapshot" "exempt" $worker) .) }}
+{{- $policy := merge (dict "root" $ "policy" "snapshot-job-only" "purpose" "snapshot" "exempt" $worker) . }}
+{{ include "chatelaine.jobPolicy" $policy }}
+{{ include "chatelaine.jobBindings" $policy }}
 {{- end }}

@@ -1,0 +1,182 @@
+{{/* The configured Vaults as a JSON list. The main Vault comes first, and so does each Vault's main mount. */}}
+{{- define "chatelaine.workerVaults" -}}
+{{- $vaults := list -}}
+{{- range prepend ($.Values.config.vaults | default list) $.Values.config.vault -}}
+{{- $mounts := prepend (.otherMounts | default list) (.mount | default "kv") -}}
+{{- $login := dig "auth" "kubernetes" "mount" "kubernetes" . -}}
+{{- $vault := dict "name" (.name | default "vault") "address" .address "login" $login "mounts" $mounts -}}
+{{- with .namespace }}{{ $_ := set $vault "namespace" . }}{{ end -}}
+{{- if .caFile -}}
+{{- $_ := set $vault "ca" (required "a Vault has a caFile, so set worker.caCertificates to the contents of that file" ($.Values.worker.caCertificates | default $.Values.vaultCa)) -}}
+{{- end -}}
+{{- $vaults = append $vaults $vault -}}
+{{- end -}}
+{{- toJson $vaults -}}
+{{- end }}
+
+{{/* The pod annotations that the bot may set for a task (restore or issuer), each with a pattern for its value. */}}
+{{- define "chatelaine.workerParameters" -}}
+{{- $path := "^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$" -}}
+{{ . }}.chatelaine.dev/vault: ^[a-z0-9-]{1,32}$
+{{ . }}.chatelaine.dev/mount: {{ $path }}
+{{ . }}.chatelaine.dev/path: {{ $path }}
+{{ . }}.chatelaine.dev/current: ^[1-9][0-9]{0,8}$
+{{- if eq . "restore" }}
+restore.chatelaine.dev/version: ^[1-9][0-9]{0,8}$
+{{- else }}
+issuer.chatelaine.dev/version: ^(0|[1-9][0-9]{0,8})$
+issuer.chatelaine.dev/action: ^(check|issue|apply|enable|disable|delete|prune)$
+issuer.chatelaine.dev/key: ^[A-Za-z0-9._-]{1,253}$
+issuer.chatelaine.dev/confirmed: ^(true|false)$
+{{- end }}
+{{- end }}
+
+{{/*
+The ServiceAccount and the CronJob for one of the worker's tasks. It takes:
+  root, task             the chart's context, and the worker's argument
+  namespace, name, role  the CronJob, and its Vault role
+  issuer                 optional: the issuer's name
+  pod                    optional: more `env` and `volumeMounts` for the worker, and `volumes` and `initContainers`
+*/}}
+{{- define "chatelaine.workerTask" -}}
+{{- $root := .root -}}
+{{- $task := .task -}}
+{{- $pod := .pod | default dict -}}
+{{- $vaults := include "chatelaine.workerVaults" $root | fromJsonArray -}}
+{{- $settings := dict "role" .role "tokenFile" "/var/run/secrets/vault/token" "vaults" $vaults -}}
+# The worker's Vault role is bound to this name. The account has no Kubernetes role, and its only token is for Vault.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .name }}
+  namespace: {{ .namespace }}
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $root "indent" 4) }}
+automountServiceAccountToken: false
+---
+# The bot creates a copy of jobTemplate, with parameters. A scheduled run has no parameters, and only tests the worker's
+# access. The doctor reports its result.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .name }}
+  namespace: {{ .namespace }}
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $root "indent" 4) }}
+spec:
+  schedule: 43 * * * *
+  timeZone: Etc/UTC
+  startingDeadlineSeconds: 600
+  successfulJobsHistoryLimit: 10
+  failedJobsHistoryLimit: 10
+  jobTemplate:
+    metadata:
+      labels:
+        app.kubernetes.io/name: chatelaine-worker
+        {{- include "chatelaine.userLabels" (dict "root" $root "indent" 8) }}
+        {{- with .issuer }}
+        chatelaine.dev/issuer: {{ quote . }}
+        {{- end }}
+    spec:
+      # The bot waits this long for a Job that can't start. Afterwards, the Job can no longer write.
+      activeDeadlineSeconds: 90
+      # Only a pod that was killed is replaced. These exit codes are the worker's own results.
+      backoffLimit: 1
+      podReplacementPolicy: Failed
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: { containerName: worker, operator: In, values: {{ untilStep 20 64 1 | toJson }} }
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/name: chatelaine-worker
+            {{- include "chatelaine.userLabels" (dict "root" $root "indent" 12 "isPod" true) }}
+            {{- with .issuer }}
+            chatelaine.dev/issuer: {{ quote . }}
+            {{- end }}
+        spec:
+          serviceAccountName: {{ .name }}
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          restartPolicy: Never
+          terminationGracePeriodSeconds: 5
+          {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+          {{- with get $root.Values $key }}
+          {{ $key }}:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          {{- end }}
+          {{- include "chatelaine.podSettings" (dict "root" $root "id" 65532) | nindent 10 }}
+          {{- with $pod.initContainers }}
+          initContainers:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          containers:
+            - name: worker
+              image: {{ include "chatelaine.image" $root }}
+              imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+              command: [/nodejs/bin/node, /app/worker.js, {{ $task }}]
+              env:
+                - name: WORKER_SETTINGS
+                  value: {{ toJson $settings | quote }}
+                {{- range $annotation, $_ := include "chatelaine.workerParameters" $task | fromYaml }}
+                - name: {{ upper $task }}_{{ base $annotation | upper }}
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['{{ $annotation }}']
+                {{- end }}
+                {{- with $pod.env }}
+                {{- toYaml . | nindent 16 }}
+                {{- end }}
+              resources:
+                requests: { cpu: 25m, memory: 64Mi }
+                limits: { memory: 256Mi }
+              securityContext:
+                {{- include "chatelaine.securityContext" $root | nindent 16 }}
+              volumeMounts:
+                - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
+                {{- with $pod.volumeMounts }}
+                {{- toYaml . | nindent 16 }}
+                {{- end }}
+          volumes:
+            # The token for logging in to Vault. It is valid only for Vault, and expires after ten minutes.
+            - name: vault-token
+              projected:
+                sources:
+                  - serviceAccountToken:
+                      path: token
+                      audience: {{ $root.Values.vaultAudience }}
+                      expirationSeconds: 600
+            {{- with $pod.volumes }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+{{- end }}
+
+{{/* The `pod` of an issuer's task. Takes root and issuer, which is an item of worker.issuers. */}}
+{{- define "chatelaine.issuerPod" -}}
+{{- $vaults := include "chatelaine.workerVaults" .root | fromJsonArray -}}
+{{- $mounts := dict -}}
+{{- range $vaults }}{{ $_ := set $mounts .name .mounts }}{{ end -}}
+{{- $settings := set (deepCopy .issuer) "credentialDirectory" "/var/run/secrets/issuer" -}}
+{{- range $settings.entries -}}
+{{- $_ := set . "vault" (.vault | default (first $vaults).name) -}}
+{{- $known := get $mounts .vault | default list -}}
+{{- $_ := set . "mount" (.mount | default (first $known)) -}}
+{{- if not (has .mount $known) -}}
+{{- fail (printf "worker.issuers: the entry %s of %s names a Vault or a mount that isn't in config" .path $settings.name) -}}
+{{- end -}}
+{{- end -}}
+env:
+  # Kubernetes would replace $(NAME) with a variable, such as a parameter from the bot.
+  - name: ISSUER_SETTINGS
+    value: {{ toJson $settings | replace "$" "\\u0024" | quote }}
+volumeMounts:
+  - { name: admin, mountPath: {{ $settings.credentialDirectory }}, readOnly: true }
+volumes:
+  # If the Secret is missing, the pod still starts, and reports that.
+  - name: admin
+    secret: { secretName: {{ quote $settings.secretName }}, optional: true }
+{{- end }}

@@ -1,0 +1,32 @@
+{{- with $worker := include "chatelaine.worker" . | fromYaml -}}
+{{- $names := list -}}
+{{- range $.Values.worker.issuers }}
+{{- if has .name $names }}{{ fail (printf "worker.issuers has two issuers named %s" .name) }}{{ end }}
+{{- $names = append $names .name }}
+{{- $name := printf "issuer-%s" .name }}
+{{- $role := printf "%s-%s" $worker.role .name }}
+{{- $pod := include "chatelaine.issuerPod" (dict "root" $ "issuer" .) | fromYaml }}
+{{- with $pod.Error }}{{ fail . }}{{ end }}
+{{- $urls := list (.url | default "https://default") }}
+{{- range .options }}{{ if regexMatch "^https?://" . }}{{ $urls = append $urls . }}{{ end }}{{ end }}
+---
+{{ include "chatelaine.workerTask" (dict "root" $ "task" "issuer" "namespace" $worker.namespace "name" $name "role" $role "issuer" .name "pod" $pod) }}
+---
+# In addition to DNS and Vault, this issuer's pods can reach its URLs.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+  namespace: {{ $worker.namespace }}
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
+spec:
+  podSelector:
+    matchLabels:
+      chatelaine.dev/issuer: {{ quote .name }}
+  policyTypes: [Egress]
+  egress:
+    {{- include "chatelaine.egress" $urls | trim | nindent 4 }}
+{{- end }}
+{{- end }}

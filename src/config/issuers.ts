@@ -1,0 +1,47 @@
+/** Works out from the configuration which credentials the issuers manage, and where they are stored. */
+
+import { parseTypedDuration } from '../core/typed-time.ts';
+import { issuerTypes } from '../ports/issuer-types.ts';
+import type { IssuerEntry } from '../ports/issuers.ts';
+import { allVaults } from './fleet-layout.ts';
+import type { IssuerSection } from './schema/issuers.ts';
+import type { Configuration } from './schema/schema.ts';
+
+interface EntryLocation {
+  readonly vault: string;
+  readonly mount: string;
+}
+
+/** Applies the same defaults as the chart. */
+export function locateIssuerEntry(
+  configuration: Configuration,
+  { vault = configuration.vault.name, mount }: IssuerSection['entries'][number],
+): EntryLocation {
+  const section = allVaults(configuration).find(({ name }) => name === vault) ?? configuration.vault;
+  return { vault, mount: mount ?? section.mount };
+}
+
+export function issuerEntriesIn(configuration: Configuration, wanted: EntryLocation): readonly IssuerEntry[] {
+  return (configuration.worker?.issuers ?? []).flatMap(({ name, type, deleteAfter = '7d', entries }) =>
+    entries
+      .filter((entry) => {
+        const { vault, mount } = locateIssuerEntry(configuration, entry);
+        return vault === wanted.vault && mount === wanted.mount;
+      })
+      .map(({ path, secretKey, idKey, identity, lifetime }) => ({
+        issuer: name,
+        method: issuerTypes[type].method,
+        path,
+        secretKey,
+        idKey,
+        identity,
+        lifetimeMs: positiveMs(lifetime),
+        deleteAfterMs: issuerTypes[type].settings.deleteAfter && positiveMs(deleteAfter),
+      })),
+  );
+}
+
+function positiveMs(duration: string | 0 = 0): number | undefined {
+  const parsed = parseTypedDuration(String(duration));
+  return 'ms' in parsed ? parsed.ms : undefined;
+}

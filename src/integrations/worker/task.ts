@@ -1,0 +1,149 @@
+/** Starts the Jobs of one of the worker's tasks (restores, or one issuer), and waits for their results. */
+
+import { createHash } from 'node:crypto';
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { pollUntilDeadline } from '../../core/async/poll.ts';
+import { ChatelaineError, isTransient } from '../../core/errors.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import type { IssuerEntry } from '../../ports/issuers.ts';
+import type { Vault } from '../../ports/vault.ts';
+import type { RestoreRequest, WorkerFailure } from '../../ports/worker.ts';
+import { createJob, type JobRequest, jobName } from '../jobs/copy.ts';
+import { fetchJob, findCondition, findCronJob, type Job, type JobContext } from '../jobs/cron-job.ts';
+import { JobGuard } from '../jobs/guard.ts';
+import { type Attempts, readAttempts } from './pods.ts';
+
+export interface WorkerTarget {
+  /** The Vault's name in the configuration. */
+  readonly name: string;
+  readonly vault: Pick<Vault, 'mount' | 'metadata'>;
+  readonly issuerEntries?: readonly IssuerEntry[];
+}
+
+/** The words for a task whose CronJob is missing. */
+interface InstallHint {
+  readonly subject: string;
+  readonly next: string;
+}
+
+export class WorkerTask {
+  readonly guard: JobGuard;
+  readonly #context: JobContext;
+  readonly #hint: InstallHint;
+
+  constructor(context: JobContext, hint: InstallHint) {
+    this.guard = new JobGuard(context);
+    this.#context = context;
+    this.#hint = hint;
+  }
+
+  async start(job: JobRequest, activity: string, call: Call): Promise<void> {
+    const context = this.#context;
+    const { namespace, name } = context.cronJob;
+    const where = { kind: 'Job', namespace, name: jobName(name, job.mark) } as const;
+    const [earlier, cronJob] = await Promise.all([
+      undefinedIfMissing(context.api.get(where, activity, call)),
+      findCronJob(context, call),
+    ]);
+    // A resumed request must not fail on a full quota, for example, and claim that nothing was changed.
+    if (earlier !== undefined) return;
+    if (cronJob === undefined) {
+      throw new ChatelaineError({
+        code: 'kubernetes-missing',
+        activity,
+        problem: `${this.#hint.subject} isn’t installed: there is no CronJob ${formatObjectName(context.cronJob)}`,
+        state: 'Nothing was changed.',
+        next: this.#hint.next,
+      });
+    }
+    await this.guard.require(activity, call);
+    await createJob(context, cronJob, job, call);
+  }
+
+  /** Returns undefined if the call times out first. */
+  awaitEnd({ mark }: JobRequest, call: Call): Promise<'succeeded' | TaskFailure | undefined> {
+    return awaitEnd(this.#context, jobName(this.#context.cronJob.name, mark), call);
+  }
+}
+
+/** The mark covers the parameters, so that a Job's result is never taken for that of a different request. */
+export function jobRequestOf(
+  id: string,
+  prefix: string,
+  given: Readonly<Record<string, string | number | boolean>>,
+): JobRequest {
+  const parameters = Object.entries(given);
+  return {
+    mark: createHash('sha256')
+      .update(JSON.stringify([id, parameters]))
+      .digest('hex')
+      .slice(0, 24),
+    parameters: Object.fromEntries(parameters.map(([key, value]) => [prefix + key, String(value)])),
+  };
+}
+
+export interface TaskFailure {
+  readonly reason: WorkerFailure;
+  /** Whether the Job had only one pod, which reported the reason itself. */
+  readonly isReported: boolean;
+}
+
+function awaitEnd(
+  context: JobContext,
+  name: string,
+  call: Call,
+): Promise<'succeeded' | TaskFailure | undefined> {
+  // Kubernetes deletes a pod that hasn't started by the deadline, and the reason goes with it.
+  let obstacle: WorkerFailure | undefined;
+  // An app may be down until the Job ends, which normally takes a few seconds.
+  const intervalMs = (pauses: number): number => context.pollMs / (pauses < 40 ? 4 : 1);
+  return pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, async () => {
+    // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
+    const job = await fetchJob(context, name, call);
+    if (job !== undefined && job !== 'gone' && findCondition(job, 'Complete')) return 'succeeded';
+    const attempts = await readAttempts(context, name, call).catch((error: unknown) => {
+      if (!call.signal.aborted && !isTransient(error)) throw error;
+    });
+    if (job === undefined || attempts === undefined) return undefined;
+    // The pod's status is about a second ahead of the Job's.
+    if (attempts.hasSucceeded) return 'succeeded';
+    obstacle = attempts.obstacle ?? obstacle;
+    return attempts.isActive ? undefined : failureOf(job, attempts, obstacle);
+  });
+}
+
+function failureOf(
+  job: Job | 'gone',
+  { reported }: Attempts,
+  obstacle: WorkerFailure | undefined,
+): TaskFailure | undefined {
+  if (job === 'gone') return { reason: 'job-deleted', isReported: false };
+  const failed = findCondition(job, 'Failed');
+  if (failed === undefined) return undefined;
+  if (reported === undefined)
+    return {
+      reason: failed.reason === 'DeadlineExceeded' ? (obstacle ?? 'timed-out') : 'killed',
+      isReported: false,
+    };
+  if (job.status?.failed === 1) return { reason: reported, isReported: true };
+  // An earlier pod was killed. If it had written by then, the next pod saw that write as a conflict.
+  return { reason: reported === 'conflict' ? 'killed' : reported, isReported: false };
+}
+
+/** Whether it is certain that a failed Job didn't write the version after `current`. */
+export async function isUnwritten(
+  { vault }: WorkerTarget,
+  { path, current }: Pick<RestoreRequest, 'path' | 'current'>,
+  { reason, isReported }: TaskFailure,
+  call: Call,
+): Promise<boolean> {
+  // Vault may still apply a write that it hasn't answered, whatever its metadata says now.
+  if (reason === 'write-unanswered') return false;
+  if (isReported) return true;
+  const metadata = await vault.metadata(path, call).catch((error: unknown) => {
+    if (!isRecoverable(error, call)) throw error;
+  });
+  return metadata?.currentVersion === current;
+}

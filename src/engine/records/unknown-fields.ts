@@ -157,13 +157,16 @@ function optionsFor(schemas: readonly Schema[], value?: Fields): readonly Schema
   return schemas.flatMap((schema): readonly Schema[] => {
     if (schema instanceof z.ZodDiscriminatedUnion && value !== undefined) {
       const key = schema.def.discriminator;
-      return optionsFor(schema.options, value).filter((option) =>
-        schemasOfField([option], key).some((field) => z.safeParse(field, value[key]).success),
+      const tag = value[key] as z.core.util.Primitive;
+      return optionsFor(
+        schema.options.filter((option) => option._zod.propValues?.[key]?.has(tag)),
+        value,
       );
     }
     if (schema instanceof z.ZodUnion) return optionsFor(schema.options, value);
     if (schema instanceof z.ZodPipe) return optionsFor([schema.in], value);
-    if (schema instanceof z.ZodLazy) return optionsFor([schema.unwrap()], value);
+    // `unwrap` would build the schema again at every call.
+    if (schema instanceof z.ZodLazy) return optionsFor([schema._zod.innerType], value);
     const { innerType } = schema._zod.def as { readonly innerType?: Schema };
     return innerType === undefined ? [schema] : optionsFor([innerType], value);
   });

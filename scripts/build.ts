@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { commands } from '../commands/index.ts';
 import { commandTree } from '../src/terminal/command-tree.ts';
 import { overviewHelp } from '../src/terminal/help-text.ts';
-import { bundle, inlineVersion, root } from './bundle.ts';
+import { bundle, deferLibraries, deferredLibraries, inlineVersion, root } from './bundle.ts';
 import { thirdPartyLicenses } from './third-party-licenses.ts';
 
 const { values, positionals } = parseArgs({
@@ -49,19 +49,32 @@ async function buildLauncher(): Promise<readonly string[]> {
  * cache is only available for scripts. See src/app/code-cache.ts.
  */
 async function buildMain(): Promise<readonly string[]> {
-  const inputs = await bundle({
-    entryPoints: { main: 'src/main.ts' },
-    outdir,
-    format: 'cjs',
-    supported: { 'dynamic-import': false },
-    define: { 'import.meta.dirname': '__dirname' },
-    banner: { js: '(function (require, __dirname) { "use strict";' },
-    footer: { js: '})' },
-  });
+  const inputs = await bundle(
+    {
+      entryPoints: { main: 'src/main.ts' },
+      outdir,
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
+      define: { 'import.meta.dirname': '__dirname' },
+      banner: { js: '(function (require, __dirname) { "use strict";' },
+      footer: { js: '})' },
+    },
+    deferLibraries,
+  );
   const reader = inputs.find((path) => path.startsWith('src/worker/'));
   if (reader !== undefined)
     throw new Error(`The bot's bundle must not contain ${reader}, which reads values.`);
   return inputs;
+}
+
+function buildDeferredLibraries(): Promise<readonly string[]> {
+  return bundle({
+    entryPoints: Object.fromEntries(deferredLibraries.map((name) => [`libraries/${name}`, name])),
+    outdir,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    banner: { js: '"use strict";' },
+  });
 }
 
 async function buildPlayground(): Promise<readonly string[]> {
@@ -75,6 +88,7 @@ if (positionals[0] === undefined) await rm(outdir, { recursive: true, force: tru
 const inputs = await Promise.all([
   buildLauncher(),
   buildMain(),
+  buildDeferredLibraries(),
   bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp/protocol.ts' }, outdir }),
   bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir }),
   values.playground ? buildPlayground() : [],

@@ -31,6 +31,11 @@ const unusedParts: readonly { readonly file: RegExp; readonly contents: string }
   // Translations of zod's error messages. The English messages still work, because zod imports them without this
   // index.
   { file: /zod[\\/]v4[\\/]locales[\\/]index\.js$/, contents: 'export {};' },
+  // Metrics about the process, which bring in OpenTelemetry, and ways of exporting metrics other than scraping.
+  {
+    file: /prom-client[\\/]lib[\\/](?:defaultMetrics|cluster|pushgateway|summary)\.js$/,
+    contents: 'module.exports = {};',
+  },
   // Mocks, response caches and server-sent events.
   {
     file: /undici[\\/]lib[\\/](?:mock[\\/]|cache[\\/]|interceptor[\\/]|web[\\/]eventsource[\\/])/,
@@ -65,16 +70,29 @@ const dropKubernetesModels: Plugin = {
   },
 };
 
-/** Loads the SOCKS libraries only if a kubeconfig names such a proxy. */
-const deferSocks: Plugin = {
-  name: 'defer SOCKS',
+/** Libraries that most runs never use. Node keeps the whole source of a loaded file in memory. */
+export const deferredLibraries: readonly string[] = [
+  'age-encryption',
+  'ajv',
+  'jsonpath-plus',
+  're2js',
+  'socks',
+  'socks-proxy-agent',
+];
+
+/** Replaces each deferred library with getters that load it from `libraries/` when an export is first used. */
+export const deferLibraries: Plugin = {
+  name: 'defer libraries',
   setup(bundler) {
-    bundler.onLoad({ filter: /client-node[\\/]dist[\\/]config\.js$/ }, async ({ path }) => ({
-      contents: (await readFile(path, 'utf8'))
-        .replace(/^import \{ Socks(?:Client|ProxyAgent) \} from .*$/gm, '')
-        .replace(/\bSocksClient\b/g, "require('socks').$&")
-        .replace(/\bSocksProxyAgent\b/g, "(require('socks-proxy-agent').$&)"),
-    }));
+    const filter = new RegExp(`^(?:${deferredLibraries.join('|')})$`);
+    bundler.onResolve({ filter }, ({ path }) => ({ path, namespace: 'deferred' }));
+    bundler.onResolve({ filter: /./, namespace: 'deferred' }, ({ path }) => ({ path, external: true }));
+    bundler.onLoad({ filter, namespace: 'deferred' }, async ({ path }) => {
+      const getters = Object.keys(await import(path))
+        .filter((name) => /^[a-z]\w*$/i.test(name))
+        .map((name) => `get ${name}() { return (loaded ??= require('./libraries/${path}.cjs')).${name}; }`);
+      return { contents: `let loaded; module.exports = { ${getters.join(', ')} };` };
+    });
   },
 };
 
@@ -162,7 +180,6 @@ const defaults = {
     stubUnusedModules,
     stubUnusedParts,
     dropKubernetesModels,
-    deferSocks,
     requireBuiltins,
     separateMcp,
     separateWorker,
@@ -176,8 +193,18 @@ const defaults = {
 } satisfies BuildOptions;
 
 /** Writes the bundles. Returns the paths of the bundled source files, relative to the repository. */
-export async function bundle(options: BuildOptions): Promise<readonly string[]> {
-  const { outputFiles, metafile } = await build({ ...defaults, ...options, write: false, metafile: true });
+export async function bundle(
+  options: BuildOptions,
+  ...morePlugins: readonly Plugin[]
+): Promise<readonly string[]> {
+  const plugins = [...(options.plugins ?? defaults.plugins), ...morePlugins];
+  const { outputFiles, metafile } = await build({
+    ...defaults,
+    ...options,
+    plugins,
+    write: false,
+    metafile: true,
+  });
   for (const { path, text } of outputFiles) {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, toAscii(text));

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -40,7 +40,7 @@ beforeAll(async () => {
   bundle = await buildBundle();
   const built = dirname(bundle.program);
   // Use a directory outside the project, so that imports can't resolve to its node_modules.
-  for (const name of readdirSync(built)) copyFileSync(join(built, name), join(alone, name));
+  cpSync(built, alone, { recursive: true });
 });
 
 afterAll(async () => {
@@ -53,6 +53,7 @@ describe('the bundle', () => {
     expect(readdirSync(alone).toSorted()).toEqual([
       'THIRD-PARTY-LICENSES.txt',
       'chatelaine.js',
+      'libraries',
       'main.js',
       expect.stringMatching(/^main\.js\..*\.cache$/),
       'mcp-protocol.js',
@@ -109,6 +110,23 @@ describe('the bundle', () => {
     const { err } = await run(['--import', preload, 'chatelaine.js', 'secret', '--help'], alone);
     expect(err).toContain('NativeModule http');
     expect(err).not.toContain('undici');
+  });
+
+  test('loads no deferred library at startup', async () => {
+    const preload = `data:text/javascript,import m from 'node:module';process.on('exit',()=>console.error(Object.keys(m._cache)))`;
+    const { err } = await run(['--import', preload, 'chatelaine.js', 'secret', '--help'], alone);
+    expect(err).toBe('[]\n');
+  });
+
+  test('has a file for each export that it defers', async () => {
+    const uses =
+      readFileSync(join(alone, 'main.js'), 'utf8').match(/\(loaded\d*\?\?=require\(.*?\)\)\.\w+/g) ?? [];
+    const reads = uses
+      .filter((use) => !use.endsWith('.default'))
+      .map((use) => use.replace(/loaded\d*\?\?=/, ''));
+    expect(reads).toContain('(require("./libraries/re2js.cjs")).RE2JS');
+    const check = ['-p', `String([${reads.join()}].includes(undefined))`, '--input-type=commonjs'];
+    expect(await run(check, alone)).toEqual({ code: 0, out: 'false\n', err: '' });
   });
 
   test('has a code cache that V8 accepts', async () => {

@@ -1,16 +1,16 @@
 /** Compares this checkout with another one, by running their bundles in turn against the same mock servers. */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { seedSynthetic, syntheticWorkloads } from '../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
 import type { World } from '../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
+import { commonOptions } from './common-options.ts';
 import { ask, settledMemory } from './measure-cache.ts';
 import type { Row } from './report.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
 import { median } from './statistics.ts';
-import { type BenchOptions, withBot } from './with-bot.ts';
+import { withBot } from './with-bot.ts';
 
 const rotationsPerRound = 8;
 const externalSecrets = 10_000;
@@ -104,21 +104,6 @@ async function measureManyPods(bundle: string, record: AddSample): Promise<void>
     record(`${what}, after list and status, MB`, await settledMemory(bot));
   });
 }
-
-/** The settings that every release accepts. */
-const commonOptions: BenchOptions = {
-  configuration: {
-    grants: [{ to: [people.admin], may: ['read', 'rotate'], namespaces: ['*'] }],
-    alerts: undefined,
-    limits: { pauseSeconds: 0, syncSeconds: 15, rolloutSeconds: 30 },
-  },
-  // Earlier releases don't know that the `vault-active` Service, which the seeded store uses, is the same Vault.
-  prepare: ({ config }) =>
-    writeFileSync(
-      config,
-      readFileSync(config, 'utf8').replace('//vault.security.svc', '//vault-active.security.svc'),
-    ),
-};
 
 async function rotate({ slack }: World, app: string): Promise<number> {
   const began = performance.now();

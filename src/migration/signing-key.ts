@@ -5,7 +5,8 @@
 
 import type { Call } from '../core/async/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { beforeRestore, RecordStore, type RecordStoreOptions } from '../engine/records/records.ts';
+import { RecordStore, type RecordStoreOptions } from '../engine/records/records.ts';
+import { beforeRestore } from '../engine/records/signed-lease.ts';
 import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
 

@@ -17,16 +17,8 @@ import type { Log } from '../../core/log.ts';
 import { refuseWriteInDryRun } from '../../core/plan.ts';
 import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
 import { type RejectedRecord, rejectedError } from './rejected.ts';
-import {
-  isEqualInConstantTime,
-  isNewlyCreated,
-  type Signer,
-  type SigningKeys,
-  signature,
-  signedText,
-  signers,
-  type TerminalSigner,
-} from './signature.ts';
+import { type Signer, type SigningKeys, signers, type TerminalSigner } from './signature.ts';
+import { beforeRestore, LeaseSignatures, recordAnnotation, roleLabel } from './signed-lease.ts';
 import { toStored } from './stored-names.ts';
 import { firstFormat, formatRecordText, parseRecordText, type RecordText } from './text.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
@@ -63,29 +55,11 @@ export interface RecordStoreOptions {
   readonly keys: SigningKeys;
 }
 
-const roleLabel = 'chatelaine.dev/role';
-
 /**
  * Marks closed journals, so that lists can leave them out. Labels aren't signed, so this is only an optimization: the
  * journal's own phase decides whether it is closed.
  */
 export const closedLabel = 'chatelaine.dev/closed';
-
-const recordAnnotation = 'chatelaine.dev/record';
-
-const signatureAnnotation = 'chatelaine.dev/signature';
-
-/**
- * The uid that the signature covers. A restore from a backup gives the Lease another uid, and this lets an admin check
- * that its record is genuine. It never makes a record trusted: an attacker can recreate an old Lease in the same way.
- */
-const signedUidAnnotation = 'chatelaine.dev/signed-uid';
-
-/** Returns a recreated Lease with the uid that it claims to have had, or undefined if it wasn't recreated. */
-export function beforeRestore(lease: Lease): Lease | undefined {
-  const uid = lease.annotations[signedUidAnnotation];
-  return uid === undefined || uid === lease.uid ? undefined : { ...lease, uid };
-}
 
 /** Holds the text of an unsigned record after an admin has replaced it. The bot never reads it. */
 const replacedAnnotation = 'chatelaine.dev/replaced-record';
@@ -123,12 +97,14 @@ function guardDryRuns(leases: Leases): Leases {
 export class RecordStore {
   readonly leases: Leases;
   readonly #options: RecordStoreOptions;
+  readonly #signatures: LeaseSignatures;
   /** The names and versions of the rejected Leases that were already logged. */
   readonly #logged = new Set<string>();
 
   constructor(options: RecordStoreOptions) {
     this.leases = guardDryRuns(options.leases);
     this.#options = options;
+    this.#signatures = new LeaseSignatures(options.keys);
   }
 
   of<T>(kind: RecordKind<T>): Records<T> {
@@ -170,7 +146,7 @@ export class RecordStore {
     const needed = kind.formats?.of(record) ?? firstFormat;
     const format = content === record ? needed : Math.max(needed, stored?.format ?? firstFormat);
     const text = formatRecordText({ format, content: toStored(kind.schema, content) });
-    return this.#sign({ ...lease, labels: { ...lease.labels, [roleLabel]: kind.role } }, text);
+    return this.#signatures.sign({ ...lease, labels: { ...lease.labels, [roleLabel]: kind.role } }, text);
   }
 
   /** Returns the record in a Lease, or the reason why it can't be used. */
@@ -181,7 +157,7 @@ export class RecordStore {
     };
     const text = lease.annotations[recordAnnotation] ?? '';
     // The signature is verified before anything is parsed.
-    const signer = this.#verify(kind.role, lease, text);
+    const signer = this.#signatures.verify(kind.role, lease, text);
     if (signer === undefined) return reject('unsigned', this.#whyUnsigned(lease));
     // Trust a signature from this process's own key, or from a more trusted one. A terminal can't verify the bot's
     // key, but it accepts the bot's records this way, because the bot also signs them with the terminal's key.
@@ -217,7 +193,7 @@ export class RecordStore {
 
   /** Whether any key of this installation has signed the Lease's record. */
   isSigned(lease: Lease): boolean {
-    return this.#signerOf(lease) !== undefined;
+    return this.#signatures.signerOf(lease) !== undefined;
   }
 
   /** Whether the record has a valid signature, but only for an earlier Lease of that name. */
@@ -228,7 +204,7 @@ export class RecordStore {
 
   /** Signs the text in a Lease as it is. The caller must have verified it. Throws kubernetes-conflict. */
   signAgain(lease: Lease, call: Call): Promise<Lease> {
-    return this.leases.replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call);
+    return this.leases.replace(this.#signatures.sign(lease, lease.annotations[recordAnnotation] ?? ''), call);
   }
 
   #whyUnsigned(lease: Lease): string {
@@ -247,9 +223,13 @@ export class RecordStore {
    */
   async renewSignatures(call: Call): Promise<void> {
     for (const lease of (await this.listActive(call)).filter(needsRecord)) {
-      const signer = this.#signerOf(lease);
+      const signer = this.#signatures.signerOf(lease);
       if (signer === undefined) this.#logOnce(lease, this.#whyUnsigned(lease));
-      if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isSignedWithCurrentKey(lease))
+      if (
+        signer !== 'bot' ||
+        lease.labels[roleLabel] === 'journal' ||
+        this.#signatures.isSignedWithCurrentKey(lease)
+      )
         continue;
       await this.signAgain(lease, call).catch((error: unknown) => {
         // Another process saved the record in the meantime, which signed it.
@@ -270,44 +250,6 @@ export class RecordStore {
   #trustedText<T>(kind: RecordKind<T>, lease: Lease): RecordText | undefined {
     if (this.read(kind, lease).rejected !== undefined) return undefined;
     return parseRecordText(lease.annotations[recordAnnotation] ?? '');
-  }
-
-  #signerOf(lease: Lease): Signer | undefined {
-    return this.#verify(lease.labels[roleLabel] ?? '', lease, lease.annotations[recordAnnotation] ?? '');
-  }
-
-  #isSignedWithCurrentKey(lease: Lease): boolean {
-    const { annotations } = this.#sign(lease, lease.annotations[recordAnnotation] ?? '');
-    return [signatureAnnotation, signedUidAnnotation].every(
-      (key) => annotations[key] === lease.annotations[key],
-    );
-  }
-
-  /**
-   * Signs with this process's own key, and also with the less trusted terminal and agent keys. A terminal or an agent
-   * doesn't have the bot's key, but must be able to verify records such as freezes.
-   */
-  #sign<L extends NewLease & Partial<Lease>>(lease: L, text: string): L {
-    const signed = signedText(lease.labels[roleLabel] ?? '', lease, lease.uid, text);
-    const signatures = signers.flatMap((signer) =>
-      this.#options.keys[signer].slice(0, 1).map((key) => signature(key, signed)),
-    );
-    const annotations = {
-      ...lease.annotations,
-      [recordAnnotation]: text,
-      [signatureAnnotation]: signatures.join(' '),
-      ...(lease.uid !== undefined && { [signedUidAnnotation]: lease.uid }),
-    };
-    return { ...lease, annotations };
-  }
-
-  #verify(role: string, lease: Lease, text: string): Signer | undefined {
-    const stored = (lease.annotations[signatureAnnotation] ?? '').split(' ', signers.length);
-    const possible = [signedText(role, lease, lease.uid, text)];
-    if (isNewlyCreated(lease)) possible.push(signedText(role, lease, undefined, text));
-    const isSignedBy = (key: string): boolean =>
-      possible.some((signed) => stored.some((each) => isEqualInConstantTime(each, signature(key, signed))));
-    return signers.find((signer) => this.#options.keys[signer].some(isSignedBy));
   }
 
   #logOnce({ name, resourceVersion }: Lease, reason: string): void {

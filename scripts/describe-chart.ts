@@ -64,6 +64,7 @@ export const ChartValues = z.strictObject({
   commonLabels: texts.optional(),
   podLabels: texts.optional(),
   priorityClassName: text.optional(),
+  vaultCa: text.optional(),
   fixedUserIds: z.boolean().optional(),
   podSecurityContext: object.optional(),
   securityContext: object.optional(),

@@ -1,6 +1,7 @@
 /** Describes where the Helm chart comes from, and the values that it is installed with. */
 
 import { isOlder } from '../core/versions.ts';
+import type { ClusterSurvey } from '../ports/survey.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
 import { compactStyle } from './compact-yaml.ts';
 import { releaseName } from './release.ts';
@@ -15,6 +16,10 @@ export interface Chart {
   readonly revision?: string | undefined;
   /** The version of the source-controller that fetches the chart, if Flux installs it and the version is known. */
   readonly sourceController?: string | undefined;
+  /** The values that adapt the chart to the Kubernetes distribution. */
+  readonly platform?: PlainMap;
+  /** The certificates of Vault's private CA, as PEM. */
+  readonly vaultCa?: string | undefined;
 }
 
 /** The chart's directory in Chatelaine's own repository. */
@@ -93,6 +98,16 @@ export function chartValues({
     config: compactStyle(config),
     ...(worker !== undefined && { worker: { enabled: true } }),
     ...imageValue(chart),
+    ...chart.platform,
+    ...(chart.vaultCa !== undefined && { vaultCa: chart.vaultCa }),
+  };
+}
+
+export function platformValues({ apiServerPort, assignsUserIds }: ClusterSurvey): PlainMap {
+  const isBlocked = typeof apiServerPort === 'number' && ![443, 6443].includes(apiServerPort);
+  return {
+    ...(isBlocked && { networkPolicy: { apiServerPort } }),
+    ...(assignsUserIds === true && { fixedUserIds: false }),
   };
 }
 

@@ -47,6 +47,7 @@ export interface Facts {
   readonly store?: VaultStore | undefined;
   /** The Vault URL, from the secret store or else from the user. */
   readonly vaultAddress: string;
+  readonly caFile?: string | undefined;
   readonly replicas: readonly VaultPod[];
   /** The directory pattern for an app's manifests, if it could be inferred. */
   readonly appDirectory?: string | undefined;
@@ -159,6 +160,7 @@ function vaultSection(facts: Facts) {
     );
   return withoutEmpty({
     address: vaultAddress,
+    caFile: facts.caFile,
     knownAs: [...new Set(knownAs)],
     namespace: unlessDefault(store.vaultNamespace, ''),
     mount: unlessDefault(trimSlashes(store.mount), defaultStore.mount),

@@ -6,9 +6,9 @@ import { formatObjectName, type KeyName, type PlainObjectName } from '../core/na
 import type { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
-import type { ClusterSurvey, SecretCreator, VaultPod } from '../ports/survey.ts';
+import type { ClusterSurvey, SecretCreator, VaultPod, VaultStore } from '../ports/survey.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
-import type { Chart } from './chart-source.ts';
+import { type Chart, platformValues } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
 import { buildConfiguration, completeConfiguration } from './configuration.ts';
 import { confirmAndWrite } from './confirm-files.ts';
@@ -34,6 +34,7 @@ import {
 } from './survey-report.ts';
 import { encryptTokens } from './tokens/file.ts';
 import { chooseStorage, tokensSecretOf } from './tokens/storage.ts';
+import { type AuthoritySources, findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
 import { offerVaultSetup, type VaultLogin } from './vault/offer.ts';
 
 /** The external systems that `chatelaine init` uses. Only `secrets` and `vault` can change anything. */
@@ -43,6 +44,7 @@ export interface InitPorts {
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
   /** Returns the URL of the Service for the active node, if it can replace this one. */
   activeService(address: string, call: Call): Promise<string | undefined>;
+  readonly authority: AuthoritySources;
   /** Absent unless the user is logged in to Vault. */
   readonly vault: VaultLogin | undefined;
   /** Whether a Deployment has a running pod. False if that can't be determined. */
@@ -79,12 +81,13 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const { site, installation } = chosen;
   prompt.say('', ...describeChoice(context, chosen));
   // The chart comes first, so that a user without an image finds out before creating any tokens.
-  const chart = await chooseChart(options, survey, chosen);
+  const chart = await chooseChart(options, survey, chosen, vault.store);
   const collected = await collectAnswers(options, context, chosen);
   const { answers, tokens, additions, storage, isRunning, secret } = collected;
   const existing = installation?.configuration;
   const layout = { appDirectory: site.appDirectory, secretFile: secretFilePattern(checkout.files) };
-  const configuration = buildConfiguration({ survey, ...vault, ...answers, ...layout, existing });
+  const caFile = chart.vaultCa && vaultCaFile;
+  const configuration = buildConfiguration({ survey, ...vault, caFile, ...answers, ...layout, existing });
   const complete = completeConfiguration({ ...configuration, ...existing });
   const known = isReadable(chosen) ? complete : undefined;
   const plan = await withRequirements(context, site, site.plan({ chart, configuration, secret }));
@@ -102,7 +105,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     blockers: [...notStored, ...unverified, ...findClusterBlockers(survey, vault.store)],
     entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
     lacksPaths: lacksPaths(chosen),
-    hasOwnAuthority: vault.store?.hasOwnAuthority === true,
+    hasOwnAuthority: hasPrivateCa(vault.store),
     // For a running bot, `/vault doctor` reports anything that is missing in Vault.
     vaultSetup: isRunning
       ? 'done'
@@ -111,14 +114,18 @@ export async function initialise(options: InitOptions): Promise<boolean> {
 }
 
 async function chooseChart(
-  { prompt, chart }: InitOptions,
-  { sourceController }: ClusterSurvey,
+  { prompt, chart, ports, call }: InitOptions,
+  survey: ClusterSurvey,
   { installation, site }: ChosenSite,
+  store: VaultStore | undefined,
 ): Promise<Chart> {
+  // An existing installation may be pinned to an older chart, which rejects values that it doesn't know.
   if (installation !== undefined) return { version: chart.version, url: '' };
   return {
     ...(await askForChart(prompt, site.deployer, chart)),
-    ...(site.deployer === 'Flux' && { sourceController }),
+    ...(site.deployer === 'Flux' && { sourceController: survey.sourceController }),
+    platform: platformValues(survey),
+    vaultCa: hasPrivateCa(store) ? await findVaultCa(prompt, ports.authority, store, call) : undefined,
   };
 }
 

@@ -8,6 +8,7 @@ import type { Prompt } from './interview/prompt.ts';
 import { tokensSecretName } from './release.ts';
 import type { SitePlan } from './site/site.ts';
 import type { TokensStorage } from './tokens/storage.ts';
+import { vaultCaFile } from './vault/authority.ts';
 import type { VaultSetupState } from './vault/offer.ts';
 
 export interface Outcome {
@@ -101,7 +102,7 @@ function missingSettings(outcome: Outcome): readonly string[] {
     hasOwnAuthority &&
       configuration !== undefined &&
       configuration.vault.caFile === undefined &&
-      `Mount Vault’s CA certificate with the chart’s volumes and volumeMounts, and set vault.caFile in ${plan.values.path}.`,
+      `In ${plan.values.path}, set vaultCa to Vault’s CA certificate (PEM), and config.vault.caFile to ${vaultCaFile}.`,
     isUnpinned &&
       'Pin the chart to the commit that you built the image from. The chart currently tracks main, so it could become newer than your image. See docs/upgrading.md.',
   ];

@@ -43,6 +43,11 @@ export function describeCluster(survey: ClusterSurvey): readonly string[] {
   return [
     `  ✓ connected to the cluster at ${server}: ${count(namespaces.length, 'namespace')}`,
     ...unseen.map((each) => `  ▲ ${each}`),
+    ...(survey.apiServerPort === 'unreadable'
+      ? [
+          '  ▲ the API server’s port couldn’t be looked up. Unless it is 443 or 6443, set networkPolicy.apiServerPort in the chart’s values',
+        ]
+      : []),
     ...(unsupportedSync === undefined ? [] : [`  ✗ ${unsupportedSync.problem}: ${unsupportedSync.evidence}`]),
     ...(unsupportedSync === undefined && survey.hasVaultSecretsOperator === true
       ? [
@@ -58,7 +63,7 @@ export function describeCluster(survey: ClusterSurvey): readonly string[] {
 }
 
 export function describeStore(store: VaultStore, stores: readonly VaultStore[]): readonly string[] {
-  const { kind, name, server, mount = 'kv', version, login, hasOwnAuthority } = store;
+  const { kind, name, server, mount = 'kv', version, login } = store;
   const others = findOtherMounts(store, stores);
   return [
     `  ✓ ${kind} ${name} reads ${count(countPaths(store), 'path')} from ${server}, mount ${mount}`,
@@ -72,11 +77,6 @@ export function describeStore(store: VaultStore, stores: readonly VaultStore[]):
     ...(version === 'v1'
       ? [
           '  ✗ that mount is KV v1, but the bot requires KV v2. Enable versioning on the mount, or use another one',
-        ]
-      : []),
-    ...(hasOwnAuthority
-      ? [
-          '  ▲ Vault uses a private CA. Mount the CA certificate in the bot’s pods, and set vault.caFile to its path',
         ]
       : []),
   ];

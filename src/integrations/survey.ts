@@ -15,14 +15,16 @@ import { untilAborted } from '../core/async/promises.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names/names.ts';
-import type { ClusterSurvey, VaultPod } from '../ports/survey.ts';
+import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
 import { surveyArgoCd } from './argo-cd/survey.ts';
 import { findUnsupportedSync, hasVaultSecretsOperator } from './external-secrets/api-support.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
+import { readStoreAuthority } from './external-secrets/stores/authority.ts';
 import { listStores, withReads } from './external-secrets/survey.ts';
 import { fluxDeployments } from './flux/deployments.ts';
 import { readFluxStatus } from './flux/status.ts';
 import { findSourceControllerVersion } from './flux/survey.ts';
+import { findApiServerPort, isOpenShift } from './platform-survey.ts';
 import { readSnapshotJob } from './snapshots/survey.ts';
 import { findActiveService } from './vault/active-service.ts';
 import { findVaultPods } from './vault/pods.ts';
@@ -48,6 +50,7 @@ export interface Surveyor {
    */
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
   activeService(address: string, call: Call): Promise<string | undefined>;
+  storeAuthority(store: VaultStore, call: Call): Promise<string | undefined>;
   /** Whether a Deployment has an available pod. False if the Deployment can't be read. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
   close(): Promise<void>;
@@ -72,6 +75,7 @@ export function openSurveyor({ access, env, version, clock, log }: SurveyOptions
     },
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
     activeService: (address, call) => findActiveService(send, address, call),
+    storeAuthority: (store, call) => readStoreAuthority(send, store, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),
     close: () => connection.close(),
   };
@@ -117,9 +121,11 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
       undefined,
     ),
   ]);
-  const [unsupportedSync, hasOperator] = await Promise.all([
+  const [unsupportedSync, hasOperator, assignsUserIds, apiServerPort] = await Promise.all([
     orUnseen('External Secrets API versions', findUnsupportedSync(api, call), undefined),
     orUnseen('Vault Secrets Operator API versions', hasVaultSecretsOperator(api, call), false),
+    orUnseen('OpenShift API versions', isOpenShift(api, call), false),
+    findApiServerPort(send, call),
   ]);
   const unseenBefore = unseen.length;
   const [flux, argoCd] = await Promise.all([
@@ -128,6 +134,8 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
   ]);
   return {
     server,
+    apiServerPort,
+    assignsUserIds,
     unsupportedSync,
     hasVaultSecretsOperator: hasOperator,
     argoCd,

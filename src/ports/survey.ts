@@ -1,7 +1,14 @@
 /** The port through which `init` reaches a cluster with the user's own kubeconfig. */
 
 import type { Call } from '../core/async/call.ts';
-import type { KeyName, Namespace, ObjectName, PlainObjectName, VaultPath } from '../core/names/names.ts';
+import type {
+  KeyName,
+  Namespace,
+  ObjectName,
+  PlainObjectName,
+  ResourceName,
+  VaultPath,
+} from '../core/names/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import type { UnsupportedSync } from './cluster.ts';
 import type { Deployments } from './deployer.ts';
@@ -11,6 +18,10 @@ import type { Replica } from './vault.ts';
 export interface ClusterSurvey {
   /** The API server's URL. */
   readonly server: string;
+  /** The port behind the Service `kubernetes`. Absent if the cluster doesn't publish it. */
+  readonly apiServerPort?: number | 'unreadable' | undefined;
+  /** Whether the cluster rejects pods that choose their own user ID, as OpenShift does. */
+  readonly assignsUserIds?: boolean;
   readonly namespaces: readonly string[];
   /** The External Secrets stores that read from Vault or OpenBao. */
   readonly stores: readonly VaultStore[];
@@ -60,8 +71,16 @@ export interface VaultStore {
   readonly isOpenBao?: true;
   /** The Kubernetes auth settings. Absent if the store uses another auth method. */
   readonly login?: { readonly mountPath: string; readonly role: string };
-  /** Whether the store configures its own CA for Vault's certificate. */
-  readonly hasOwnAuthority: boolean;
+  /** Set if the store configures its own CA for Vault's certificate. A CA in a Secret has neither field. */
+  readonly authority?: {
+    /** In Base64. */
+    readonly bundle?: string;
+    readonly configMap?: {
+      readonly namespace?: Namespace;
+      readonly name: ResourceName;
+      readonly key: string;
+    };
+  };
   readonly reads: readonly StoreRead[];
 }
 

@@ -10,4 +10,7 @@ metadata:
 data:
   chatelaine.yaml: |
     {{- include "chatelaine.config" . | nindent 4 }}
+  {{- with .Values.vaultCa }}
+  vault-ca.pem: {{ quote . }}
+  {{- end }}
 {{- end }}

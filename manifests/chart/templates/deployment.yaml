@@ -34,7 +34,7 @@ spec:
         {{- include "chatelaine.userLabels" (dict "root" $ "indent" 8 "isPod" true) }}
       annotations:
         # The bot only reads its configuration at startup. This checksum restarts it when the configuration changes.
-        checksum/config: {{ include "chatelaine.config" . | sha256sum }}
+        checksum/config: {{ print (include "chatelaine.config" .) (.Values.vaultCa | default "") | sha256sum }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -18,10 +18,17 @@ export function readOwnAddress(env: Environment): string | undefined {
   return env['BAO_ADDR'] ?? env['VAULT_ADDR'];
 }
 
+export function findOwnCaFile(env: Environment): {
+  readonly variable: string;
+  readonly file: string | undefined;
+} {
+  const variable = env['BAO_CACERT'] ? 'BAO_CACERT' : 'VAULT_CACERT';
+  return { variable, file: env[variable] || undefined };
+}
+
 /** The CA certificates that the Vault CLI would trust. Throws config-invalid if their file can't be read. */
 export function readOwnCa(env: Environment): string | undefined {
-  const variable = env['BAO_CACERT'] ? 'BAO_CACERT' : 'VAULT_CACERT';
-  const file = env[variable];
+  const { variable, file } = findOwnCaFile(env);
   try {
     return file ? readFileSync(file, 'utf8') : undefined;
   } catch (error) {

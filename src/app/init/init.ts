@@ -27,7 +27,7 @@ import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
 import { exitCodes } from '../../terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../terminal/terminal-commands.ts';
-import { readOwnAddress, readOwnCa, readOwnToken } from '../connect/own-login.ts';
+import { findOwnCaFile, readOwnAddress, readOwnCa, readOwnToken } from '../connect/own-login.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 
 export interface InstallOptions extends CheckOptions {
@@ -62,6 +62,11 @@ export async function runInit(options: InstallOptions, words: readonly string[])
     survey: async (call) => (await cluster()).survey(call),
     vaultPods: async (address, call) => (await cluster()).vaultPods(address, call),
     activeService: async (address, call) => (await cluster()).activeService(address, call),
+    authority: {
+      ofStore: async (store, call) => (await cluster()).storeAuthority(store, call),
+      ownFile: findOwnCaFile(options.env).file,
+      readFile: (file) => readSecret({ file }),
+    },
     vault: findVaultLogin(options, prompt),
     isRunning: async (deployment, call) => (await cluster()).isRunning(deployment, call),
     secrets: openSecretCreator(async (request, call) => (await cluster()).send(request, call)),

@@ -30,6 +30,7 @@ const AnswerValues = z
   .strictObject({
     store: typedText(),
     vault: typedText(),
+    vaultCa: typedText(),
     namespace: typedText(),
     location: typedText(),
     createSecret: typedText(),

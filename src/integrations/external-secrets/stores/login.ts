@@ -1,6 +1,7 @@
 /** Reads how a `vault` or `openBao` store logs in, and whether it has its own CA. */
 
 import { z } from 'zod';
+import { Namespace, ResourceName } from '../../../core/names/names.ts';
 import type { VaultStore } from '../../../ports/survey.ts';
 
 const role = z.string();
@@ -27,13 +28,23 @@ const Manifest = z.object({
   }),
 });
 
+const ConfigMapKey = z.object({
+  type: z.literal('ConfigMap'),
+  namespace: Namespace.optional(),
+  name: ResourceName,
+  key: z.string(),
+});
+
 /** Returns undefined for a store of another provider. */
-export function readStoreLogin(object: unknown): Pick<VaultStore, 'login' | 'hasOwnAuthority'> | undefined {
+export function readStoreLogin(object: unknown): Pick<VaultStore, 'login' | 'authority'> | undefined {
   const { vault, openBao } = Manifest.safeParse(object).data?.spec.provider ?? {};
   const provider = vault ?? openBao;
   if (provider === undefined) return undefined;
+  const { caBundle: bundle, caProvider } = provider;
   return {
     login: provider.auth?.kubernetes,
-    hasOwnAuthority: provider.caBundle !== undefined || provider.caProvider !== undefined,
+    ...((bundle ?? caProvider) !== undefined && {
+      authority: { bundle, configMap: ConfigMapKey.safeParse(caProvider).data },
+    }),
   };
 }

@@ -30,6 +30,9 @@ RUN ["/nodejs/bin/node", "/src/scripts/write-code-cache.ts", "/app"]
 FROM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
 WORKDIR /app
 COPY --from=cache /app/ ./
+# For `chatelaine docs`, which looks next to the bundle's directory, as in the npm package.
+COPY docs /docs
+COPY manifests /manifests
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml
 # glibc gives back what was needed for the start only. What V8 keeps is limited in src/main.ts.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=65536 MALLOC_TRIM_THRESHOLD_=65536

@@ -117,6 +117,11 @@ async function servePage(scene: Scene, port: number): Promise<void> {
     roles,
     examples,
     staged,
+  }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EADDRINUSE') throw error;
+    throw new Error(
+      `port ${port} is already in use. Choose another with --port, or use --port 0 for any free port.`,
+    );
   });
   process.stdout.write(`The playground is at ${page.url}\nPress Ctrl-C to stop it.\n`);
   await stopSignal();

@@ -7,9 +7,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
+import { runCompletion } from './app/complete.ts';
 import { restoreWithOwnLogin } from './app/connect/own-login.ts';
+import { slackNames } from './app/connect/slack-names.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { runInit } from './app/init/init.ts';
+import { readLeaseArguments, runLease } from './app/lease.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
 import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
@@ -23,11 +26,13 @@ import { systemClock } from './core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
 import { print, runCli } from './terminal/cli.ts';
-import { type CliOptions, readCommandLine } from './terminal/command-line.ts';
+import { type CliOptions, isLookingForHelp, readCommandLine } from './terminal/command-line.ts';
 import { completionScript } from './terminal/completion/script.ts';
 import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp } from './terminal/help.ts';
+import { readManual } from './terminal/manual.ts';
 import { serveMcp } from './terminal/mcp/mcp.ts';
+import { applyNamespaceFlag } from './terminal/namespace-flag.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
 import { exitCodes, reportError } from './terminal/result.ts';
 import { createShellFormatter } from './terminal/shell-commands.ts';
@@ -53,21 +58,30 @@ const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['--version', (options) => printVersion({ ...options, output: 'text', words: [] })],
   ['version', printVersion],
   ['completion', printCompletion],
+  ['__complete', printNames],
+  ['docs', printManual],
   ['init', install],
+  ['lease', useLease],
   ['mcp', serveAgent],
   ['migrate', migrateRecords],
   ['playground', refusePlayground],
 ]);
 
 async function main(): Promise<number> {
-  const parsed = readCommandLine(process.argv.slice(2), process.env);
+  const argv = process.argv.slice(2);
+  const wantsHelp = isLookingForHelp(argv, process.env, process.stdout.isTTY);
+  const parsed = readCommandLine(wantsHelp ? ['--help'] : argv, process.env);
   if (parsed.kind === 'wrong') return printUsageError(parsed.why);
-  const { options } = parsed;
-  const help = helpPage(options);
+  const help = helpPage(parsed.options);
   if (help !== undefined) {
     write(help);
     return exitCodes.done;
   }
+  const applied = applyNamespaceFlag(commands, parsed.options.words);
+  return 'problem' in applied ? printUsageError(applied.problem) : run({ ...parsed.options, ...applied });
+}
+
+async function run(options: CliOptions): Promise<number> {
   const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
   if (problem !== undefined) return printUsageError(problem);
   const [first, ...rest] = options.words;
@@ -116,6 +130,31 @@ function printCompletion({ words }: CliOptions): number {
   if (script === undefined) return printUsageError('specify one shell: bash, zsh or fish', 'completion');
   write(script);
   return exitCodes.done;
+}
+
+async function printNames(options: CliOptions): Promise<number> {
+  write(await runCompletion({ clock: systemClock, log: terminalLog(), version }, options));
+  return exitCodes.done;
+}
+
+function printManual({ words }: CliOptions): number {
+  if (words.length > 1) return printUsageError('specify one page or file', 'docs');
+  const text = readManual(ownFolder, words[0]);
+  if (text === undefined)
+    return printError('there is no such page or file. For a list, run: chatelaine docs', exitCodes.failed);
+  // Unlike `write`, this adds no footnote for each file that the text mentions.
+  process.stdout.write(text);
+  return exitCodes.done;
+}
+
+function useLease({ output, words }: CliOptions): number {
+  const command = readLeaseArguments(words);
+  if (command === undefined || output !== 'text')
+    return printUsageError(
+      'specify approve ID --for DURATION, or fetch ID, as in the bot’s message',
+      'lease',
+    );
+  return runLease(command, process.env, words[0] === 'fetch' && process.stdin.isTTY && process.stdout.isTTY);
 }
 
 /**
@@ -269,7 +308,14 @@ async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Pro
     // works without the cluster.
     await runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)])).catch(() => undefined);
     return await runCli(
-      { ...terminal, dispatcher: runner.dispatcher, output, signal, failIfUnhealthy },
+      {
+        ...terminal,
+        dispatcher: runner.dispatcher,
+        output,
+        signal,
+        failIfUnhealthy,
+        findName: slackNames(loaded, terminalLog()),
+      },
       words,
     );
   } finally {

@@ -2,25 +2,11 @@
 
 import type { Action, Card, Inline, Text } from '../core/cards/card.ts';
 import { errorLines } from '../core/cards/error-card.ts';
-import { type ShellCommand, shell } from '../core/cards/shell-command.ts';
+import { shell } from '../core/cards/shell-command.ts';
 import type { Actor } from '../core/names/names.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import { approveCommand, fetchCommand, formatTicket } from './commands.ts';
 import { AccessState, formatRole } from './state.ts';
-
-/** The command for the approver. It sets the login's duration, then registers the secret ID. */
-function approveCommand({ role, person, length, ticket }: AccessState): ShellCommand {
-  const path = `auth/lease/${formatRole(role)}/role/${person}`;
-  return shell`bao write ${path}/token-ttl token_ttl=${length} && bao write ${path}/custom-secret-id secret_id=${ticket}`;
-}
-
-/**
- * Returns the command with which the requester logs in and fetches the credentials. It exports the token in the
- * requester's shell, so that they can end the access early with `bao token revoke -self`.
- */
-function fetchCommand({ role, person, ticket }: AccessState): ShellCommand {
-  const path = `auth/lease/${formatRole(role)}`;
-  return shell`token=$(bao write -field=token ${path}/login secret_id=${ticket} role_id=$(bao read -field=role_id ${path}/role/${person}/role-id)) && export BAO_TOKEN=$token && bao read ${role.mount}/creds/${role.name}`;
-}
 
 export function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card {
   const fields = [{ label: 'Reason', value: state.reason }];
@@ -35,11 +21,17 @@ function requestCard(state: AccessState): Card {
   const { asker, role, length, approvers, askedUntil, possibleLogins } = state;
   const howToApprove: readonly Text[] = [
     [...namesOf(approvers), ' can approve it until ', { time: askedUntil }, ', using their own Vault login:'],
-    [approveCommand(state)],
+    [{ code: `chatelaine lease approve ${formatTicket(state)} --for ${length}` }],
   ];
+  const details = [withoutCli, [approveCommand(state, length)]];
   const request = `${formatRole(role)} for ${describeLength(length)}`;
   if (possibleLogins === undefined)
-    return { state: 'waiting', title: [{ person: asker }, ` requested ${request}`], lines: howToApprove };
+    return {
+      state: 'waiting',
+      title: [{ person: asker }, ` requested ${request}`],
+      lines: howToApprove,
+      details,
+    };
   return {
     state: 'waiting',
     title: [{ person: asker }, ` requested ${request}, and may already have logged in`],
@@ -47,8 +39,11 @@ function requestCard(state: AccessState): Card {
       `${unknownLogin} If no one has approved the request yet, it can still be approved.`,
       ...howToApprove,
     ],
+    details,
   };
 }
+
+const withoutCli = 'If you haven’t installed the Chatelaine CLI, run this instead:';
 
 const unknownLogin =
   'Someone logged in with this role while the request was pending, but Vault doesn’t report who it was.';
@@ -83,8 +78,9 @@ export function approvedCard(state: AccessState): Card {
         { time: fetchUntil },
         ', using your own Vault login:',
       ],
-      [fetchCommand(state)],
+      [{ code: `chatelaine lease fetch ${formatTicket(state)}` }],
     ],
+    details: [withoutCli, [fetchCommand(state)]],
   };
 }
 

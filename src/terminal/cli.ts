@@ -9,6 +9,7 @@ import type { CliOptions } from './command-line.ts';
 import { keysAsCsv } from './csv.ts';
 import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
+import { type FindName, withNames } from './people.ts';
 import { renderCard, type TerminalStyle } from './render-card.ts';
 import { exitCodeOf, exitCodes, type Report, reportAnswer, reportUsage } from './result.ts';
 
@@ -22,6 +23,7 @@ export interface CliContext {
   readonly writeError?: (text: string) => void;
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy?: boolean;
+  readonly findName?: FindName;
 }
 
 /** Runs one command as the shell's user, prints its card, and returns the exit code. */
@@ -43,7 +45,10 @@ export async function runCli(context: CliContext, words: readonly string[]): Pro
     deliveryId: randomUUID(),
     signal,
   });
-  return finish(context, command, answer);
+  const { findName, output } = context;
+  if (findName === undefined || output !== 'text' || answer.card === undefined)
+    return finish(context, command, answer);
+  return finish(context, command, { ...answer, card: await withNames(answer.card, findName) });
 }
 
 /** Prints a card as text or JSON. In text output, errors go to standard error. JSON always goes to standard output. */

@@ -1,5 +1,9 @@
 /** Separates the CLI's own flags from the command and its arguments. */
 
+import { existsSync } from 'node:fs';
+
+const defaultConfig = 'chatelaine.yaml';
+
 export type ParsedCommandLine =
   | { readonly kind: 'run'; readonly options: CliOptions }
   | { readonly kind: 'wrong'; readonly why: string };
@@ -27,12 +31,26 @@ export function readCommandLine(
   const output = outputFormats.find((each) => each === (flags.get('--output') ?? 'text'));
   if (output === undefined || (output === 'csv' && !isList(words)))
     return { kind: 'wrong', why: '--output must be text or json, or csv for secret list' };
-  const config = flags.get('--config') ?? env['CHATELAINE_CONFIG'] ?? 'chatelaine.yaml';
+  const config = flags.get('--config') ?? env['CHATELAINE_CONFIG'] ?? defaultConfig;
   const rest = [...words.filter((word) => word !== '--exit-code'), ...argv.slice(end)];
   return {
     kind: 'run',
     options: { config, output, failIfUnhealthy: words.includes('--exit-code'), words: rest },
   };
+}
+
+/**
+ * Whether a person typed just `chatelaine`, with no configuration to run the bot with. The image sets
+ * CHATELAINE_CONFIG, and a service has no terminal, so both still fail if their configuration is missing.
+ */
+export function isLookingForHelp(
+  argv: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+  isTerminal: boolean,
+): boolean {
+  return (
+    argv.length === 0 && isTerminal && env['CHATELAINE_CONFIG'] === undefined && !existsSync(defaultConfig)
+  );
 }
 
 function isList([group, word]: readonly string[]): boolean {

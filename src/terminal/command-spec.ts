@@ -7,6 +7,7 @@ import type { Command } from '../dispatcher/command.ts';
 import { hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
 import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
+import { subjectOf } from './namespace-flag.ts';
 
 export interface CommandSpec {
   /** The name without the program: `secret rotate`. */
@@ -71,6 +72,14 @@ export const outputFlags: readonly FlagSpec[] = [
   { name: 'json', description: 'Same as --output json' },
 ];
 
+/** The commands that have this flag are also those for which the shells complete names from the cluster. */
+export const namespaceFlag: FlagSpec = {
+  name: 'namespace',
+  short: 'n',
+  value: 'NAME',
+  description: 'Namespace, as an alternative to namespace/name',
+};
+
 const exitCodeFlag: FlagSpec = {
   name: 'exit-code',
   description: 'Exit with a non-zero code if anything is failing or could not be checked',
@@ -102,6 +111,7 @@ export function specOf(command: Command, formatExample: (line: string) => string
       })),
     flags: [
       ...fields.filter((field) => !field.isPositional).map((field) => flagOf(field, describe(field))),
+      ...(subjectOf(command) === undefined ? [] : [namespaceFlag]),
       ...(supportsExitCodeFlag(name) ? [exitCodeFlag] : []),
       configFlag,
       ...outputFlags,

@@ -25,7 +25,9 @@ export function trackPackagedFiles(packageRoot: string): PackagedFiles {
     },
     footnote(): string {
       const lines = [...found].map((path) => `  ${path}\n`).join('');
-      return lines === '' ? '' : `\nChatelaine’s files that are mentioned above:\n${lines}`;
+      return lines === ''
+        ? ''
+        : `\nChatelaine’s files that are mentioned above (to print one, run chatelaine docs FILE):\n${lines}`;
     },
   };
 }

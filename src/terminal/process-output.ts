@@ -31,7 +31,7 @@ export function openProcessOutput(
     stream.write(text);
   };
   return {
-    style: { colours, width: stdout.columns || 120, formatCommand },
+    style: { colours, width: stdout.columns || 120, formatCommand, hasLocalTimes: true },
     write: (text) => send(stdout, text),
     writeError: (text) => send(stderr, stderr.isTTY ? text : stripVTControlCharacters(text)),
   };

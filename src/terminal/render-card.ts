@@ -1,7 +1,15 @@
 /** Renders a card as terminal text. */
 
-import { type Card, plainText, type Step, stateMark, stepMark, type Table } from '../core/cards/card.ts';
-import { renderBotCommandsInCard } from '../core/cards/commands.ts';
+import {
+  type Card,
+  type Inline,
+  plainText,
+  type Step,
+  stateMark,
+  stepMark,
+  type Table,
+} from '../core/cards/card.ts';
+import { mapTexts, renderBotCommandsInCard } from '../core/cards/commands.ts';
 import { describeDuration } from '../core/time.ts';
 import type { ShellFormatter } from './shell-commands.ts';
 
@@ -11,12 +19,13 @@ export interface TerminalStyle {
   readonly width: number;
   /** Converts suggested commands for a shell. Without it, they are shown as slash commands. */
   readonly formatCommand?: ShellFormatter;
+  /** Shows times in the local time zone, instead of as ISO 8601. */
+  readonly hasLocalTimes?: boolean;
 }
 
 /** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
 export function renderCard(original: Card, style: TerminalStyle): string {
-  const card =
-    style.formatCommand === undefined ? original : renderBotCommandsInCard(original, style.formatCommand);
+  const card = adaptCard(original, style);
   const lines = [
     ...(card.lines ?? []).map((line) => plainText(line)),
     ...fieldLines(card),
@@ -28,6 +37,22 @@ export function renderCard(original: Card, style: TerminalStyle): string {
     ...(card.requestId === undefined ? [] : [`Request ${card.requestId}`]),
   ];
   return [titleLine(card, style), ...lines.map((line) => `  ${sanitise(line)}`), ''].join('\n');
+}
+
+function adaptCard(original: Card, { formatCommand, hasLocalTimes }: TerminalStyle): Card {
+  const card = formatCommand === undefined ? original : renderBotCommandsInCard(original, formatCommand);
+  return hasLocalTimes === true ? mapTexts(card, (text) => [text].flat().map(withLocalTime)) : card;
+}
+
+/** Formats a time like `2026-12-01 15:04:05 UTC+01:00`. */
+function withLocalTime(part: Inline): Inline {
+  if (typeof part === 'string' || !('time' in part)) return part;
+  const time = new Date(part.time);
+  const offsetMs = -time.getTimezoneOffset() * 60_000;
+  if (Number.isNaN(time.getTime())) return part;
+  const local = new Date(time.getTime() + offsetMs).toISOString().slice(0, 19).replace('T', ' ');
+  const offset = `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
+  return `${local} UTC${offsetMs === 0 ? '' : offset}`;
 }
 
 function actionLines({ actions = [] }: Card, { formatCommand }: TerminalStyle): readonly string[] {

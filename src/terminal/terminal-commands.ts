@@ -184,8 +184,43 @@ export const terminalCommands: readonly CommandSpec[] = [
     flags: [configFlag, helpFlag],
   },
   {
+    name: 'lease',
+    summary: 'Approve or fetch temporary credentials',
+    details: [
+      'Runs your own Vault CLI, with your own Vault login, for a request that was made in Slack. Copy the arguments from the bot’s message. In a terminal, fetch then opens a shell that uses the temporary token. For more information, see docs/access.md.',
+    ],
+    arguments: [
+      { name: 'ACTION', description: 'approve or fetch', required: true, choices: ['approve', 'fetch'] },
+      { name: 'ID', description: 'The request, in the form mount/role/user/ticket', required: true },
+    ],
+    flags: [
+      {
+        name: 'for',
+        value: 'DURATION',
+        description: 'How long the access lasts, such as 90m or 2h. Required for approve',
+      },
+      helpFlag,
+    ],
+    examples: [
+      'chatelaine lease approve database/readonly/kim/7f3a9c2e --for 1h',
+      'chatelaine lease fetch database/readonly/kim/7f3a9c2e',
+    ],
+  },
+  {
+    name: 'docs',
+    summary: 'Print a page of the manual, or a sample manifest',
+    arguments: [
+      { name: 'NAME', description: 'Page, file or directory (default: list the pages)', required: false },
+    ],
+    flags: [helpFlag],
+    examples: ['chatelaine docs rotation', 'chatelaine docs manifests/vault/setup.sh'],
+  },
+  {
     name: 'completion',
     summary: 'Print a shell completion script',
+    details: [
+      'The script completes commands and flags. If the CLI finds a configuration, it also completes namespaces, secrets and keys.',
+    ],
     arguments: [{ name: 'SHELL', description: 'bash, zsh or fish', required: true, choices: shells }],
     flags: [helpFlag],
     examples: [

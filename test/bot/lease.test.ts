@@ -21,13 +21,17 @@ test('tells the channel who requested access, and when it starts and ends', asyn
     as: people.requester,
   });
   expect(
-    text.replace(/(secret_id=|Request )\w+/g, '$1ID').replace(/until .*,/, 'until TIME,'),
+    text.replace(/(secret_id=|Request |readonly\/robin\/)\w+/g, '$1ID').replace(/until .*,/, 'until TIME,'),
   ).toMatchInlineSnapshot(`
     "⏳ @robin requested database/readonly for 30 min
       @ada can approve it until TIME, using their own Vault login:
-      bao write auth/lease/database/readonly/role/robin/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/robin/custom-secret-id secret_id=ID
+      chatelaine lease approve database/readonly/robin/ID --for 30m
       Reason  invoices
-      Asked by @robin · Request ID"
+      [Details]
+        If you haven’t installed the Chatelaine CLI, run this instead:
+        bao write auth/lease/database/readonly/role/robin/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/robin/custom-secret-id secret_id=ID
+        Request ID
+      Asked by @robin"
   `);
   await until('the bot looks for an approval', () => access.all().length > 0);
   const [asked] = access.all();

@@ -11,6 +11,7 @@ import { type Postgres, startPostgres } from '../servers/postgres.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { until } from '../servers/until.ts';
 import { startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import { buildBundle } from '../support/bundle.ts';
 import { admin, grant, type Harness, mediaPerson, openHarness } from '../support/harness.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
@@ -57,6 +58,9 @@ describe.each([
     [postgres, vault] = await Promise.all([startPostgres(processes), start(processes)]);
     await mkdir(join(processes.folder, 'programs'));
     await symlink(vault.program, join(processes.folder, 'programs', 'bao'));
+    if (name !== 'OpenBao') await symlink(vault.program, join(processes.folder, 'programs', 'vault'));
+    const launcher = `#!/bin/sh\nexec '${process.execPath}' '${(await buildBundle()).program}' "$@"\n`;
+    await writeFile(join(processes.folder, 'programs', 'chatelaine'), launcher, { mode: 0o755 });
     tokens.set('root', vault.rootToken);
     asRoot = as('root');
     await postgres.sql(`create role vault login superuser password 'of-vault'`);
@@ -127,13 +131,17 @@ describe.each([
   }
 
   /** Waits for a message, and returns its command. */
-  async function commandOn(cards: () => Card | undefined, words: string): Promise<string> {
+  async function commandOn(
+    cards: () => Card | undefined,
+    words: string,
+    part: 'lines' | 'details' = 'details',
+  ): Promise<string> {
     const find = async (): Promise<Card | undefined> => {
       const card = cards();
       return card !== undefined && plainText(card.title).includes(words) ? card : undefined;
     };
-    const { lines = [] } = await until(find, { what: `a card that says “${words}”` });
-    return plainText(lines.at(-1) ?? '');
+    const card = await until(find, { what: `a card that says “${words}”` });
+    return plainText(card[part]?.at(-1) ?? '');
   }
 
   /** Grants kim access for this many seconds, and returns the token. */
@@ -167,6 +175,23 @@ describe.each([
     await shell;
     expect((await ended).state).toBe('success');
     await until(async () => !(await postgres.canLogIn(username, password)), { what: 'the user to be gone' });
+  });
+
+  test('`chatelaine lease` approves and fetches with the user’s own login', async () => {
+    const harness = openLeasing();
+    const ended = harness.ask('secret lease database/readonly --for 1h --reason invoices', mediaPerson);
+    const newest = (): Card | undefined => harness.messages.at(-1)?.at(-1);
+    const approve = await commandOn(newest, 'requested', 'lines');
+    await expect(type(approve, 'kim')).rejects.toThrow('permission denied');
+    await type(approve, 'robin');
+    const fetch = await commandOn(() => [...harness.replies.values()][0], 'approved', 'lines');
+    await expect(type(fetch, 'bot')).rejects.toThrow('permission denied');
+    const [, password = '', username = ''] =
+      /^password +(\S+)\s+username +(\S+)/m.exec(await type(fetch, 'kim')) ?? [];
+    expect(await postgres.canLogIn(username, password)).toBe(true);
+    await commandOn(newest, 'has access');
+    await asRoot('PUT', `sys/leases/revoke-prefix/${path}/login`, {});
+    expect((await ended).state).toBe('success');
   });
 
   /** The login fetches a PostgreSQL user. */

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
 import { quoteWord } from '../../src/core/sanitize.ts';
-import { readCommandLine } from '../../src/terminal/command-line.ts';
+import { isLookingForHelp, readCommandLine } from '../../src/terminal/command-line.ts';
 import { completionScript } from '../../src/terminal/completion/script.ts';
 import { exitCodeFlagProblem, isFailing } from '../../src/terminal/exit-code-flag.ts';
 import { findHelp } from '../../src/terminal/help.ts';
@@ -72,4 +72,13 @@ test.each([
 test('--exit-code is rejected for a command that writes', () => {
   expect(exitCodeFlagProblem(commands, ['secret', 'rotate'])).toContain('works only with');
   expect(exitCodeFlagProblem(commands, ['secret', 'ls'])).toBeUndefined();
+});
+
+test.each([
+  ['a person without a configuration', true, [], {}, true],
+  ['a container with a terminal', false, [], { CHATELAINE_CONFIG: '/etc/chatelaine/chatelaine.yaml' }, true],
+  ['a service', false, [], {}, false],
+  ['a named configuration', false, ['--config', 'a.yaml'], {}, true],
+])('without a command, %s gets the help: %s', (_who, expected, ...start) => {
+  expect(isLookingForHelp(...start)).toBe(expected);
 });

@@ -7,7 +7,7 @@ import { areas, type Finding } from '../../../src/ports/doctor.ts';
 const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const;
 
 /** Lists the findings, worst first. With `all`, it also lists every check that passed. */
-export function doctorCard(found: readonly Finding[], all: boolean): Card {
+export function doctorCard(found: readonly Finding[], all: boolean, showsDetails = false): Card {
   const of = (state: Finding['state']): readonly Finding[] => found.filter((each) => each.state === state);
   const [errors, warnings, unknown, passed] = [of('error'), of('warning'), of('unknown'), of('ok')];
   const problems = [...errors, ...warnings];
@@ -15,7 +15,7 @@ export function doctorCard(found: readonly Finding[], all: boolean): Card {
   return {
     state: errors.length > 0 ? 'failure' : warnings.length > 0 ? 'warning' : 'success',
     title: titleOf(errors.length, warnings.length),
-    lines: [...problems.flatMap(linesOf), ...(all ? rest : uncheckedLine(unknown.length))],
+    lines: [...problems.flatMap(linesOf), ...(all ? rest : uncheckedLine(unknown.length, showsDetails))],
     ...(all ? {} : { details: rest }),
   };
 }
@@ -31,18 +31,23 @@ function titleOf(errors: number, warnings: number): string {
 
 /**
  * Gives only the number of checks that the bot couldn't run, because a Slack modal may not have room for all of them.
+ * A terminal prints the card's details, so there the checks follow this line.
  */
-function uncheckedLine(amount: number): readonly Text[] {
+function uncheckedLine(amount: number, showsDetails: boolean): readonly Text[] {
   if (amount === 0) return [];
-  const unseen = `${count(amount, 'check')} couldn’t be run automatically. For manual instructions, run `;
-  return [[unseen, { command: '/vault doctor --all' }]];
+  const unseen = `${count(amount, 'check')} couldn’t be run automatically`;
+  return [
+    showsDetails
+      ? `${unseen}:`
+      : [`${unseen}. For manual instructions, run `, { command: '/vault doctor --all' }],
+  ];
 }
 
 function linesOf(finding: Finding): readonly Text[] {
   const { state, what, evidence, fix } = finding;
   const first = `${marks[state]} ${subjectOf(finding)}${state === 'unknown' ? ' (not checked)' : ''}: ${what}`;
   if (state === 'ok') return [`${first} (${evidence})`];
-  return [first, `   Details: ${evidence}`, ...(fix === undefined ? [] : [withArrow(fix)])];
+  return [first, `   Details: ${evidence}`, ...(fix === undefined ? [] : [withArrow(fix, finding)])];
 }
 
 /** For example `Kubernetes`, `Kubernetes in staging` or `Vault staging`. */
@@ -51,11 +56,21 @@ function subjectOf({ area, cluster, vault }: Finding): string {
   return vault === undefined ? area : `${area} ${vault}`;
 }
 
-function withArrow(fix: Text): Text {
-  return [
-    '   → ',
-    ...[fix].flat().flatMap((part) => (typeof part === 'string' ? formatMarkup(part) : [part])),
-  ];
+const clusterAdvice =
+  'Check that the bot can reach the API server, and reapply the RBAC roles and admission policies from the Helm chart.';
+
+/** Many errors advise running the doctor. The doctor itself gives this advice instead. */
+const ownAdvice: Partial<Record<Finding['area'], string>> = {
+  Git: 'Check that the bot can reach git.address, that git.repository exists, and that the token has the permissions in docs/git-host.md.',
+  'External Secrets': 'Fix the problems with Kubernetes and the secret stores in this report first.',
+};
+
+function withArrow(fix: Text, { area }: Finding): Text {
+  const parts = [fix].flat().flatMap((part) => (typeof part === 'string' ? formatMarkup(part) : [part]));
+  const isCircular = parts.some(
+    (part) => typeof part !== 'string' && 'command' in part && part.command === '/vault doctor',
+  );
+  return ['   → ', ...(isCircular ? [ownAdvice[area] ?? clusterAdvice] : parts)];
 }
 
 /** Summarises the passed checks in one line, so that the reader can see what was checked. */

@@ -29,15 +29,20 @@ export const doctor = defineCommand({
       .meta({ title: 'Show passed checks', description: 'Also list the checks that passed' }),
   }),
   positional: [],
-  async handler({ inspectors, fleet, call }, { all = false }) {
-    return doctorAnswer(await runChecks(inspectors, call), all, fleet.home);
+  async handler({ inspectors, fleet, call, actor }, { all = false }) {
+    return doctorAnswer(await runChecks(inspectors, call), all, fleet.home, actor.surface !== 'slack');
   },
 });
 
 /** `home` is the bot's own cluster, if there are several. Commands that select no other cluster are meant for it. */
-export function doctorAnswer(found: readonly Finding[], all: boolean, home?: ClusterName): Answer {
+export function doctorAnswer(
+  found: readonly Finding[],
+  all: boolean,
+  home?: ClusterName,
+  showsDetails = false,
+): Answer {
   return {
-    card: targetCommandsInCard(doctorCard(found, all), { cluster: home }),
+    card: targetCommandsInCard(doctorCard(found, all, showsDetails), { cluster: home }),
     facts: () => ({
       findings: found.map(({ area, cluster, vault, state, what }) => ({
         area,

@@ -56,7 +56,7 @@ export async function runDoctor(
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
-    const answer = doctorAnswer(found, rawArgs['all'] === true, homeCluster(loaded));
+    const answer = doctorAnswer(found, rawArgs['all'] === true, homeCluster(loaded), true);
     const { product = () => undefined } = examination;
     const card = reportAnswer(doctor, {
       ...answer,

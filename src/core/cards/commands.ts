@@ -84,7 +84,7 @@ function mapShellCommands(text: Text, map: (command: ShellCommand) => Inline): T
 }
 
 /** Maps every text of a card that can contain a command. Table cells and string field values are data. */
-function mapTexts(card: Card, map: (text: Text) => Text): Card {
+export function mapTexts(card: Card, map: (text: Text) => Text): Card {
   const { title, lines, fields, steps, details } = card;
   return {
     ...card,

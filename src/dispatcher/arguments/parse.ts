@@ -133,7 +133,7 @@ function readHelp(options: ParseOptions, family: string, words: readonly string[
   return { kind: 'answer', card: helpFor(command) };
 }
 
-function commandNamed(
+export function commandNamed(
   commands: readonly Command[],
   [family = '', typed = '']: readonly string[],
 ): Command | undefined {

@@ -22,6 +22,7 @@ import {
   stepMark,
   type Text,
 } from '../../core/cards/card.ts';
+import { packagedFilesNote } from '../../core/cards/packaged-files.ts';
 import { ellipsis, renderPlain, renderText } from './mrkdwn.ts';
 import { renderTable } from './table.ts';
 
@@ -58,6 +59,7 @@ export function renderCard(card: Card): SlackMessage {
   const after = [
     ...fieldBlocks(card),
     ...(isWorking ? stepBlocks(card) : []),
+    ...filesNote([...(card.lines ?? []), ...(card.fields ?? []).map(({ value }) => value)]),
     ...buttonBlocks(card, hidden),
     ...originBlock(card, hidden !== undefined),
   ];
@@ -135,6 +137,10 @@ function originBlock({ askedBy, requestId }: Card, hasDetails: boolean): Context
   return parts.length === 0
     ? []
     : [context(parts.flatMap((part, index) => (index === 0 ? part : [' · ', part].flat())))];
+}
+
+function filesNote(texts: readonly Text[]): ContextBlock[] {
+  return packagedFilesNote(texts.map(plainText).join('\n')).map(context);
 }
 
 function context(text: Text): ContextBlock {
@@ -322,7 +328,7 @@ export function renderDetails(text: string): ModalView {
     type: 'modal',
     title: { type: 'plain_text', text: 'Details', emoji: false },
     close: { type: 'plain_text', text: 'Close', emoji: false },
-    blocks: [section(text)],
+    blocks: [section(text), ...filesNote([text])],
   };
 }
 

@@ -13,6 +13,19 @@ const bash: ShellSyntax = {
 
 export function bashCompletion(nodes: readonly CompletionNode[]): string {
   return `# bash completion for chatelaine
+_chatelaine_names() {
+  # COMP_WORDS is also split at : and =, so join the parts that have no space between them.
+  local rest=$COMP_LINE word name typed=()
+  for word in "\${COMP_WORDS[@]:0:COMP_CWORD+1}"; do
+    if [[ \${#typed[@]} == 0 || $rest == [[:space:]]* ]]; then typed+=("$word"); else typed[\${#typed[@]}-1]+=$word; fi
+    rest=\${rest#*"$word"}
+  done
+  word=\${typed[\${#typed[@]}-1]}
+  while IFS= read -r name; do
+    if [[ $word == *:* && $COMP_WORDBREAKS == *:* ]]; then name=\${name#"\${word%:*}:"}; fi
+    COMPREPLY+=("$name")
+  done < <(chatelaine __complete -- "\${typed[@]:1}" 2>/dev/null </dev/null)
+}
 _chatelaine() {
   local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} subcommands flags
   COMPREPLY=()
@@ -21,6 +34,8 @@ _chatelaine() {
 ${caseStatements(nodes, bash)}
   if [[ $current == -* ]]; then
     COMPREPLY=($(compgen -W "$flags" -- "$current"))
+  elif [[ -n $named ]]; then
+    _chatelaine_names
   else
     COMPREPLY=($(compgen -W "$subcommands" -- "$current"))
   fi

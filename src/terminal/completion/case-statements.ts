@@ -1,6 +1,6 @@
 /** Generates the part of the completion function that bash and zsh have in common. */
 
-import type { FlagSpec } from '../command-spec.ts';
+import { type FlagSpec, namespaceFlag } from '../command-spec.ts';
 import { quoteForShell } from '../shell-commands.ts';
 import { type Candidate, type CompletionNode, spellingsOf, takesPath } from './nodes.ts';
 
@@ -16,11 +16,12 @@ export interface ShellSyntax {
 
 /**
  * Returns code that finds the command being typed. If `$previous` is a flag that takes a value, the code completes that
- * value and returns. Otherwise it sets `$subcommands` and `$flags`.
+ * value and returns. Otherwise it sets `$subcommands` and `$flags`, and `$named` if the command takes names from the
+ * cluster. The script must define `_chatelaine_names`, which completes those.
  */
 export function caseStatements(nodes: readonly CompletionNode[], syntax: ShellSyntax): string {
   const anyCommand = nodes.map(({ command }) => quoteForShell(command)).join('|');
-  return `  local cmd=chatelaine word
+  return `  local cmd=chatelaine word named=
   for word in ${syntax.typedWords}; do
     case "$cmd $word" in ${anyCommand}) cmd="$cmd $word" ;; esac
   done
@@ -33,8 +34,10 @@ ${nodes.map((node) => commandArm(node, syntax)).join('\n')}
 }
 
 function valueArms({ command, flags }: CompletionNode, syntax: ShellSyntax): readonly string[] {
-  const complete = (flag: FlagSpec): string =>
-    takesPath(flag) ? syntax.completePath : syntax.completeChoices(flag.choices ?? []);
+  const complete = (flag: FlagSpec): string => {
+    if (flag === namespaceFlag) return '_chatelaine_names';
+    return takesPath(flag) ? syntax.completePath : syntax.completeChoices(flag.choices ?? []);
+  };
   return flags
     .filter(({ value }) => value !== undefined)
     .map((flag) => {
@@ -45,5 +48,6 @@ function valueArms({ command, flags }: CompletionNode, syntax: ShellSyntax): rea
 
 function commandArm({ command, words, flags }: CompletionNode, syntax: ShellSyntax): string {
   const flagWords = flags.map(({ name, description }) => ({ word: `--${name}`, description }));
-  return `    ${quoteForShell(command)}) subcommands=${syntax.list(words)}; flags=${syntax.list(flagWords)} ;;`;
+  const named = flags.includes(namespaceFlag) ? 'named=1; ' : '';
+  return `    ${quoteForShell(command)}) ${named}subcommands=${syntax.list(words)}; flags=${syntax.list(flagWords)} ;;`;
 }

@@ -1,8 +1,10 @@
 /** Generates the completion script for fish. */
 
-import type { FlagSpec } from '../command-spec.ts';
+import { type FlagSpec, namespaceFlag } from '../command-spec.ts';
 import { quoteForShell } from '../shell-commands.ts';
 import { type CompletionNode, takesPath } from './nodes.ts';
+
+const completeNames = ['-a', '(__chatelaine_names)'];
 
 export function fishCompletion(nodes: readonly CompletionNode[]): string {
   return `# fish completion for chatelaine
@@ -15,6 +17,12 @@ function __chatelaine_is
     end
     test "$cmd" = "$argv"
 end
+function __chatelaine_names
+    set -l current (commandline -ct)
+    if not string match -qr -- '^-[^=]*$' "$current"
+        chatelaine __complete -- (commandline -opc)[2..-1] "$current" 2>/dev/null </dev/null
+    end
+end
 complete -c chatelaine -f
 ${nodes.flatMap(linesFor).join('\n')}
 `;
@@ -23,6 +31,7 @@ ${nodes.flatMap(linesFor).join('\n')}
 function linesFor({ command, words, flags }: CompletionNode): readonly string[] {
   const options = [
     ...words.map(({ word, description = '' }) => ['-a', word, '-d', description]),
+    ...(flags.includes(namespaceFlag) ? [completeNames] : []),
     ...flags.map(flagOptions),
   ];
   const start = ['complete', '-c', 'chatelaine', '-n', `__chatelaine_is ${command}`];
@@ -43,5 +52,6 @@ function flagOptions(flag: FlagSpec): readonly string[] {
 
 function valueOptions(flag: FlagSpec): readonly string[] {
   if (flag.value === undefined) return [];
+  if (flag === namespaceFlag) return ['-x', ...completeNames];
   return takesPath(flag) ? ['-r', '-F'] : ['-x', '-a', (flag.choices ?? []).join(' ')];
 }

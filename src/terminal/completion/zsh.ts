@@ -13,6 +13,9 @@ const zsh: ShellSyntax = {
 
 export function zshCompletion(nodes: readonly CompletionNode[]): string {
   return `#compdef chatelaine
+_chatelaine_names() {
+  compadd -- \${(f)"$(chatelaine __complete -- "\${(@Q)words[2,CURRENT]}" 2>/dev/null </dev/null)"}
+}
 _chatelaine() {
   local previous=\${words[CURRENT-1]}
   local -a subcommands flags
@@ -21,7 +24,9 @@ _chatelaine() {
     compset -P 1 '*='
   fi
 ${caseStatements(nodes, zsh)}
-  if [[ \${words[CURRENT]} == -* ]]; then _describe flag flags; else _describe command subcommands; fi
+  if [[ \${words[CURRENT]} == -* ]]; then _describe flag flags
+  elif [[ -n $named ]]; then _chatelaine_names
+  else _describe command subcommands; fi
 }
 if [[ \${funcstack[1]} == _chatelaine ]]; then _chatelaine; else compdef _chatelaine chatelaine; fi
 `;

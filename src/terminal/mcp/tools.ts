@@ -3,6 +3,7 @@
 import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { plainText } from '../../core/cards/card.ts';
+import { packagedFilesNote } from '../../core/cards/packaged-files.ts';
 import type { CommandResult } from '../../core/result/schema.ts';
 import { count } from '../../core/text.ts';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
@@ -68,7 +69,8 @@ export function toolResult(report: Report): CallToolResult {
   const { result, ...card } = report;
   const [title = '', ...lines] = renderCard(card, { colours: false, width: 200 }).trimEnd().split('\n');
   const left = lines.length - maxLines;
-  const shown = left > 0 ? [...lines.slice(0, maxLines), `  … and ${count(left, 'more line')}`] : lines;
+  const kept = left > 0 ? [...lines.slice(0, maxLines), `  … and ${count(left, 'more line')}`] : lines;
+  const shown = [...kept, ...packagedFilesNote(kept.join('\n')).map((note) => `  ${plainText(note)}`)];
   return {
     content: [{ type: 'text', text: [title, ...shown].join('\n') }],
     structuredContent: {

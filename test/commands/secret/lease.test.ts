@@ -56,8 +56,10 @@ describe('secret lease', () => {
     expect(stable(shown(harness))).toMatchInlineSnapshot(`
       "○ @kim requested database/readonly for 30 min   asked by @kim
         @U0ADMIN can approve it until TIME, using their own Vault login:
-        bao write auth/lease/database/readonly/role/kim/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/kim/custom-secret-id secret_id=TICKET
+        chatelaine lease approve database/readonly/kim/TICKET --for 30m
         Reason   invoices are missing
+        If you haven’t installed the Chatelaine CLI, run this instead:
+        bao write auth/lease/database/readonly/role/kim/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/kim/custom-secret-id secret_id=TICKET
         Request ID
       "
     `);
@@ -66,6 +68,8 @@ describe('secret lease', () => {
     expect(stable([...harness.replies.values()][0] as Card)).toMatchInlineSnapshot(`
       "○ Access to database/readonly was approved
         @kim, fetch your credentials by TIME, using your own Vault login:
+        chatelaine lease fetch database/readonly/kim/TICKET
+        If you haven’t installed the Chatelaine CLI, run this instead:
         token=$(bao write -field=token auth/lease/database/readonly/login secret_id=TICKET role_id=$(bao read -field=role_id auth/lease/database/readonly/role/kim/role-id)) && export BAO_TOKEN=$token && bao read database/creds/readonly
       "
     `);
@@ -121,12 +125,13 @@ describe('secret lease', () => {
     void harness.ask(asks, mediaPerson);
     harness.vault.access.approve(await asked(harness));
     await until('the person is told', () => harness.replies.size === 1);
-    const { lines = [] } = [...harness.replies.values()][0] ?? {};
+    const { details = [] } = [...harness.replies.values()][0] ?? {};
     const refusing = 'bao() { echo "$*"; [ "$1" = read ]; }';
-    const { stdout } = spawnSync('sh', ['-c', `${refusing}; ${plainText(lines.at(-1) ?? '')}`], {
+    const { stdout, status } = spawnSync('sh', ['-c', `${refusing}; ${plainText(details.at(-1) ?? '')}`], {
       encoding: 'utf8',
     });
     expect(stdout).not.toContain('database/creds');
+    expect(status).toBe(1);
   });
 
   test('allows one pending request, and another once access has started', async () => {

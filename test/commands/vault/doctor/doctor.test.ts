@@ -7,6 +7,7 @@ import {
   listSome,
 } from '../../../../src/ports/doctor.ts';
 import { runChecks } from '../../../../src/ports/run-checks.ts';
+import { localActor } from '../../../../src/terminal/local-actor.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { mediaPerson, openHarness, shell, shownText, stranger } from '../../../support/harness.ts';
 
@@ -48,6 +49,25 @@ describe('vault doctor', () => {
         Request ID
       "
     `);
+  });
+
+  test('doesn’t send a terminal to --all for the checks that it prints', async () => {
+    const card = await openHarness({ inspectors: [finding(unknown)] }).ask(
+      'vault doctor',
+      localActor('terminal'),
+    );
+    expect(shownText(card)).toContain('1 check couldn’t be run automatically:\n  ? Vault');
+  });
+
+  test('doesn’t advise running the doctor', async () => {
+    const denied = kubernetes.error(
+      'the bot can’t list pods',
+      '403',
+      'For instructions, run `/vault doctor`.',
+    );
+    const text = shownText(await openHarness({ inspectors: [finding(denied)] }).ask('vault doctor'));
+    expect(text).toContain('reapply the RBAC roles');
+    expect(text).not.toContain('doctor');
   });
 
   test.each<[string, readonly Finding[], string, string]>([

@@ -1,0 +1,66 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { plainText } from '../../src/core/cards/card.ts';
+import { packagedFilesNote } from '../../src/core/cards/packaged-files.ts';
+import { renderCard, renderDetails } from '../../src/slack/render/render.ts';
+import { readManual } from '../../src/terminal/manual.ts';
+import { toolResult } from '../../src/terminal/mcp/tools.ts';
+import { reportUsage } from '../../src/terminal/result.ts';
+
+const root = join(import.meta.dirname, '../..');
+
+test.each(['install', 'docs/install.md#prerequisites', join(root, 'docs/install.md')])(
+  'prints %s',
+  (name) => {
+    expect(readManual(root, name)).toMatch(/^# Getting started/);
+  },
+);
+
+test('lists the pages, or a directory', () => {
+  expect(readManual(root)).toContain('\ndocs/install.md\n');
+  expect(readManual(root, 'manifests/slack/')).toContain('manifests/slack/app-manifest.yaml\n');
+});
+
+test.each(['nothing', 'package.json', 'docs/../package.json', '../README', join(root, 'LICENSE')])(
+  'doesn’t print %s',
+  (name) => {
+    expect(readManual(root, name)).toBeUndefined();
+  },
+);
+
+test('every file that the bot mentions gets a command that prints it', () => {
+  // `init` only runs in a terminal, which has its own footnote.
+  const sources = globSync('{src,commands}/**/*.ts', { cwd: root }).filter(
+    (path) => !path.startsWith('src/init/'),
+  );
+  const mentioned = new Set(
+    sources.flatMap((path) => {
+      const code = readFileSync(join(root, path), 'utf8').replace(/^ *(?:\/?\*|\/\/).*/gm, '');
+      return code.match(/(?<= )(?:docs|manifests)\/[\w/.-]*\w/g) ?? [];
+    }),
+  );
+  const isPrinted = (file: string): boolean =>
+    packagedFilesNote(file).some((note) => readManual(root, plainText(note).split(' ').at(-1)) !== undefined);
+  expect(mentioned.size).toBeGreaterThan(10);
+  expect([...mentioned].filter((file) => !isPrinted(file))).toEqual([]);
+});
+
+test('Slack and MCP show that command', () => {
+  const card = {
+    state: 'failure',
+    title: 'No',
+    lines: ['See docs/access.md#setup.'],
+  } as const;
+  const blocks = JSON.stringify(renderCard(card).blocks);
+  expect(blocks).toContain('`chatelaine docs access`');
+  expect(JSON.stringify(renderDetails('See docs/leaks.md.'))).toContain('`chatelaine docs leaks`');
+  expect(JSON.stringify(toolResult(reportUsage(card)).content)).toContain('chatelaine docs access');
+});
+
+test.each(['Rotated docs/wiki', 'Adds manifests/vault/secret.yaml', 'https://example.org/docs/access.md'])(
+  '"%s" gets no command',
+  (text) => {
+    expect(packagedFilesNote(text)).toEqual([]);
+  },
+);

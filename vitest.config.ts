@@ -69,6 +69,10 @@ export default defineConfig({
           maxConcurrency: 5,
         },
       },
+      {
+        extends: true,
+        test: { name: 'tutorial', include: ['test/pods/tutorial/*.test.ts'], testTimeout: 900_000 },
+      },
     ],
   },
 });

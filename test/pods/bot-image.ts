@@ -14,6 +14,8 @@ export async function importBotImage(): Promise<{ readonly repository: string; r
   await importImage(`${image.repository}:${image.tag}`, await readLastStage(), async (root) => {
     await addProgram(root, process.execPath, '/nodejs/bin/node');
     await cp(dirname(bundle.program), join(root, 'app'), { recursive: true });
+    for (const folder of ['docs', 'manifests'])
+      await cp(join(import.meta.dirname, '..', '..', folder), join(root, folder), { recursive: true });
   });
   await bundle.remove();
   return image;

@@ -73,6 +73,11 @@ export async function readInstallPage() {
   return {
     commands: {
       withAnswers: find(/^(chatelaine init --yes --answers answers\.yaml)$/m),
+      init: find(/^ +(chatelaine init)$/m),
+      list: find(/`(\/secret list)`/),
+      doctor: find(/`(\/vault doctor)`/),
+      uses: find(/^ +(\/secret uses .*)$/m),
+      rotate: find(/^ +(\/secret rotate .*)$/m),
       vault: find(/`(chatelaine init vault)`/),
     },
     answers: find(/```yaml\n(botToken:[^`]+)```/),

@@ -28,7 +28,7 @@ export interface Hosted {
 }
 
 /** Vault has the mount and the logins that External Secrets needs, but nothing for the bot. */
-export async function forgetChatelaine({ vault }: RealCluster): Promise<void> {
+export async function forgetChatelaine({ vault }: Pick<RealCluster, 'vault'>): Promise<void> {
   const asRoot = vaultCall(vault.address, vault.rootToken);
   const headers = ['Actor', 'Request'].map(
     (name) => `sys/config/auditing/request-headers/X-Chatelaine-${name}`,

@@ -16,6 +16,7 @@ export async function runWithPods(command: readonly string[]): Promise<number> {
     'kubectl',
     'helm',
     'openbao',
+    'hashicorp-vault',
     'external-secrets',
     'argo-cd',
     'argo-cd-crds',

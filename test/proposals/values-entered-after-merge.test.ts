@@ -19,6 +19,8 @@ const bring = 'secret set media/jellyfin smtp';
 const cardOf = (harness: GitHarness): Card => harness.messages[0]?.at(-1) as Card;
 const titles = (harness: GitHarness): readonly string[] =>
   harness.messages.map((each) => plainText(each.at(-1)?.title ?? ''));
+const questions = ({ replies }: GitHarness): readonly Card[] =>
+  [...replies].flatMap(([name, card]) => (name.endsWith('needs values') ? card : []));
 const stepsOf = (card: Card): readonly string[] =>
   (card.steps ?? []).map(({ state, text }) => `${state} ${plainText(text)}`);
 
@@ -31,7 +33,7 @@ function applied(harness: GitHarness, ...names: readonly string[]): void {
 async function merged(harness: GitHarness, line = ask): Promise<void> {
   expect(plainText((await harness.ask(line)).title)).toContain('for approval');
   harness.gitHost.merge(1);
-  await harness.follow(() => harness.messages.length === 2);
+  await harness.follow(() => questions(harness).length === 1);
 }
 
 /** Simulates submitting the form on the page. */
@@ -61,10 +63,10 @@ describe('a user-supplied value for an existing secret', () => {
     harness.cluster.changedByHand.add('media/jellyfin');
     harness.gitHost.merge(1);
     await harness.follow(() => titles(harness)[0]?.includes('for approval') === false);
-    expect(harness.messages).toHaveLength(1);
+    expect(questions(harness)).toEqual([]);
     harness.cluster.changedByHand.clear();
-    await harness.follow(() => harness.messages.length === 2);
-    expect(titles(harness)[1]).toBe('Enter the value for “smtp” in media/jellyfin');
+    await harness.follow(() => questions(harness).length === 1);
+    expect(questions(harness)[0]?.title).toBe('Enter the value for “smtp” in media/jellyfin');
   });
 
   test('is requested after the merge, and not before', async () => {
@@ -74,13 +76,11 @@ describe('a user-supplied value for an existing secret', () => {
     expect(harness.gitHost.texts.join()).toContain('entered manually');
     expect(shownText(await harness.ask(bring))).toContain('has no key with that name');
     harness.gitHost.merge(1);
-    await harness.follow(() => harness.messages.length === 2);
-    expect(titles(harness)).toEqual([
-      'media/jellyfin needs a value for “smtp”',
-      'Enter the value for “smtp” in media/jellyfin',
-    ]);
+    await harness.follow(() => questions(harness).length === 1);
+    expect(titles(harness)).toEqual(['media/jellyfin needs a value for “smtp”']);
     const command = expect.objectContaining({ command: bring });
-    expect(harness.messages.map((each) => each.at(-1)?.actions)).toEqual([[command], [command]]);
+    expect(harness.messages.map((each) => each.at(-1)?.actions)).toEqual([[command]]);
+    expect(questions(harness)).toMatchObject([{ state: 'info', actions: undefined }]);
     expect(stepsOf(cardOf(harness)).slice(2)).toEqual([
       expect.stringMatching(/^done merged by kim as [0-9a-f]{7}$/),
       'working waiting for someone to enter smtp',
@@ -97,8 +97,9 @@ describe('a user-supplied value for an existing secret', () => {
     const looked = harness.gitHost.did.length;
     const edits = (): number => harness.messages[0]?.length ?? 0;
     const before = edits();
+    harness.replies.clear();
     await next.follow(() => edits() > before);
-    expect(harness.messages).toHaveLength(2);
+    expect(questions(harness)).toEqual([]);
     // The Git host isn't asked again after the merge.
     expect(harness.gitHost.did).toHaveLength(looked);
   });
@@ -124,6 +125,20 @@ describe('a user-supplied value for an existing secret', () => {
     expect([...harness.leases.stored.keys()].filter((name) => name.startsWith('proposal-'))).toEqual([]);
   });
 
+  test('isn’t green if it is entered before the cluster reads it', async () => {
+    const harness = openGitHarness({ page: true });
+    await merged(harness);
+    await giveByPage(harness);
+    await expect
+      .poll(() => harness.messages[1]?.at(-1))
+      .toMatchObject({
+        state: 'warning',
+        title: 'Saved “smtp” in media/jellyfin, but no ExternalSecret reads it yet',
+      });
+    applied(harness, 'smtp');
+    await harness.follow(() => cardOf(harness).state === 'success');
+  });
+
   test('goes live after someone wrote it with the Vault CLI', async () => {
     const harness = openGitHarness();
     await merged(harness);
@@ -144,7 +159,7 @@ describe('a user-supplied value for an existing secret', () => {
     expect(shownText(await harness.ask(asked))).toContain(note);
     expect(harness.gitHost.texts.join().replaceAll('\\', '')).toContain(note);
     harness.gitHost.merge(1);
-    await harness.follow(() => harness.messages.length === 2);
+    await harness.follow(() => questions(harness).length === 1);
     expect(shownText(cardOf(harness))).toContain(note);
     expect(shownText(cardOf(harness))).toContain('Running apps aren’t affected in the meantime');
   });
@@ -180,7 +195,7 @@ describe('a user-supplied value for an existing secret', () => {
       looks += 1;
       if (looks < 10) expect(harness.messages).toHaveLength(1);
       else harness.vault.fails.clear();
-      return harness.messages.length === 2;
+      return questions(harness).length === 1;
     });
   });
 });
@@ -198,7 +213,7 @@ describe('a user-supplied value for a new secret', () => {
     harness.cluster.add(
       externalSecret('media/jellyseerr', ['media/jellyseerr#token', 'media/jellyseerr#api-key']),
     );
-    await harness.follow(() => harness.messages.length === 2);
+    await harness.follow(() => questions(harness).length === 1);
     await giveByPage(harness, bringNew);
     const custom = () => harness.vault.secrets.get('media/jellyseerr')!.custom;
     // A real operator can't sync this version, because it lacks a key.
@@ -224,7 +239,7 @@ describe('a user-supplied value for a new secret', () => {
     await harness.follow(() => harness.flux.asked.length > 0);
     expect(titles(harness)).toEqual(['New secret media/jellyseerr: merged, waiting for Flux']);
     appliedNew(harness);
-    await harness.follow(() => harness.messages.length === 2);
+    await harness.follow(() => questions(harness).length === 1);
     expect(harness.vault.writes).toEqual([]);
     // Until then, it is not reported as a failure.
     const ready = {
@@ -270,7 +285,7 @@ describe('a user-supplied value for a new secret', () => {
     change(harness);
     harness.gitHost.merge(1);
     appliedNew(harness);
-    await harness.follow(() => harness.messages.length === 2);
+    await harness.follow(() => questions(harness).length === 1);
     await expect(giveByPage(harness, bringNew)).rejects.toMatchObject({
       code: 'value-leaks',
       problem: expect.stringContaining('where others can read it'),

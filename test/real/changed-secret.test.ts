@@ -236,9 +236,10 @@ describe('a key with a user-provided value', () => {
     expect(await card(/waiting for approval/)).toContain(
       `ask you to enter ${names}, then write ${names} to kv/media/${name}`,
     );
-    const question = asker.followNext();
     const { commit } = await approveAndMerge(homelab, card);
-    expect(await question(/^⏳ Enter the values? for /)).toContain(`/secret set media/${name} ${words}`);
+    expect(await card(/^⏳ \S+ needs (?:a value|values) for /)).toContain(
+      `/secret set media/${name} ${words}`,
+    );
     expect(await card(/merged, waiting for Flux|needs a value for|needs values for/)).toContain(
       `… waiting for someone to enter ${names}`,
     );

@@ -257,9 +257,8 @@ test('asks for a user-provided value after the merge, and creates the path', asy
   const typed = 'CANARY-page "&<ä>-41d7f0';
   const card = await asker.ask('/secret new media/sonarr token --category application --kind typed');
   await card(/waiting for approval/);
-  const question = asker.followNext();
   await approveAndMerge(homelab, card);
-  expect(await question(/^⏳ Enter the value for “token” in media\/sonarr/)).toContain(
+  expect(await card(/^⏳ media\/sonarr needs a value for “token”/)).toContain(
     '/secret set media/sonarr token',
   );
   const shown = await asker.ask('/secret set media/sonarr token');

@@ -151,10 +151,10 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
   };
 }
 
-/** The message that asks a person for the missing values. */
+/** Notifies the requester in the thread. It is never updated, so the status and the button are on the main message. */
 export function valuesNeededCard(progress: ProposalProgress, missing: readonly KeyName[]): Card {
   return {
-    state: 'waiting',
+    state: 'info',
     title: `Enter the ${plural(missing.length, 'value', 'values')} for ${nameKeys(missing, 'key')} in ${progress.target}`,
     lines: [
       [
@@ -163,6 +163,5 @@ export function valuesNeededCard(progress: ProposalProgress, missing: readonly K
         ' and follow the instructions. Never type a secret value in Slack.',
       ],
     ],
-    actions: [setValuesAction(progress, missing)],
   };
 }

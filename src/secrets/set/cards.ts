@@ -9,7 +9,7 @@ import { versionCard } from '../write/cards.ts';
 import { withIssuedValues } from './issued-values.ts';
 import { SetByHandState, SetState } from './state.ts';
 
-const cardWording = { gerund: 'Setting', done: 'set', retryVerb: 'set' };
+const cardWording = { gerund: 'Setting', done: 'set', retryVerb: 'set', needsReader: true };
 
 export function setCard(state: SetState, status: OperationStatus): Card {
   const card = versionCard(state, status, {

@@ -38,6 +38,8 @@ export interface VersionWording {
    * response was lost.
    */
   readonly isWriterKnown?: boolean;
+  /** Set if the version counts as unverified while no ExternalSecret reads its keys. */
+  readonly needsReader?: boolean;
   /** Notes to show both during and after the operation. */
   readonly lines?: readonly Text[];
 }
@@ -62,7 +64,7 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
       rollBack: rollBackActions(state)[0],
       lines: [...unknownWriterLines(state, wording), ...unsavedMetadataLines(state), ...lines],
     },
-    unverified: unknownWriter(state, wording),
+    unverified: unknownWriter(state, wording) ?? unread(fullState, wording),
     complete: (verdict) => ({
       title: `${capitalise(wording.done)} ${describeSubject(state)}`,
       lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
@@ -215,6 +217,24 @@ function unknownWriter(state: VersionState, wording: VersionWording): DeliveryWo
       lines: [
         deliveredLine(state, verdictOf(deliveryInventory(state))),
         ...unknown,
+        ...unsavedMetadataLines(state),
+        ...(wording.lines ?? []),
+      ],
+    },
+  };
+}
+
+/** A new key's value may be entered before the cluster has the change that reads it. Nothing can be verified then. */
+function unread(state: VersionState, wording: VersionWording): DeliveryWording['unverified'] {
+  if (wording.needsReader !== true || state.readers.length > 0 || state.restores !== undefined)
+    return undefined;
+  return {
+    holders: [{ type: 'other', name: `${state.mount}/${state.path}`, state: 'unverifiable' }],
+    conclusion: {
+      state: 'warning',
+      title: `Saved ${describeSubject(state)}, but no ExternalSecret reads it yet`,
+      lines: [
+        `${inVault(state)}. If a pull request adds this key, its message will show when the value has reached the cluster.`,
         ...unsavedMetadataLines(state),
         ...(wording.lines ?? []),
       ],

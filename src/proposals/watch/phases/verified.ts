@@ -86,7 +86,7 @@ export class VerifiedProposals {
     if (!(await this.#ensureDeployed(record, commit))) return this.#showDeploying(record, call);
     await messages.show(record, awaitingValuesCard(progress, missing, expiresAt), call);
     if (record.valuesRequested === true) return;
-    await messages.post(record, valuesNeededCard(progress, missing), 'needs values', call);
+    await messages.reply(record, valuesNeededCard(progress, missing), 'needs values', call);
     await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
   }
 

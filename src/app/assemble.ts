@@ -169,6 +169,7 @@ export async function assemble(
       kinds,
       connectionCount,
     }),
+    alertsChannel: configuration.alerts?.channel,
     peopleInVault: configuration.vault.people,
     settings: configuration.limits,
     recovery: createRecovery(options, { records, clock }),

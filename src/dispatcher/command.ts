@@ -26,6 +26,8 @@ export interface CommandContext extends RequestContext {
   readonly rotations: MetadataCache;
   readonly freezes: Freezes;
   readonly records: RecordStore;
+  /** The ID of the Slack channel that gets alerts, if one is configured. */
+  readonly alertsChannel?: string | undefined;
   /** Asks a user for values on a one-time web page. Absent if that page is not configured. */
   readonly valueRequests?: ValueRequests;
   readonly valueFiles?: ValueFiles | undefined;
@@ -98,6 +100,8 @@ export interface Command {
    * check. A coding agent is refused, and is told which command its user has to type.
    */
   readonly needsPerson?: (rawArgs: RawArguments) => boolean;
+  /** Returns the arguments that follow from the given ones. A given argument takes precedence. */
+  readonly implies?: (rawArgs: RawArguments) => RawArguments;
   /** Defines the parser, the help, the modal, and the terminal's flags and completion. */
   readonly args: z.ZodObject;
   /** Positional arguments, in order; the last may be a list. All others are flags. */

@@ -1,6 +1,8 @@
 /** Announces freezes and thaws in the alerts channel, wherever they were requested. */
 
 import type { Call } from '../core/async/call.ts';
+import { isRecoverable } from '../core/async/interruption.ts';
+import { waitUntil } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
@@ -59,6 +61,25 @@ async function announce(options: AnnounceOptions, announcements: Announcements, 
     const name = key === unreadableKey ? undefined : `freeze ${key}`;
     const shown = await options.surface.show(options.place, card, call, name);
     await announcements.update((all) => [...all, { key, shown: { ...shown } }], call);
+  }
+}
+
+/** Waits briefly for the leader to announce a freeze. Returns false if it hasn't, or if that can't be checked. */
+export async function waitForAnnouncement(
+  context: Pick<AnnounceOptions, 'records' | 'clock'> & { readonly call: Call },
+  freeze: Freeze,
+  channel: string,
+): Promise<boolean> {
+  const announcements = new Announcements(context.records);
+  const isAnnounced = async (): Promise<boolean> =>
+    (await announcements.read(context.call)).some(
+      ({ key, shown }) => key === keyOf(freeze) && shown['channel'] === channel,
+    );
+  try {
+    return await waitUntil(context, { intervalMs: 500, timeoutMs: 2 * defaultIntervalMs }, isAnnounced);
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return false;
   }
 }
 

@@ -30,7 +30,7 @@ export function uncheckedCard(done: Card, scope: FreezeScope): Card {
  * while all writes continue.
  */
 export function nothingCoveredCard(scope: FreezeScope, { fleet }: CommandContext): Card {
-  if (fleet.clusters.some((cluster: string) => cluster === scope)) {
+  if (isClusterName(fleet, scope)) {
     return {
       state: 'failure',
       title: `Nothing was frozen: ${scope} is a cluster, not a namespace`,
@@ -54,6 +54,15 @@ export function nothingCoveredCard(scope: FreezeScope, { fleet }: CommandContext
   };
 }
 
+function isClusterName({ clusters }: CommandContext['fleet'], scope: FreezeScope): boolean {
+  return clusters.some((cluster: string) => cluster === scope);
+}
+
+/** Whether `frozenCard` has a warning for the requester. */
+export function needsWarning({ fleet, permissions }: CommandContext, scope: FreezeScope): boolean {
+  return isClusterName(fleet, scope) || permissions.whoMay('thaw', scope).text === '';
+}
+
 export function frozenCard(
   { permissions, fleet, actor }: CommandContext,
   { scope, reason, until }: Freeze,
@@ -66,7 +75,7 @@ export function frozenCard(
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `${covered === undefined ? '' : `The freeze covers ${covered}. `}Reason: ${quoted(reason)}.`,
-      ...(fleet.clusters.some((cluster: string) => cluster === scope)
+      ...(isClusterName(fleet, scope)
         ? [
             `This freezes the namespace ${scope}. To freeze the cluster with the same name, use the scope \`${scope}:\`.`,
           ]

@@ -1,17 +1,20 @@
 /** `secret freeze`: blocks the bot's writes in a scope. */
 
 import { z } from 'zod';
+import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { parseDuration } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
 import { freezeCluster } from '../../../src/dispatcher/arguments/schemas.ts';
 import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
+import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
+import { waitForAnnouncement } from '../../../src/freeze/announce.ts';
 import { type Freeze, maxReasonLength } from '../../../src/freeze/state.ts';
 import { everything, FreezeScope, parseScope } from '../../../src/permissions/freeze-scope.ts';
 import {
   alreadyFrozenCard,
   frozenCard,
+  needsWarning,
   nothingCoveredCard,
   tooManyFreezesCard,
   uncheckedCard,
@@ -26,7 +29,7 @@ export const freeze = defineCommand({
   summary: 'Temporarily block changes to secrets',
   details: [
     `Chatelaine rejects all changes to the frozen secrets until someone lifts the freeze with ${commandExample('/secret thaw')}. Running operations stop before their next step. A freeze doesn’t stop the External Secrets Operator from syncing.`,
-    'By default, a freeze applies to all clusters. To limit it to one cluster, use --cluster.',
+    'By default, a freeze applies to all clusters. To limit it to one cluster, start the scope with the cluster’s name, as in production: or production:media.',
   ],
   guide: 'freezes.md',
   examples: [
@@ -75,17 +78,29 @@ export const freeze = defineCommand({
         },
       ]);
     const answer = await freezes.freeze(requested, { ...call, beforeSave });
-    if (answer.outcome === 'done') {
-      const card = frozenCard(context, requested, covered);
-      const isUnchecked = covered === undefined && scope !== everything;
-      return isUnchecked ? { card: uncheckedCard(card, scope), outcome: 'partial' } : { card };
-    }
+    if (answer.outcome === 'done') return reportFreeze(context, requested, covered);
     if (answer.outcome === 'unreadable') return { card: unreadableCard(answer.rejected) };
     return {
       card: answer.outcome === 'already' ? alreadyFrozenCard(context, answer.freeze) : tooManyFreezesCard(),
     };
   },
 });
+
+/** In the alerts channel, the public announcement replaces the private reply. */
+async function reportFreeze(
+  context: CommandContext,
+  created: Freeze,
+  covered: string | undefined,
+): Promise<Answer> {
+  const { scope } = created;
+  const card = frozenCard(context, created, covered);
+  if (covered === undefined && scope !== everything)
+    return { card: uncheckedCard(card, scope), outcome: 'partial' };
+  const { channel, thread } = context.replyTo;
+  const seesAlerts = channel !== undefined && channel === context.alertsChannel && thread === undefined;
+  if (!seesAlerts || needsWarning(context, scope)) return { card };
+  return (await waitForAnnouncement(context, created, channel)) ? { operationCard: card } : { card };
+}
 
 const maxMinutes = 365 * 24 * 60;
 

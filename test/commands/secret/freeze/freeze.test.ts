@@ -1,9 +1,12 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { freeze } from '../../../../commands/secret/freeze/freeze.ts';
 import type { Actor } from '../../../../src/core/names/names.ts';
+import { Announcements } from '../../../../src/freeze/announced-freezes.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, grant, mediaPerson, openHarness, syncPerson } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
+import { recordsIn } from '../../../support/records.ts';
 
 describe('secret freeze and thaw', () => {
   test('block writes with the author, reason and contacts, then allow them again', async () => {
@@ -207,3 +210,31 @@ describe('secret freeze and thaw', () => {
     expect(harness.leases.stored.size).toBe(0);
   });
 });
+
+test.each([
+  { channel: 'C0ALERTS', announcedIn: 'C0ALERTS', hasReply: false },
+  { channel: 'C0ALERTS', announcedIn: 'D0ADMIN', hasReply: true },
+  { channel: 'C0MEDIA', announcedIn: 'C0ALERTS', hasReply: true },
+])(
+  'a freeze in $channel that is announced in $announcedIn gets a private reply: $hasReply',
+  async ({ channel, announcedIn, hasReply }) => {
+    const { freezes, leases, dispatcher } = openHarness();
+    const save = freezes.freeze.bind(freezes);
+    vi.spyOn(freezes, 'freeze').mockImplementation(async (requested, call) => {
+      const announced = { key: `${requested.since} media`, shown: { channel: announcedIn } };
+      await new Announcements(recordsIn(leases)).update(() => [announced], call);
+      return save(requested, call);
+    });
+    const answer = await dispatcher.run({
+      command: freeze,
+      rawArgs: { scope: 'media', reason: 'audit' },
+      actor: admin,
+      replyTo: { surface: 'slack', channel },
+      deliveryId: 'freeze',
+      signal: new AbortController().signal,
+    });
+    expect(answer).toEqual({
+      [hasReply ? 'card' : 'operationCard']: expect.objectContaining({ state: 'success' }),
+    });
+  },
+);

@@ -84,7 +84,7 @@ function commandPayload(
 function escapeNames({ workspace }: UserActionContext, text: string): string {
   return text
     .replace(/(^|[\s*])@([\w.-]+)/g, (whole, before: string, name: string) => {
-      const user = workspace.seed.users.find((each) => each.name === name);
+      const user = workspace.seed.users.find((each) => each.name.toLowerCase() === name.toLowerCase());
       return user === undefined ? whole : `${before}<@${user.id}>`;
     })
     .replace(/(^|\s)#([\w-]+)/g, (whole, before: string, name: string) => {

@@ -86,6 +86,8 @@ export type ParseResult =
       /** Problems by field. */
       readonly problems: Readonly<Record<string, string>>;
       readonly card: Card;
+      /** Set if a few buttons can replace the form. */
+      readonly choiceCard?: Card | undefined;
       /** Default: bad-argument. */
       readonly code?: ErrorCode;
     }

@@ -3,6 +3,7 @@
 import type { Action, Card } from '../core/cards/card.ts';
 import { errorCard } from '../core/cards/error-card.ts';
 import { commandExample } from '../core/cards/message.ts';
+import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { quote } from '../core/sanitize.ts';
 import { quoteIfWord } from '../core/text.ts';
@@ -37,13 +38,11 @@ export function errorButtons(
   const retry = { label: 'Try again', command: typedCommand(command, rawArgs).slice(1) };
   const suggestions = error.suggestions.flatMap((line) => {
     const suggested = options.commands.find(({ name }) => line === name || line.startsWith(`${name} `));
-    const label = buttonLabels[suggested?.name ?? ''];
-    const mayUse =
-      suggested !== undefined &&
-      mountViews(options.fleet).some(({ permissions }) =>
-        permissions.allows(actor, suggested.permission, {}),
-      );
-    return label !== undefined && mayUse ? [{ label, command: line }] : [];
+    if (suggested === undefined) return [];
+    const mayUse = mountViews(options.fleet).some(({ permissions }) =>
+      permissions.allows(actor, suggested.permission, {}),
+    );
+    return mayUse ? suggestionButton(suggested, line, error) : [];
   });
   const actions = [
     ...(isTransient(error) && error.outcomeUnknown !== true && !mayHoldValue(command, rawArgs)
@@ -53,6 +52,14 @@ export function errorButtons(
     ...regenerateButton({ command, rawArgs }, error),
   ];
   return actions.length === 0 ? undefined : actions;
+}
+
+function suggestionButton({ name }: Command, line: string, { code }: ChatelaineError): readonly Action[] {
+  // The form comes first, because the name of a missing key may be a typo.
+  if (name === 'secret new' && code === 'no-such-property')
+    return [{ label: 'Add a key', command: line, opensForm: true }];
+  const label = buttonLabels[name];
+  return label === undefined ? [] : [{ label, command: line }];
 }
 
 /** Builds an error card whose title says which request failed. */
@@ -75,6 +82,25 @@ export function refusedCard(
 }
 
 const maxChoices = 5;
+
+/** Asks which secret an ambiguous name means. Undefined unless each of them can have a button. */
+export function secretChoiceCard(
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  error: ChatelaineError,
+): Card | undefined {
+  const actions = candidateButtons(command, rawArgs, error);
+  if (actions === undefined || actions.length !== error.candidates?.length) return undefined;
+  return {
+    state: 'failure',
+    isQuiet: true,
+    title: 'Which secret do you mean?',
+    lines: [
+      [`${error.problem}. Choose one to run `, { command: `/${command.name}` }, ' for it.'],
+      error.state,
+    ],
+    actions,
+  };
+}
 
 /** Returns a button for each secret or key that the user may have meant. */
 function candidateButtons(
@@ -101,18 +127,37 @@ function candidateButtons(
   return keyButtons(command, rawArgs, error);
 }
 
-/** If the user named no key and the secret has only a few, returns a button for each. */
+/** Returns a button for each key if the user named none and the secret has only a few, or one that corrects a typo. */
 function keyButtons(
   command: Command,
   rawArgs: RawArguments,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
   const { candidates = [] } = error;
-  const noneNamed =
-    isKnownError(error, 'no-such-property') && [rawArgs['properties'] ?? []].flat().length === 0;
-  if (!noneNamed || candidates.length > maxChoices) return undefined;
+  const isAboutKeys = error.code === 'no-such-property' || error.argument === 'properties';
+  if (!isAboutKeys || !command.positional.includes('properties')) return undefined;
+  const typed = [rawArgs['properties'] ?? []].flat().map(String);
+  if (typed.length > 0)
+    return error.code === 'no-such-property'
+      ? correctionButton(command, rawArgs, typed, candidates)
+      : undefined;
+  if (candidates.length > maxChoices) return undefined;
   return candidates.map((each) => ({
     label: each,
     command: typedCommand(command, { ...rawArgs, properties: [each] }).slice(1),
   }));
+}
+
+/** For a command that changes something, the button starts a dry run, because the keys are only a guess. */
+function correctionButton(
+  command: Command,
+  { plan: _plan, ...rawArgs }: RawArguments,
+  typed: readonly string[],
+  keys: readonly string[],
+): readonly Action[] | undefined {
+  const properties = typed.flatMap((name) => closestMatch(name, keys) ?? []);
+  if (properties.length < typed.length) return undefined;
+  const [verb, flags] = isReadOnly(command) ? ['Show', undefined] : ['Preview with', { dryRun: true }];
+  const line = typedCommand(command, { ...rawArgs, properties, ...flags });
+  return [{ label: `${verb} ${properties.join(', ')}`, command: line.slice(1) }];
 }

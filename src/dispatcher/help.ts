@@ -25,18 +25,35 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Prepare for recovery': ['vault snapshot', 'vault readiness', 'vault confirm'],
 };
 
+/** Flags that a message offers when they are needed. The help in Slack explains them only under Details. */
+const rareFlags: ReadonlySet<string> = new Set([
+  'before',
+  'cancel',
+  'confirm',
+  'mount',
+  'path',
+  'plan',
+  'regenerate',
+  'replace-encryption-key',
+  'shared-database',
+]);
+
 export function helpFor(command: Command): Card {
   const { name, summary, permission, examples, aliases = [] } = command;
   const fields = fieldsOf(command);
+  const { usual = [], rare = [] } = Object.groupBy(fields, ({ flag }) =>
+    rareFlags.has(flag) ? 'rare' : 'usual',
+  );
   return {
     state: 'info',
     title: `${commandExample(`/${name}`)}: ${summary}`,
     lines: [...examples.map((example) => [{ command: `/${example}` }]), ...helpParagraphs(command)],
-    fields: fields.map((field) => ({ label: argumentName(field), value: describeBriefly(field, fields) })),
+    fields: usual.map((field) => ({ label: argumentName(field), value: describeBriefly(field, fields) })),
     details: [
       [{ command: usageOf(command) }],
       `Requires the “${permission}” permission.`,
       ...(aliases.length === 0 ? [] : [`Aliases: ${aliases.join(', ')}.`]),
+      ...rare.map((field) => `${argumentName(field)}: ${summariseField(field, fields)}`),
       ...fields.filter(hasExplainedChoices).flatMap(explainChoices),
     ],
   };

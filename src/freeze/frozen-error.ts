@@ -5,7 +5,13 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Actor } from '../core/names/names.ts';
 import { plural } from '../core/text.ts';
 import { describeRejected, type RejectedRecord, remedyFor } from '../engine/records/rejected.ts';
-import { describeWrites, everything, FreezeScope, scopeParts } from '../permissions/freeze-scope.ts';
+import {
+  describeWrites,
+  everything,
+  FreezeScope,
+  scopeParts,
+  shortScope,
+} from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import { type BlockingFreeze, Freeze } from './state.ts';
 
@@ -21,7 +27,7 @@ export function unreadableRemedy(rejected: RejectedRecord): string {
 }
 
 export function thawCommand(scope: FreezeScope): string {
-  return scope === everything ? 'secret thaw' : `secret thaw ${scope.replace(/:\*\*$/, ':')}`;
+  return scope === everything ? 'secret thaw' : `secret thaw ${shortScope(scope)}`;
 }
 
 interface Requester {

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../core/errors.ts';
 import { clusterOf, withoutCluster } from '../core/names/cluster-prefix.ts';
-import type { ClusterName } from '../core/names/names.ts';
+import { type ClusterName, restoreAsterisks } from '../core/names/names.ts';
 import { coversPattern } from './patterns.ts';
 
 /**
@@ -16,9 +16,7 @@ import { coversPattern } from './patterns.ts';
  */
 export const FreezeScope = z
   .string()
-  // Turn the look-alike character U+2217 back into an asterisk. Cards in Slack show it in place of an asterisk that
-  // might start bold text, and users copy scopes from cards.
-  .overwrite((text) => text.replaceAll('\u2217', '*'))
+  .overwrite(restoreAsterisks)
   .superRefine((text, context) => {
     const problem = scopeProblem(text);
     if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
@@ -154,10 +152,16 @@ export function describeWritesFirst(scope: FreezeScope): string {
   return scope === everything ? 'Changes to all secrets' : `Changes to secrets in ${describePlace(scope)}`;
 }
 
+/** Spells a scope as users type it: `production:` for `production:**`. */
+export function shortScope(scope: FreezeScope): string {
+  return scope.replace(/:\*\*$/, ':');
+}
+
 /** Names a scope in a sentence: `everything`, `cluster production` or `media/**`. */
 export function describePlace(scope: FreezeScope): string {
   if (scope === everything) return 'everything';
-  return withoutCluster(scope) === everything ? `cluster ${clusterOf(scope)}` : scope;
+  const { cluster, pattern } = scopeParts(scope);
+  return pattern === everything ? `cluster ${cluster}` : scope;
 }
 
 /**

@@ -458,10 +458,10 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
       next: say`To get ${secret.staticRoles.length > 0 ? 'a new password' : 'new credentials'}, run ${suggest(`/secret rotate ${secret.name}`)}`,
     });
   }
+  const keysIn = (each: VaultPath): readonly string[] =>
+    secret.target.reads.filter((read) => read.path === each).flatMap((read) => read.property ?? []);
   const described = secret.paths.map((each) => {
-    const names = secret.target.reads
-      .filter((read) => read.path === each)
-      .flatMap((read) => read.property ?? []);
+    const names = keysIn(each);
     return `${mount}/${each}${names.length === 0 ? '' : ` (${names.join(', ')})`}`;
   });
   throw new ChatelaineError({
@@ -470,6 +470,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     problem: `this secret reads from ${secret.paths.length} Vault paths: ${described.join(', ')}`,
     state: 'Nothing was changed.',
     next: 'Specify which key you want to change.',
-    candidates: [secret.name],
+    candidates: [...new Set(secret.paths.flatMap(keysIn))],
+    argument: 'properties',
   });
 }

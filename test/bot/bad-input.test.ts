@@ -254,7 +254,7 @@ describe('wrong arguments', () => {
 
   test.each([
     ['/secret frobnicate', 'Unknown command “/secret frobnicate”'],
-    ['/secret rotat media/jellyfin', 'Available commands: rotate, '],
+    ['/secret rotat media/jellyfin', 'Did you mean /secret rotate?'],
     ['/secret <!channel>', 'Unknown command'],
     ['/secret \u202eetator', 'Unknown command “/secret \\u{202e}etator”'],
     ['/vault rekey abcdef', 'Unknown command “/vault rekey”'],
@@ -280,7 +280,6 @@ describe('a missing argument', () => {
     ['/secret policy media/jellyfin', 'Required: Rotation interval.'],
     ['/secret new', 'Required: Name, Keys.'],
     ['/secret remove', 'Required: Name.'],
-    ['/secret sync plex', '2 secrets have that name (home/plex, media/plex)'],
   ])('%s opens the form', async (line, why) => {
     expect(formText(world, await askForForm(world, line))).toContain(why);
     world.slack.closeView(people.admin);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
+import { detailsIn } from '../../playground/text-client.ts';
 import { type Card, plainText } from '../../src/core/cards/card.ts';
 import { fieldsOf } from '../../src/dispatcher/arguments/fields.ts';
 import { helpFor, helpOverview } from '../../src/dispatcher/help.ts';
@@ -24,7 +25,12 @@ describe('help', () => {
     'for $name describes every argument and the permission, however it is requested',
     (command) => {
       const card = helpFor(command);
-      const text = (card.fields ?? []).flatMap(({ label, value }) => [label, plainText(value)]).join('\n');
+      const text = [
+        ...(card.fields ?? []).flatMap(({ label, value }) => [label, value]),
+        ...(card.details ?? []),
+      ]
+        .map(plainText)
+        .join('\n');
       for (const field of fieldsOf(command)) {
         expect(text).toContain(field.isPositional ? field.label.toUpperCase() : `--${field.flag}`);
         expect(field.hint, `${command.name} ${field.key} has no description`).not.toBe('');
@@ -51,6 +57,15 @@ describe('help', () => {
 
   test.each(commands)('for $name fits in a Slack message', (command) => {
     expect(JSON.stringify(renderCard(helpFor(command)).blocks)).not.toContain('…');
+    const details = renderCard(helpFor(command)).blocks.flatMap((block) => detailsIn({ ...block }));
+    expect(details.join('\n')).toContain('permission');
+    expect(details.join('\n')).not.toMatch(/… \d+ more/);
+  });
+
+  test('leaves the rare flags out of the message', () => {
+    const labels = cardOf('secret rotate --help').fields?.map(({ label }) => label);
+    expect(labels).toContain('--kind');
+    expect(labels).not.toContain('--regenerate');
   });
 
   test('explains each value of a flag under Details', () => {
@@ -91,6 +106,7 @@ describe('help', () => {
   });
 
   test.each([
+    ['rotat', 'secret rotate'],
     ['create', 'secret new'],
     ['rollback', 'secret undo'],
     ['doctor', 'vault doctor'],

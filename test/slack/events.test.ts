@@ -47,7 +47,7 @@ describe('a mention', () => {
 
   test('gets a private reply, which is threaded only if the mention was', async () => {
     const { slack } = await startBot();
-    const first = await slack.say({ ...robin, text: '@chatelaine Secret list' });
+    const first = await slack.say({ ...robin, text: '@Chatelaine Secret list' });
     await slack.until(
       () => slack.conversation(robin.user, robin.channel).length === 2,
       'the answer',

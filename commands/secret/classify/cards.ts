@@ -1,7 +1,7 @@
 /** The cards and the checklist of `secret classify`. */
 
 import { type Action, type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
-import { withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
+import { locateName, noFocus, qualifiedName } from '../../../src/core/names/locate.ts';
 import { Namespace } from '../../../src/core/names/names.ts';
 import { count, plural } from '../../../src/core/text.ts';
 import { containsValue } from '../../../src/core/value-shapes.ts';
@@ -89,9 +89,11 @@ export function savedLines(
 }
 
 export function nextActions(target: string, unanswered: number): readonly Action[] {
-  const pattern = Namespace.safeParse(withoutCluster(target)).success
-    ? `${target}/*`
-    : target.replace(/:$/, ':**');
+  const { cluster, name } = locateName(noFocus, target);
+  const pattern = qualifiedName({
+    cluster,
+    name: Namespace.safeParse(name).success ? `${name}/*` : name || '**',
+  });
   const schedule = `secret policy ${pattern} --every 90d`;
   // Only a pattern gets a preview, so the policy of a single secret goes through its form.
   const opensForm = !isBatchTarget(pattern);

@@ -6,6 +6,7 @@ import { describeDuration } from '../../../src/core/time.ts';
 import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
 import { coverageLines, distinctWorkloads } from '../../../src/dispatcher/failing-workloads.ts';
+import { describePlace } from '../../../src/permissions/freeze-scope.ts';
 import { staleCacheLines } from '../../../src/ports/cluster.ts';
 import { describeFreshness, gapLines } from '../../../src/rotation/catalog/catalog.ts';
 import { describeUnmanaged } from '../../../src/rotation/catalog/unmanaged-secrets.ts';
@@ -117,11 +118,9 @@ function summarise(listing: Listing): Summary {
   };
 }
 
-function describeScope({ request: { namespace }, isSearch, all }: Listing): string {
-  if (namespace === undefined) return '';
-  return isSearch && all.length > 0
-    ? ` matching ${namespace}`
-    : ` in ${namespace.replace(/^(.*):$/, 'cluster $1')}`;
+function describeScope({ scopes, isSearch, all }: Listing): string {
+  if (scopes === undefined) return '';
+  return ` ${isSearch && all.length > 0 ? 'matching' : 'in'} ${listInProse(scopes.map(describePlace))}`;
 }
 
 function syncSummary(listing: Listing): string {

@@ -20,6 +20,8 @@ export interface MountSecrets {
 }
 
 export interface ListSources {
+  /** Undefined if all secrets were asked for. */
+  readonly scopes: readonly FreezeScope[] | undefined;
   /** The mounts whose clusters are loaded. */
   readonly mounts: readonly MountSecrets[];
   /** The secrets of all those mounts. An ExternalSecret that reads several mounts is listed once. */
@@ -41,6 +43,7 @@ export function listSources(context: CommandContext, filter: string | undefined)
   const selectors = scopes?.map((scope) => selectorOf(searched, scope));
   const mounts = searched.map((each) => ({ context: each, secrets: selectIn(each, selectors) }));
   return {
+    scopes,
     mounts,
     all: distinct(mounts),
     cluster: joinHealth(contexts),

@@ -62,7 +62,7 @@ export function intervalLines(every: string | undefined, auto = false): readonly
   if (every === undefined || every === 'never') return [];
   return [
     auto
-      ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window and post the result here.'
+      ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window and post the result in the alerts channel.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
 }

@@ -176,9 +176,14 @@ export function namespaceOf(name: string): QualifiedNamespace {
  * Threat: some letters of other alphabets become ASCII when lowercased, so only ASCII letters are changed.
  */
 export function tidyName(typed: string): string {
-  const text = typed.trim();
+  const text = restoreAsterisks(typed).trim();
   const isCode = text.length > 2 && text.startsWith('`') && text.endsWith('`');
   return lowerCase(trimEndSlashes(isCode ? text.slice(1, -1) : text));
+}
+
+/** Cards in Slack show the look-alike U+2217 for an asterisk that might start bold text, and users copy it. */
+export function restoreAsterisks(text: string): string {
+  return text.replaceAll('\u2217', '*');
 }
 
 /** Lowercases ASCII letters only. */

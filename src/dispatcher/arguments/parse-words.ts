@@ -4,6 +4,7 @@ import { closestMatch } from '../../core/closest-match.ts';
 import { quote } from '../../core/sanitize.ts';
 import { isTimeWord } from '../../core/typed-time.ts';
 import type { Command } from '../command.ts';
+import { clusterFieldOf } from './cluster-flag.ts';
 import { argumentName, type FormField, fieldsOf } from './fields.ts';
 import { findRenamedFlag } from './old-spellings.ts';
 import type { RawArguments, RawValue } from './raw.ts';
@@ -12,6 +13,8 @@ import type { RawArguments, RawValue } from './raw.ts';
 export interface ParsedWords {
   readonly rawArgs: RawArguments;
   readonly errors: readonly string[];
+  /** The value of `--cluster`, if that isn't one of the command's own arguments. */
+  readonly cluster?: string | undefined;
 }
 
 /** Slack itself limits commands to 4,000 characters. */
@@ -34,11 +37,13 @@ export function parseWords(
     return { rawArgs: {}, errors: [`too many arguments (the limit is ${maxWords})`] };
   const reader = new WordParser(command, (remaining) => isQuoted(words.length - remaining.length - 1));
   reader.read(words);
-  return { rawArgs: reader.rawArgs(), errors: reader.errors };
+  return { rawArgs: reader.rawArgs(), errors: reader.errors, cluster: reader.cluster };
 }
 
 class WordParser {
   readonly errors: string[] = [];
+  cluster: string | undefined;
+  readonly #takesCluster: boolean;
   readonly #commandName: string;
   readonly #fields: readonly FormField[];
   readonly #positionalKeys: readonly string[];
@@ -51,6 +56,7 @@ class WordParser {
   constructor(command: Command, wasQuoted: (remaining: readonly string[]) => boolean) {
     this.#wasQuoted = wasQuoted;
     this.#commandName = command.name;
+    this.#takesCluster = clusterFieldOf(command) !== undefined;
     this.#fields = fieldsOf(command);
     this.#positionalKeys = command.positional;
     this.#keywordFlags = command.keywordFlags ?? [];
@@ -74,24 +80,40 @@ class WordParser {
   #flag(text: string, remaining: string[]): void {
     const at = text.indexOf('=');
     const name = at < 0 ? text : text.slice(0, at);
+    const inline = at < 0 ? undefined : text.slice(at + 1);
     const renamed = findRenamedFlag(this.#commandName, name);
     const plain = this.#fields.find((each) => each.flag === (renamed?.name ?? name));
     const negated = this.#fields.find((each) => each.kind === 'flag' && `no-${each.flag}` === name);
     const field = plain ?? negated;
     if (field === undefined || field.isPositional) {
-      const likely = closestMatch(
-        name,
-        this.#fields.flatMap((each) => (each.isPositional ? [] : (each.flag ?? []))),
-      );
-      this.errors.push(
-        `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : ` (did you mean --${likely}?)`}`,
-      );
+      this.#otherFlag(name, inline, remaining);
     } else if (field.kind === 'flag') {
       if (at >= 0) this.errors.push(`--${name} doesn’t take a value`);
       else this.#set(field, plain !== undefined);
     } else {
-      this.#flagWithValue(field, name, { inline: at < 0 ? undefined : text.slice(at + 1), remaining });
+      this.#flagWithValue(field, name, { inline, remaining });
     }
+  }
+
+  /** Handles a flag that isn't in the command's schema. */
+  #otherFlag(name: string, inline: string | undefined, remaining: string[]): void {
+    const flags = this.#fields.flatMap((each) => (each.isPositional ? [] : each.flag));
+    if (name === 'cluster') {
+      this.#clusterFlag(inline ?? remaining.shift(), flags);
+      return;
+    }
+    const likely = closestMatch(name, flags);
+    this.errors.push(
+      `unknown flag ${quote(`--${name}`)}${likely === undefined ? '' : ` (did you mean --${likely}?)`}`,
+    );
+  }
+
+  #clusterFlag(value: string | undefined, flags: readonly string[]): void {
+    const hint = flags.includes('vault') ? ' (did you mean --vault?)' : '';
+    if (!this.#takesCluster) this.errors.push(`this command can’t be limited to one cluster${hint}`);
+    else if (value === undefined) this.errors.push('--cluster needs a value');
+    else if (this.cluster !== undefined) this.errors.push('--cluster was specified twice');
+    else this.cluster = value;
   }
 
   #flagWithValue(
@@ -99,7 +121,7 @@ class WordParser {
     name: string,
     { inline, remaining }: { readonly inline: string | undefined; readonly remaining: string[] },
   ): void {
-    const value = inline ?? (this.#startsWithPlanFlag(remaining) ? undefined : remaining.shift());
+    const value = inline ?? (this.#startsWithLimitingFlag(remaining) ? undefined : remaining.shift());
     if (value === undefined) this.errors.push(`--${name} needs a value`);
     else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));
     else if (field.isTime) this.#set(field, this.#time(value, remaining));
@@ -107,8 +129,8 @@ class WordParser {
   }
 
   /** Threat: with an empty variable, `--reason $WHY --dry-run` would be a real run whose reason is "--dry-run". */
-  #startsWithPlanFlag([word = '', ...rest]: readonly string[]): boolean {
-    return /^--(?:dry-run|plan)(?:=|$)/.test(word) && !this.#wasQuoted(rest);
+  #startsWithLimitingFlag([word = '', ...rest]: readonly string[]): boolean {
+    return /^--(?:dry-run|plan|cluster)(?:=|$)/.test(word) && !this.#wasQuoted(rest);
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Resolves typed words or form fields to a command with its arguments. */
 
-import type { Card, Text } from '../../core/cards/card.ts';
+import type { Action, Card, Text } from '../../core/cards/card.ts';
 import type { CommandNames } from '../../core/cards/command-names.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
@@ -11,8 +11,10 @@ import { quote } from '../../core/sanitize.ts';
 import type { Secrets } from '../../permissions/visible-secrets.ts';
 import { type Command, isReadOnly } from '../command.ts';
 import type { ParseResult } from '../dispatcher-interface.ts';
+import { secretChoiceCard } from '../error-cards.ts';
 import { helpFor, helpOverview, usageOf } from '../help.ts';
 import { checkArguments, type FieldNaming } from './check.ts';
+import { applyClusterFlag } from './cluster-flag.ts';
 import { argumentName, type FormField, fieldsOf } from './fields.ts';
 import { currentCommandName } from './old-spellings.ts';
 import { type IsQuoted, parseWords } from './parse-words.ts';
@@ -76,16 +78,15 @@ function readOverallHelp(options: ParseOptions, words: readonly string[]): Parse
   return readHelp(options, family, rest);
 }
 
-/** Reports an unknown command. Only read-only commands are suggested, so that a typo never leads to a change. */
+/** Reports an unknown command. Only a read-only command gets a button, so that a typo never leads to a change. */
 function unknownCommand(
   { commands, commandNames = {} }: ParseOptions,
   words: readonly string[],
 ): ParseResult {
   const [family = '', word = '', ...more] = words;
   const siblings = commands.filter(({ name }) => name.startsWith(`${family} `));
-  const harmless = siblings.filter(isReadOnly).map(wordOf);
-  const meant = findBySynonym(commands, lowerCase(word));
-  const likely = closestMatch(lowerCase(word), harmless);
+  const misspelled = findBySpelling(siblings, lowerCase(word));
+  const meant = findBySynonym(commands, lowerCase(word)) ?? misspelled;
   // The words after the secret's name may include a value, as in a misspelled `set NAME KEY VALUE`.
   const rest = more.slice(0, 1).filter((each) => /^\w[\w./-]*$/.test(each));
   const known = siblings.length === 0 ? commands.map(({ name }) => name.split(' ')[0]) : siblings.map(wordOf);
@@ -101,16 +102,16 @@ function unknownCommand(
       title: `Unknown command ${quote(typed)}`,
       lines: [
         ...suggestionLines(meant),
-        `Available commands: ${[...new Set(known)].join(', ')}. Nothing was changed.`,
+        `${meant === undefined ? `Available commands: ${[...new Set(known)].join(', ')}. ` : ''}Nothing was changed.`,
       ],
-      actions: [
-        ...(likely === undefined
-          ? []
-          : [{ label: `Run ${likely}`, command: [family, likely, ...rest].join(' ') }]),
-        { label: 'Help', command: helpCommand(meant, help) },
-      ],
+      actions: [...runActions(misspelled, rest), { label: 'Help', command: helpCommand(meant, help) }],
     },
   };
+}
+
+function runActions(meant: Command | undefined, words: readonly string[]): readonly Action[] {
+  if (meant === undefined || !isReadOnly(meant)) return [];
+  return [{ label: `Run ${wordOf(meant)}`, command: [meant.name, ...words].join(' ') }];
 }
 
 function suggestionLines(meant: Command | undefined): readonly Text[] {
@@ -156,7 +157,7 @@ function readArguments(
   // `rotate help` asks for help. A secret called `help` needs its namespace.
   if (argumentWords.includes('--help') || argumentWords.join(' ') === 'help')
     return { kind: 'answer', card: helpFor(command) };
-  const { rawArgs, errors } = parseWords(
+  const { rawArgs, errors, cluster } = parseWords(
     command,
     argumentWords,
     isQuoted && ((index) => isQuoted(offset + index)),
@@ -166,12 +167,18 @@ function readArguments(
   const requester: Requester = { ...options, actor };
   if (
     hasTypedValue(requester, command, rawArgs) ||
+    (cluster !== undefined && hasValueAmong(requester, [cluster])) ||
     (errors.length > 0 && hasValueAmong(requester, argumentWords, command))
   )
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
-  const allErrors = [...errors, ...problemsOf(command, rawArgs)];
+  const full = applyClusterFlag(command, withImplied(command, rawArgs), cluster);
+  const allErrors = [...errors, ...full.errors, ...problemsOf(command, full.rawArgs)];
   if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
-  return completeArguments(options, command, rawArgs, actor);
+  return completeArguments(options, command, full.rawArgs, actor);
+}
+
+function withImplied(command: Command, rawArgs: RawArguments): RawArguments {
+  return { ...command.implies?.(rawArgs), ...rawArgs };
 }
 
 function problemsOf(command: Command, rawArgs: RawArguments): readonly string[] {
@@ -211,7 +218,7 @@ export function resolveArguments(
   const requester: Requester = { ...options, actor };
   if (hasTypedValue(requester, command, rawArgs))
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
-  return completeArguments(options, command, rawArgs, actor);
+  return completeArguments(options, command, withImplied(command, rawArgs), actor);
 }
 
 /**
@@ -288,6 +295,7 @@ function lookUpTarget(
       why: `${error.problem}.`,
       problems: { [field.key]: error.problem },
       card,
+      choiceCard: secretChoiceCard({ command, rawArgs }, error),
       code: error.code,
     };
   }
@@ -296,4 +304,9 @@ function lookUpTarget(
 /** Also finds a subcommand that was typed under the other slash command. */
 function findBySynonym(commands: readonly Command[], word: string): Command | undefined {
   return commands.find(({ name }) => name.endsWith(` ${word}`) || synonyms[name]?.includes(word) === true);
+}
+
+function findBySpelling(commands: readonly Command[], word: string): Command | undefined {
+  const likely = closestMatch(word, commands.map(wordOf));
+  return commands.find((command) => wordOf(command) === likely);
 }

@@ -1,7 +1,7 @@
 /** Decides which keys of a path a command may write. */
 
 import type { Call } from '../../core/async/call.ts';
-import { commandExample, joinMessages, say, suggest } from '../../core/cards/message.ts';
+import { commandExample, joinMessages, Message, say, suggest } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
 import { ChatelaineError, type ErrorDetails, isKnownError } from '../../core/errors.ts';
 import { type Actor, KeyName, type VaultPath } from '../../core/names/names.ts';
@@ -125,7 +125,7 @@ function unknownKeys(
     const known = properties.filter((name) => all.includes(name));
     return {
       problem: `${where} has no key with ${properties.length === 1 ? 'that name' : 'one of those names'}`,
-      next: say`${suggestKeys(unknown, all)}${adviceIfValue(actor)} To enter a value, run ${suggest(`/secret set ${[secret.name, ...known].join(' ')}`)}. To add a new key, run ${commandExample(`/secret new ${secret.name} KEY${actionWording[action].newFlags}`)}`,
+      next: say`${suggestKeys(unknown, all)}${adviceIfValue(actor)} To enter a value, run ${suggest(`/secret set ${[secret.name, ...known].join(' ')}`)}. To add a new key, run ${suggestNewKey(secret, action, 'KEY')}`,
     };
   }
   return {
@@ -141,7 +141,7 @@ function noneNamed(
   if (all.length === 0) {
     return {
       problem: `${where} doesn’t have any keys yet`,
-      next: say`To add the first key, run ${commandExample(`/secret new ${secret.name} NAME${actionWording[action].newFlags}`)}`,
+      next: say`To add the first key, run ${suggestNewKey(secret, action, 'NAME')}`,
     };
   }
   const commands = all.slice(0, 5).map((name) => suggest(`/secret ${action} ${secret.name} ${name}`));
@@ -150,6 +150,14 @@ function noneNamed(
     problem: `this secret has ${all.length} keys, and you didn’t specify one`,
     next: say`To choose a key, run ${joinMessages(commands, ' or ')}.${missing}`,
   };
+}
+
+/** The button leaves out the placeholder, so its form asks for the key. */
+function suggestNewKey({ name }: Secret, action: WriteAction, placeholder: string): Message {
+  const { newFlags } = actionWording[action];
+  return new Message(commandExample(`/secret new ${name} ${placeholder}${newFlags}`), {
+    suggestions: [`secret new ${name}${newFlags}`],
+  });
 }
 
 function suggestKeys(unknown: readonly KeyName[], all: readonly KeyName[]): string {

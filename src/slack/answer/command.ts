@@ -1,6 +1,7 @@
 /** Answers a command that a user typed, or that a button contains. */
 
 import { pastedKeyRefusal } from '../../core/pasted-keys.ts';
+import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
 import { asButtonRequest } from '../../dispatcher/plan/flags.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
 import { nothingMissing, openForm } from '../forms/open.ts';
@@ -55,7 +56,7 @@ export async function answerLine(
     const words = [...leadingWords, ...split.words];
     const parsed = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
     if (parsed.kind === 'answer') await replyPrivately(context, interaction, parsed.card);
-    else if (parsed.kind === 'ask') await openForm(context, interaction, parsed);
+    else if (parsed.kind === 'ask') await askForArguments(context, interaction, parsed);
     else if (interaction.opensForm === true)
       await openForm(context, interaction, { ...nothingMissing, ...parsed });
     else if (interaction.lateSince !== undefined)
@@ -63,4 +64,14 @@ export async function answerLine(
     else
       await runCommand(context, interaction, interaction.isButton ? asButtonRequest(parsed) : parsed, actor);
   });
+}
+
+function askForArguments(
+  context: SlackContext,
+  interaction: Interaction,
+  ask: Extract<ParseResult, { kind: 'ask' }>,
+): Promise<void> {
+  return ask.choiceCard === undefined || interaction.opensForm === true
+    ? openForm(context, interaction, ask)
+    : replyPrivately(context, interaction, ask.choiceCard);
 }

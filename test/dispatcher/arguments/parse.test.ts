@@ -54,10 +54,24 @@ describe('argument parsing', () => {
       { target: 'media/jellyfin', reason: 'unused', properties: ['api-key'], confirm: true },
     ],
     ['secret list', {}],
+    ['secret rotate media/∗', { target: 'media/*' }],
+    ['secret new home/web --dns a.org', { target: 'home/web', dns: ['a.org'], category: 'certificate' }],
+    ['secret list --cluster staging', { namespace: 'staging:' }],
+    ['secret status --cluster=Staging `plex`', { target: 'staging:plex' }],
+    [
+      'secret rotate a/b staging:a/c,d/* --cluster staging',
+      { target: 'staging:a/b,staging:a/c,staging:d/*' },
+    ],
+    ['secret leaked media home --cluster staging', { scopes: ['staging:media', 'staging:home'] }],
     ['secret list media --failing', { namespace: 'media', failing: true }],
     ['vault status', {}],
   ])('/%s', (line, fields) => {
     expect(rawArgsOf(line)).toEqual(fields);
+  });
+
+  test('refuses a value in place of a cluster', () => {
+    const { title } = cardOf('secret sync a/b --cluster 9f86d081884c7d659a2feaa0c55ad015');
+    expect(title).toContain('looks like a secret value');
   });
 
   test('free text in quotes ends at its quote', () => {
@@ -79,6 +93,16 @@ describe('argument parsing', () => {
     ['secret rotate media/jellyfin --length 12.5', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --kind emoji', '--kind must be one of password, hex,'],
     ['secret rotate media/jellyfin ../x', 'KEYS can only contain letters, digits'],
+    ['secret new home/web key --category bootstrap --dns a.org', '--dns can’t be used when'],
+    ['secret rotate --cluster staging', 'SECRET must be specified with --cluster'],
+    ['secret rotate a/b,production:a/c --cluster staging', 'specify different clusters'],
+    ['secret rotate a/b --cluster', '--cluster needs a value'],
+    ['secret rotate a/b --cluster=', '--cluster is not a valid cluster name'],
+    ['secret rotate a/b --cluster --dry-run', '--cluster is not a valid cluster name'],
+    ['secret rotate a/b --cluster a --cluster b', '--cluster was specified twice'],
+    ['secret rotate a/b --reason --cluster staging', '--reason needs a value'],
+    ['secret activity --cluster staging', 'can’t be limited to one cluster'],
+    ['vault status --cluster staging', 'did you mean --vault?'],
     ['secret list media home', 'unexpected argument “home”'],
     ['secret list me!dia', 'NAMESPACE is not a valid name or pattern'],
     ['secret status media/jellyfin extra', 'unexpected argument “extra”'],
@@ -153,12 +177,15 @@ describe('argument parsing', () => {
 
   test('suggests only read-only commands as buttons for an unknown command', () => {
     const buttons = (line: string): unknown => cardOf(line).actions?.map(({ command }) => command);
-    expect(buttons('secret statsu media/jellyfin')).toEqual(['secret status media/jellyfin', 'secret help']);
+    expect(buttons('secret statsu media/jellyfin')).toEqual([
+      'secret status media/jellyfin',
+      'secret status --help',
+    ]);
     expect(buttons('secret lits')).toEqual(['secret help']);
     for (const line of ['secret rotat media/jellyfin', 'secret sett', 'secret thraw', 'secret zzzzzzz'])
-      expect(buttons(line)).toEqual(['secret help']);
+      expect(buttons(line)).toEqual([expect.stringMatching(/^secret (?:\w+ --)?help$/)]);
     expect(buttons('vault unlock')).toEqual(['vault help']);
-    expect(plainText(cardOf('secret rotat').lines?.[0] ?? '')).toContain(
+    expect(plainText(cardOf('secret zzzzzzz').lines?.[0] ?? '')).toContain(
       'Available commands: rotate, leaked, set, undo, new,',
     );
     expect(cardOf('nothing').title).toBe('Unknown command “/nothing”');

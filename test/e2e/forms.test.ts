@@ -78,6 +78,13 @@ function labels(page: Page): Promise<readonly string[]> {
   return page.locator('dialog .input-block > .label').allTextContents();
 }
 
+/** Presses a key on a radio button, and waits until the bot's update of the form has replaced that button. */
+async function chooseWith(page: Page, key: string): Promise<void> {
+  const radio = await page.locator(':focus').elementHandle();
+  await page.keyboard.press(key);
+  await radio?.waitForElementState('hidden');
+}
+
 /** Approves and merges the latest pull request as someone other than the requester. */
 async function approveAndMerge(): Promise<void> {
   const number = world.gitHost.pulls()[0]?.number ?? 0;
@@ -109,23 +116,26 @@ it('requests a new secret by category, using only the keyboard', async (context)
   const dialog = page.getByRole('dialog');
   await dialog.waitFor();
   // Most secrets belong to an application, so those fields are shown by default.
-  expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Keys']);
+  expect((await labels(page)).slice(0, 2)).toEqual(['Name', 'Keys']);
+  await page.setViewportSize({ width: 1280, height: 1200 });
+  await takePicture(dialog, 'new-secret-form');
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await dialog.getByRole('button', { name: 'More options' }).press('Enter');
   await dialog.getByText('needed before Vault starts').waitFor();
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
-  await page.keyboard.press('Space');
-  await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();
+  await chooseWith(page, 'Space');
   // The form was rendered again, and the focus hasn't moved.
   for (const category of ['infrastructure', 'application', 'certificate']) {
-    await page.keyboard.press('ArrowDown');
+    await chooseWith(page, 'ArrowDown');
     await expect.poll(() => page.locator(':focus').getAttribute('value')).toBe(category);
     await expect
       .poll(() => labels(page).then((all) => all.includes('DNS names')))
       .toBe(category === 'certificate');
   }
-  expect(await labels(page)).toEqual(['Category (optional)', 'Name', 'DNS names', 'Reason (optional)']);
-  await page.keyboard.press('ArrowUp');
+  expect(await labels(page)).toEqual(['Name', 'DNS names', 'Reason (optional)', 'Category (optional)']);
+  await chooseWith(page, 'ArrowUp');
   await dialog.getByRole('textbox', { name: 'Keys' }).waitFor();
-  await page.keyboard.press('Tab');
+  await dialog.getByRole('textbox', { name: 'Name', exact: true }).focus();
   await page.keyboard.type('media/jellyseerr');
   await page.keyboard.press('Tab');
   await page.keyboard.type('api-key');
@@ -138,15 +148,11 @@ it('requests a new secret by category, using only the keyboard', async (context)
     'media/jellyseerr',
   );
   await page.keyboard.press('Tab');
-  // Skip the fields for additional user-provided keys and for the location.
-  await page.keyboard.press('Tab');
+  // Skip the location.
   await page.keyboard.press('Tab');
   await page.keyboard.type('API key for the new app');
-  await page.setViewportSize({ width: 1280, height: 1200 });
-  await takePicture(dialog, 'new-secret-form');
-  await page.setViewportSize({ width: 1280, height: 800 });
-  await page.keyboard.press('Tab');
-  await page.keyboard.press('Tab');
+  // Skip the category, the additional keys and Cancel.
+  for (let stop = 0; stop < 4; stop += 1) await page.keyboard.press('Tab');
   expect(await page.locator(':focus').textContent()).toBe('Create pull request');
   await page.keyboard.press('Enter');
   await dialog.waitFor({ state: 'hidden' });
@@ -160,7 +166,7 @@ it('requests a new secret by category, using only the keyboard', async (context)
 it('asks for the value after the merge, and accepts it only on the one-time page', async (context) => {
   const { page } = use(context);
   await approveAndMerge();
-  const question = page.locator('article', { hasText: 'Enter the value for api-key' });
+  const question = page.locator('article', { hasText: 'needs a value for api-key' });
   await question.getByRole('button', { name: 'Enter the value' }).focus();
   await page.keyboard.press('Enter');
   const card = page.locator('article.ephemeral', { hasText: 'Enter api-key in media/jellyseerr' });

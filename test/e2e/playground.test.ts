@@ -90,7 +90,7 @@ it('shows the details when a message’s button is clicked', async (context) => 
 
 it('takes a new secret from the command to live after a second person approves', async (context) => {
   const { page, complaints } = use(context);
-  await say(page, '/secret new media/jellyseerr api-key --category application --reason "movie requests"');
+  await say(page, '/secret new media/jellyseerr api-key --reason "movie requests"');
   await seeCard(page, /New secret media\/jellyseerr: waiting for approval/);
   const inVault = page.getByRole('region', { name: 'Secrets in Vault' }).getByText('kv/media/jellyseerr');
   expect(await inVault.count()).toBe(0);

@@ -317,3 +317,46 @@ test('removing needs a separate permission', async () => {
   const card = await open().ask(ask, mediaPerson);
   expect(JSON.stringify(card)).toContain('ou don’t have permission to remove secrets');
 });
+
+describe('without a category', () => {
+  const line = 'secret remove media/site --confirm';
+  const certificate = 'secret new media/site --dns site.example.org';
+  const file = 'secret new media/site token --category bootstrap';
+
+  async function withMerged(added: string): Promise<GitHarness> {
+    const harness = open();
+    expect(shownText(await harness.ask(added))).toContain('for approval');
+    harness.gitHost.merge(1);
+    // The last resource of a directory can't be removed.
+    const own = added === file ? 'secret.sops.yaml' : 'certificate.yaml';
+    harness.gitHost.putAll({
+      'kubernetes/apps/media/site/app/kustomization.yaml': `resources:\n  - ./${own}\n  - ./service.yaml\n`,
+      'kubernetes/apps/media/site/app/service.yaml':
+        'apiVersion: v1\nkind: Service\nmetadata:\n  name: site\n',
+    });
+    return harness;
+  }
+
+  test.each([
+    ['certificate', certificate],
+    ['bootstrap', file],
+  ])('finds the category %s, and asks in spite of --confirm', async (category, added) => {
+    const card = await (await withMerged(added)).ask(line);
+    expect(shownText(card)).toContain(`secret remove media/site --category ${category} --confirm`);
+  });
+
+  test('doesn’t offer the namesake of an ExternalSecret that is only in the cluster', async () => {
+    const harness = await withMerged(certificate);
+    harness.cluster.add(externalSecret('media/site', ['media/site']));
+    expect(await harness.ask(line)).toMatchObject({ state: 'failure' });
+  });
+
+  test('doesn’t choose between a Certificate and a file', async () => {
+    const harness = await withMerged(file);
+    harness.gitHost.putAll({
+      'kubernetes/apps/media/site/app/certificate.yaml':
+        'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata:\n  name: site\nspec:\n  secretName: site-tls\n',
+    });
+    expect(shownText(await harness.ask(line))).toContain('Both a Certificate and an encrypted Secret');
+  });
+});

@@ -49,10 +49,10 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
     };
   }
 
-  /** Selects the category as a user would, and waits for the form to update. */
-  async function choose(category: string): Promise<void> {
+  /** Presses a button or selects an option as a user would, and waits for the form to update. */
+  async function choose(field: string, value?: string): Promise<void> {
     const { id, hash } = await slack.until(() => slack.modal(said.user), 'the form', 15_000);
-    await slack.press({ user: said.user, viewId: id, actionId: 'field:category', value: category });
+    await slack.press({ user: said.user, viewId: id, actionId: `field:${field}`, value });
     await slack.until(() => slack.modal(said.user)?.hash !== hash, 'the form to follow', 15_000);
   }
 
@@ -66,7 +66,8 @@ export function askIn(slack: SlackStandIn, output: () => string): Asker {
     async askByForm(category, fields) {
       const follow = followNext();
       await slack.say({ ...said, text: '/secret new' });
-      await choose(category);
+      await choose('more-options');
+      await choose('category', category);
       const named = Object.fromEntries(Object.entries(fields).map(([key, value]) => [`field:${key}`, value]));
       const { kind } = await slack.submit({ user: said.user, values: named });
       expect(kind).toBe('acknowledged');

@@ -5,6 +5,7 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
+import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
@@ -75,13 +76,13 @@ export const newSecret = defineCommand({
   summary: 'Open a pull request that adds a secret',
   details: [
     'By default, the pull request adds an ExternalSecret, or adds keys to an existing ExternalSecret. After the pull request is approved and merged, Chatelaine generates the values and writes them to Vault. To enter your own values instead, use --kind typed.',
-    'To add a cert-manager Certificate, use --category certificate. To add a SOPS-encrypted file, use --category bootstrap. To edit an existing encrypted file, use the sops CLI instead.',
+    'To add a cert-manager Certificate, specify its names with --dns. To add a SOPS-encrypted file, use --category bootstrap. To edit an existing encrypted file, use the sops CLI instead.',
   ],
   guide: 'creating-secrets.md',
   examples: [
     'secret new media/jellyseerr api-key',
     'secret new home/mealie db-password --database paperless-db',
-    'secret new network/web --category certificate --dns web.example.org',
+    'secret new network/web --dns web.example.org',
   ],
   permission: 'propose',
   writes: true,
@@ -206,6 +207,8 @@ export const newSecret = defineCommand({
     reason: reasonArgument('Reason to show to the reviewer'),
   }),
   positional: ['target', 'properties'],
+  moreOptions: ['category', 'length', 'alphabet', 'typed'],
+  implies: ({ dns = [] }): RawArguments => ([dns].flat().length === 0 ? {} : { category: 'certificate' }),
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
   async handler(routed, args) {
     const {

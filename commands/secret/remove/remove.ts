@@ -13,6 +13,7 @@ import { withCardNotes } from '../../../src/proposals/plan/state.ts';
 import { proposeType, startProposal } from '../../../src/proposals/propose/propose.ts';
 import { mountArgument, targetOfChange, unusedMountLines, viewForChange } from '../choose-cluster.ts';
 import { previewCard } from './cards.ts';
+import { planRemovalByName } from './category.ts';
 
 export const remove = defineCommand({
   name: 'secret remove',
@@ -40,7 +41,7 @@ export const remove = defineCommand({
     category: z.enum(categories).default('application').meta({
       title: 'Category',
       description:
-        'Category of the secret. Choose “certificate” to remove a cert-manager Certificate, or “bootstrap” to remove a SOPS-encrypted file',
+        'Category of the secret. If no ExternalSecret has the name, Chatelaine looks up the category and shows a preview. Choose “certificate” to remove a cert-manager Certificate, or “bootstrap” to remove a SOPS-encrypted file',
     }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
@@ -59,22 +60,24 @@ export const remove = defineCommand({
     reason: reasonArgument('Reason to show to the reviewer', false),
   }),
   positional: ['target', 'properties'],
+  moreOptions: ['category'],
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'remove' }),
-  async handler(context, { confirm = false, reason, ...request }) {
-    const removal = await planRemoval(context, {
-      ...request,
-      target: targetOfChange(context, request),
-      reason,
-    });
-    const { path, category, properties } = request;
+  async handler(context, { confirm = false, reason, category: given, ...request }) {
+    const named = { ...request, target: targetOfChange(context, request), reason };
+    const removal = await (given === 'application'
+      ? planRemovalByName(context, named)
+      : planRemoval(context, { ...named, category: given }));
+    const { path, properties } = request;
+    const { category } = removal.state.progress;
     const isInVault = isStoredInVault(category);
     const isPathUsed =
       path === undefined || path === removal.state.path || (isInVault && properties.length > 0);
     const planned = withCardNotes(removal.state, [
-      ...unusedMountLines(request),
+      ...unusedMountLines({ ...request, category }),
       ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),
     ]);
-    if (!confirm) {
+    // Threat: a script repeats its command after the ExternalSecret is gone, and removes a namesake.
+    if (!confirm || category !== given) {
       const state = await withSharingClusters(context, planned);
       return {
         card: previewCard({ ...removal, state }, request),

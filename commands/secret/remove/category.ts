@@ -1,0 +1,53 @@
+/** Finds out what kind of object `secret remove` is about, if the user didn't say. */
+
+import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import type { Category } from '../../../src/proposals/manifests/manifests.ts';
+import { parseTarget } from '../../../src/proposals/plan/parse-target.ts';
+import { planRemoval, type Removal, type RemovalRequest } from '../../../src/proposals/plan/removal.ts';
+import type { ProposalContext } from '../../../src/proposals/services.ts';
+
+type Request = Omit<RemovalRequest, 'category'>;
+
+/** Plans the removal of the ExternalSecret with this name, or else of the Certificate or the encrypted file. */
+export async function planRemovalByName(context: ProposalContext, request: Request): Promise<Removal> {
+  try {
+    return await planRemoval(context, { ...request, category: 'application' });
+  } catch (error) {
+    if (!isKnownError(error, 'manifest-missing') || mayBeExternalSecret(context, request)) throw error;
+    const certificate = await planIfInGit(context, request, 'certificate');
+    const file = await planIfInGit(context, request, 'bootstrap');
+    if (certificate !== undefined && file !== undefined) throw bothExist(request.target);
+    const found = certificate ?? file;
+    if (found === undefined) throw error;
+    return found;
+  }
+}
+
+/** An ExternalSecret can exist without a manifest that the bot finds, for example if a Helm chart creates it. */
+function mayBeExternalSecret({ cluster, secretSync, view }: ProposalContext, { target }: Request): boolean {
+  return !cluster.health().ready || secretSync.externalSecret(parseTarget(target, view)) !== undefined;
+}
+
+async function planIfInGit(
+  context: ProposalContext,
+  request: Request,
+  category: Category,
+): Promise<Removal | undefined> {
+  try {
+    return await planRemoval(context, { ...request, category });
+  } catch (error) {
+    if (isKnownError(error, 'manifest-missing')) return undefined;
+    throw error;
+  }
+}
+
+function bothExist(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    activity: 'planning a removal',
+    problem: `both a Certificate and an encrypted Secret are named ${target}`,
+    state: 'Nothing was changed.',
+    next: 'Choose one with `--category certificate` or `--category bootstrap`.',
+    argument: 'category',
+  });
+}

@@ -169,7 +169,7 @@ export async function assemble(
       kinds,
       connectionCount,
     }),
-    alertsChannel: configuration.alerts?.channel,
+    alerts: configuration.alerts,
     peopleInVault: configuration.vault.people,
     settings: configuration.limits,
     recovery: createRecovery(options, { records, clock }),

@@ -26,8 +26,8 @@ export interface CommandContext extends RequestContext {
   readonly rotations: MetadataCache;
   readonly freezes: Freezes;
   readonly records: RecordStore;
-  /** The ID of the Slack channel that gets alerts, if one is configured. */
-  readonly alertsChannel?: string | undefined;
+  /** Absent if no Slack channel gets alerts. */
+  readonly alerts?: { readonly channel: string } | undefined;
   /** Asks a user for values on a one-time web page. Absent if that page is not configured. */
   readonly valueRequests?: ValueRequests;
   readonly valueFiles?: ValueFiles | undefined;

@@ -122,6 +122,7 @@ it('requests a new secret by category, using only the keyboard', async (context)
   await page.setViewportSize({ width: 1280, height: 800 });
   await dialog.getByRole('button', { name: 'More options' }).press('Enter');
   await dialog.getByText('needed before Vault starts').waitFor();
+  expect(await page.locator(':focus').getAttribute('value')).toBe('application');
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
   await chooseWith(page, 'Space');
   // The form was rendered again, and the focus hasn't moved.

@@ -249,7 +249,7 @@ export function openHarness(
     operations,
     freezes,
     gitops,
-    alertsChannel: 'C0ALERTS',
+    alerts: { channel: 'C0ALERTS' },
     inspectors: options.inspectors ?? [],
     peopleInVault: options.peopleInVault ?? {},
     settings: { ...settings, ...options.settings },

@@ -97,7 +97,7 @@ async function reportFreeze(
   if (covered === undefined && scope !== everything)
     return { card: uncheckedCard(card, scope), outcome: 'partial' };
   const { channel, thread } = context.replyTo;
-  const seesAlerts = channel !== undefined && channel === context.alertsChannel && thread === undefined;
+  const seesAlerts = channel !== undefined && channel === context.alerts?.channel && thread === undefined;
   if (!seesAlerts || needsWarning(context, scope)) return { card };
   return (await waitForAnnouncement(context, created, channel)) ? { operationCard: card } : { card };
 }

@@ -108,14 +108,16 @@ function updateBlocks(frame, before) {
     const again = frame.querySelector(`[data-action="${CSS.escape(focused)}"]`);
     // If the app updated the field while its list was open, reopen the list with the current options.
     if (wasOpen) again?.focus();
-    else focusQuietly(again ?? firstAddedField(nodes, known));
+    else focusQuietly(again);
   }
+  focusAddedField(nodes, known);
 }
 
 /** Takes the focus from a button that was replaced by more fields. */
-function firstAddedField(nodes, known) {
+function focusAddedField(nodes, known) {
+  if (document.activeElement !== document.body) return;
   const added = nodes.find((node) => node.matches('.input-block') && !known.has(node.dataset.block));
-  return added?.querySelector('[data-action]');
+  focusQuietly(added?.querySelector('[data-action]'));
 }
 
 /** Focuses a field without opening its list of options. */

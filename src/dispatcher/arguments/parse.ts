@@ -154,9 +154,7 @@ function readArguments(
 ): ParseResult {
   const offset = command.name.split(' ').length;
   const argumentWords = words.slice(offset);
-  // `rotate help` asks for help. A secret called `help` needs its namespace.
-  if (argumentWords.includes('--help') || argumentWords.join(' ') === 'help')
-    return { kind: 'answer', card: helpFor(command) };
+  if (asksForHelp(argumentWords)) return { kind: 'answer', card: helpFor(command) };
   const { rawArgs, errors, cluster } = parseWords(
     command,
     argumentWords,
@@ -167,7 +165,7 @@ function readArguments(
   const requester: Requester = { ...options, actor };
   if (
     hasTypedValue(requester, command, rawArgs) ||
-    (cluster !== undefined && hasValueAmong(requester, [cluster])) ||
+    hasValueAmong(requester, [cluster ?? '']) ||
     (errors.length > 0 && hasValueAmong(requester, argumentWords, command))
   )
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
@@ -175,6 +173,11 @@ function readArguments(
   const allErrors = [...errors, ...full.errors, ...problemsOf(command, full.rawArgs)];
   if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
   return completeArguments(options, command, full.rawArgs, actor);
+}
+
+/** `rotate help` asks for help. A secret called `help` needs its namespace. */
+function asksForHelp(words: readonly string[]): boolean {
+  return words.includes('--help') || words.join(' ') === 'help';
 }
 
 function withImplied(command: Command, rawArgs: RawArguments): RawArguments {

@@ -331,7 +331,9 @@ describe('the buttons of a refusal', () => {
     const harness = openHarness();
     const [first] = await buttonsOf(harness, 'secret rotate home/paperless --length 40 --reason leak');
     expect(first).toBe('db-password: secret rotate home/paperless db-password --length 40 --reason leak');
-    expect(await buttonsOf(harness, 'secret rotate home/paperless db-pasword')).toEqual([]);
+    expect(await buttonsOf(harness, 'secret rotate home/paperless db-pasword')).toEqual([
+      'Preview with db-password: secret rotate home/paperless db-password --dry-run',
+    ]);
   });
 
   test('offer the same command again if the error is transient', async () => {

@@ -322,7 +322,7 @@ it('labels every control, and works on a small screen and in dark mode', async (
   expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(20, 24, 29)');
   expect(await page.evaluate("performance.getEntriesByType('resource').length")).toBe(0);
   expect(tab.complaints.slice(complaints)).toEqual([]);
-  await page.setViewportSize({ width: 820, height: 960 });
+  await page.setViewportSize({ width: 820, height: 1200 });
   await page.emulateMedia({ colorScheme: 'light' });
   await page.getByLabel('Value of secret-key', { exact: true }).fill('not a real value');
   await takePicture(page, 'one-time-page');

@@ -122,6 +122,10 @@ it('takes a new secret from the command to live after a second person approves',
   await seeCard(page, /: approved by ada, ready to merge/);
   await pressKey(page, 'Merge');
   await seeCard(page, /^✅ media\/jellyseerr has been created/);
+  await page
+    .locator('article:not(.replies article)')
+    .last()
+    .evaluate((message) => message.scrollIntoView());
   await takePicture(page, 'new-secret');
 
   await page.keyboard.press('Escape');

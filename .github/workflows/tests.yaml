@@ -67,6 +67,7 @@ jobs:
         with:
           path: ~/.cache/chatelaine/servers
           key: ${{ steps.servers.outputs.cache-primary-key }}
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends mariadb-server-core mariadb-client-core
       - run: npm run test:real
       # The tests with real pods need root. They use the servers that are already in the runner's cache.
       - run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" npm run test:pods

@@ -379,4 +379,31 @@ export const targets: readonly Target[] = [
     files: [],
     minutes: 1,
   },
+  {
+    name: 'garage',
+    version: '2.2.0',
+    conda: ['garage=2.2.0'],
+    programs: [{ name: 'garage', variable: 'CHATELAINE_TEST_GARAGE' }],
+    files: [],
+    minutes: 0,
+  },
+  {
+    name: 'seaweedfs',
+    version: '4.18',
+    conda: ['seaweedfs=4.18'],
+    programs: [{ name: 'weed', variable: 'CHATELAINE_TEST_WEED' }],
+    files: [],
+    minutes: 0,
+  },
+  {
+    name: 'minio',
+    version: '2025.01.20',
+    conda: ['minio-server=2025.01.20.14.49.07', 'minio-client=2025.08.13.08.35.41'],
+    programs: [
+      { name: 'minio', variable: 'CHATELAINE_TEST_MINIO' },
+      { name: 'mc', version: '2025.08.13', variable: 'CHATELAINE_TEST_MC' },
+    ],
+    files: [],
+    minutes: 0,
+  },
 ];

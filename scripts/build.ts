@@ -90,7 +90,8 @@ const inputs = await Promise.all([
   buildMain(),
   buildDeferredLibraries(),
   bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp/protocol.ts' }, outdir }),
-  bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir }),
+  // The database drivers get their own files, so that other Jobs don't have to parse them.
+  bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir, splitting: true, chunkNames: 'worker-[hash]' }),
   values.playground ? buildPlayground() : [],
 ]);
 await writeFile(join(outdir, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(inputs.flat()));

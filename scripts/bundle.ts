@@ -15,10 +15,10 @@ export const root: string = join(import.meta.dirname, '..');
 const stubUnusedModules: Plugin = {
   name: 'stub unused modules',
   setup(bundler) {
-    bundler.onResolve({ filter: /^(?:axios|express|iconv-lite|jsonwebtoken)$/ }, ({ path }) => ({
-      path,
-      namespace: 'stub',
-    }));
+    bundler.onResolve({ filter: /^(?:axios|express|iconv-lite|jsonwebtoken)$/ }, ({ path, importer }) =>
+      // The worker's MariaDB driver does need other encodings.
+      /[\\/]mysql2[\\/]/.test(importer) ? undefined : { path, namespace: 'stub' },
+    );
     bundler.onLoad({ filter: /./, namespace: 'stub' }, () => ({ contents: 'module.exports = {};' }));
   },
 };

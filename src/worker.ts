@@ -1,5 +1,5 @@
 /**
- * The worker's entry point: `node worker.js restore`. It is bundled apart from the bot, because it reads values. The
+ * The worker's entry point: `node worker.js restore|issuer`. It is bundled apart from the bot, because it reads values. The
  * CLI loads this file on demand to restore a version with the user's own token.
  */
 

@@ -203,6 +203,8 @@ export interface Request {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
+  /** Returns the response's body as a string, instead of parsing it as JSON. */
+  readonly wantsText?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -224,7 +226,7 @@ export interface HttpResponse {
  */
 export async function sendOnce(
   dispatcher: Dispatcher,
-  { url, method, headers, body, signal }: Request,
+  { url, method, headers, body, wantsText, signal }: Request,
 ): Promise<HttpResponse> {
   const { origin, pathname, search } = new URL(url);
   const collector = new ResponseCollector(signal);
@@ -233,7 +235,8 @@ export async function sendOnce(
     // sends one to release each lock (a Lease), so every release would cost a new handshake.
     dispatcher.dispatch({ origin, path: pathname + search, method, headers, body, reset: false }, collector);
     const { status, headers: received, text } = await collector.response;
-    return { status, ...parseJson(text), header: (name) => firstOf(received[name]) };
+    const content = wantsText === true ? { body: text, isJson: false } : parseJson(text);
+    return { status, ...content, header: (name) => firstOf(received[name]) };
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);

@@ -45,7 +45,7 @@ export interface IssuerEntry {
 export type IssuerAction =
   /** Changes nothing. Tests the admin credential, and that the entry can be rotated. */
   | { readonly action: 'check' }
-  /** Creates a credential, tests it, and writes it as version `current + 1`. Never deletes. */
+  /** Creates a credential, tests it, and writes it as version `current + 1`. Never deletes another credential. */
   | { readonly action: 'issue' }
   /** Sets the stored value as the login's password, and logs in with it. Never writes to Vault. */
   | { readonly action: 'apply' }
@@ -54,7 +54,7 @@ export type IssuerAction =
   /**
    * `disable` and `delete` revoke every credential that the worker issued for the entry, except the stored one, which
    * has to work. `prune` deletes only those that no app can be using: the disabled ones, and those that were never
-   * stored.
+   * stored. With a `version`, it keeps the disabled credentials of later versions.
    *
    * `version` holds the credential that was replaced. If the worker didn't issue that one, it is included only if a
    * person has confirmed that or the configuration has its ID. Otherwise the rest are revoked, and the action fails

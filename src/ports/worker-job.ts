@@ -35,6 +35,10 @@ export const workerExitCodes = {
   'confirmation-required': 38,
   'credential-deleted': 39,
   'apply-unconfirmed': 40,
+  'invalid-settings': 41,
+  'still-in-use': 42,
+  'issuer-tls': 43,
+  'admin-missing': 44,
 } as const satisfies Partial<Record<WorkerFailure, number>>;
 
 export type ReportedFailure = keyof typeof workerExitCodes;

@@ -64,6 +64,10 @@ export const WorkerFailure = z.enum([
   'confirmation-required',
   'credential-deleted',
   'apply-unconfirmed',
+  'invalid-settings',
+  'still-in-use',
+  'issuer-tls',
+  'admin-missing',
   // Reported by Kubernetes.
   'unschedulable',
   'image-pull',
@@ -111,6 +115,11 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
     'the worker didn’t issue the old credential, so a person has to confirm its revocation',
   'credential-deleted': 'the credential has been deleted at the issuer',
   'apply-unconfirmed': 'the password may have changed, but the worker couldn’t log in with it',
+  'invalid-settings': 'the issuer’s URL, options or entry are invalid',
+  'admin-missing': 'the issuer’s admin Secret doesn’t exist, or is missing a key',
+  'still-in-use': 'the old credential may still be in use',
+  'issuer-tls':
+    'the database doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
   unschedulable: 'the worker’s pod couldn’t be scheduled',
   'image-pull': 'the worker’s image couldn’t be pulled',
   'timed-out': 'the worker’s Job didn’t finish before its deadline',

@@ -7,6 +7,7 @@ import { type Clock, systemClock } from '../core/clock.ts';
 import { type ErrorCode, isKnownError } from '../core/errors.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import type { ReportedFailure } from '../ports/worker-job.ts';
+import { WorkerError } from './error.ts';
 
 export interface VaultAccess {
   readonly address: string;
@@ -37,6 +38,7 @@ export async function withLogin<Result>(
     const token = typeof auth === 'function' ? auth() : (await logIn(connection, auth, signal)).token;
     return await action({ connection, headers: { 'x-vault-token': token }, signal });
   } catch (error) {
+    if (error instanceof WorkerError) return error.reason;
     return (isKnownError(error) ? failures[error.code] : undefined) ?? 'vault-unexpected';
   } finally {
     await transport.close();

@@ -50,7 +50,12 @@ afterAll(async () => {
 
 describe('the bundle', () => {
   test('has no playground, and runs without node_modules', async () => {
-    expect(readdirSync(alone).toSorted()).toEqual([
+    const isDriverChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
+    expect(
+      readdirSync(alone)
+        .filter((name) => !isDriverChunk(name))
+        .toSorted(),
+    ).toEqual([
       'THIRD-PARTY-LICENSES.txt',
       'chatelaine.js',
       'libraries',
@@ -67,9 +72,13 @@ describe('the bundle', () => {
   test('keeps the code that reads a value in the worker’s own file', async () => {
     const readers = readdirSync(alone).filter(
       (name) =>
-        name.endsWith('.js') && readFileSync(join(alone, name), 'utf8').includes('restoring a version of'),
+        name.endsWith('.js') && readFileSync(join(alone, name), 'utf8').includes('accessing the values of'),
     );
     expect(readers).toEqual(['worker.js']);
+    // The database drivers are loaded on demand.
+    expect(/pg-native|mysql_native_password/.test(readFileSync(join(alone, 'worker.js'), 'utf8'))).toBe(
+      false,
+    );
     expect(await run(['worker.js', 'restore'], alone)).toMatchObject({ code: 27, err: '' });
     // The CLI loads the file like this, which must not start the worker.
     const load = ['-p', 'typeof require("./worker.js").restoreVersion', '--input-type=commonjs'];

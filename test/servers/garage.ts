@@ -18,7 +18,15 @@ export interface Garage extends S3Server {
   api<Result>(endpoint: string, body?: object): Promise<Result>;
 }
 
-const scope = ['ListKeys', 'GetKeyInfo', 'CreateKey', 'UpdateKey', 'DeleteKey', 'AllowBucketKey', 'AddBucketAlias'];
+const scope = [
+  'ListKeys',
+  'GetKeyInfo',
+  'CreateKey',
+  'UpdateKey',
+  'DeleteKey',
+  'AllowBucketKey',
+  'AddBucketAlias',
+];
 
 export async function startGarage(processes: Processes, host = '127.0.0.1'): Promise<Garage> {
   const [rpc, s3, admin] = [await freePort(), await freePort(), await freePort()];
@@ -37,18 +45,31 @@ s3_api = { s3_region = "garage", api_bind_addr = "${host}:${s3}" }
 admin = { api_bind_addr = "${host}:${admin}", admin_token = "${rootToken}" }
 `,
   );
-  const { check } = processes.start({ name: 'garage', program: await programPath('garage'), args: ['-c', file, 'server'] });
+  const { check } = processes.start({
+    name: 'garage',
+    program: await programPath('garage'),
+    args: ['-c', file, 'server'],
+  });
   const url = `http://${host}:${admin}`;
   async function api<Result>(endpoint: string, body?: object): Promise<Result> {
     const headers = { authorization: `Bearer ${rootToken}` };
-    const response = await fetch(`${url}/v2/${endpoint}`, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) });
+    const response = await fetch(`${url}/v2/${endpoint}`, {
+      headers,
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    });
     if (!response.ok) throw new Error(`Garage's ${endpoint}: ${await response.text()}`);
     return (await response.json()) as Result;
   }
-  const node = await until(async () => (await api<{ nodes: { id: string }[] }>('GetClusterStatus')).nodes[0], { what: 'Garage to answer', check });
+  const node = await until(
+    async () => (await api<{ nodes: { id: string }[] }>('GetClusterStatus')).nodes[0],
+    { what: 'Garage to answer', check },
+  );
   await api('UpdateClusterLayout', { roles: [{ id: node.id, zone: 'test', capacity: 1e9, tags: [] }] });
   await api('ApplyClusterLayout', { version: 1 });
-  const { secretToken } = await until(() => api<{ secretToken: string }>('CreateAdminToken', { name: 'chatelaine', scope }), { what: 'Garage to apply its layout', check });
+  const { secretToken } = await until(
+    () => api<{ secretToken: string }>('CreateAdminToken', { name: 'chatelaine', scope }),
+    { what: 'Garage to apply its layout', check },
+  );
   const buckets = new Map<string, string>();
   return {
     url,
@@ -57,9 +78,13 @@ admin = { api_bind_addr = "${host}:${admin}", admin_token = "${rootToken}" }
     admin: { token: secretToken },
     api,
     async createKey(name) {
-      const bucketId = buckets.get(name) ?? (await api<{ id: string }>('CreateBucket', { globalAlias: name })).id;
+      const bucketId =
+        buckets.get(name) ?? (await api<{ id: string }>('CreateBucket', { globalAlias: name })).id;
       buckets.set(name, bucketId);
-      const { accessKeyId, secretAccessKey } = await api<Record<'accessKeyId' | 'secretAccessKey', string>>('CreateKey', { name });
+      const { accessKeyId, secretAccessKey } = await api<Record<'accessKeyId' | 'secretAccessKey', string>>(
+        'CreateKey',
+        { name },
+      );
       await api('AllowBucketKey', { bucketId, accessKeyId, permissions: { read: true, write: true } });
       return { id: accessKeyId, secret: secretAccessKey };
     },

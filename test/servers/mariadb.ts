@@ -26,22 +26,48 @@ export interface Mariadb {
 }
 
 /** The data is small and discarded after the test. */
-const thrifty = ['--innodb-buffer-pool-size=16M', '--innodb-log-file-size=4M', '--innodb-use-native-aio=0', '--debug-no-sync'];
+const thrifty = [
+  '--innodb-buffer-pool-size=16M',
+  '--innodb-log-file-size=4M',
+  '--innodb-use-native-aio=0',
+  '--debug-no-sync',
+];
 
-export async function startMariadb(processes: Processes, host = '127.0.0.1', options: readonly string[] = []): Promise<Mariadb> {
+export async function startMariadb(
+  processes: Processes,
+  host = '127.0.0.1',
+  options: readonly string[] = [],
+): Promise<Mariadb> {
   const [program, install] = [findProgram('mariadbd'), findProgram('mariadb-install-db')];
   if (program === undefined || install === undefined) throw new Error(`starting MariaDB: ${whyNoMariadb()}`);
   noteUse(`MariaDB ${/Ver ([\d.]+)/.exec((await run(program, ['--version'])).stdout)?.[1]}, as installed`);
   const folder = join(processes.folder, 'mariadb');
-  const common = ['--no-defaults', `--datadir=${folder}`, `--tmpdir=${processes.folder}`, '--skip-name-resolve', ...thrifty];
+  const common = [
+    '--no-defaults',
+    `--datadir=${folder}`,
+    `--tmpdir=${processes.folder}`,
+    '--skip-name-resolve',
+    ...thrifty,
+  ];
   await run(install, [...common, '--skip-test-db', '--auth-root-authentication-method=normal']);
   const [port, socketPath, log] = [await freePort(), join(folder, 'socket'), join(folder, 'general.log')];
   const listening = [`--bind-address=${host}`, `--port=${port}`, `--socket=${socketPath}`];
-  const args = [...common, ...listening, `--user=${userInfo().username}`, '--general-log', `--general-log-file=${log}`, ...options];
+  const args = [
+    ...common,
+    ...listening,
+    `--user=${userInfo().username}`,
+    '--general-log',
+    `--general-log-file=${log}`,
+    ...options,
+  ];
   const { check } = processes.start({ name: 'mariadb', program, args });
-  const sql: Mariadb['sql'] = (statements) => query({ socketPath, user: 'root', multipleStatements: true }, statements);
+  const sql: Mariadb['sql'] = (statements) =>
+    query({ socketPath, user: 'root', multipleStatements: true }, statements);
   // Root has no password, so it may only use the socket.
-  await until(() => sql("DROP USER IF EXISTS root@'127.0.0.1', root@'::1'"), { what: 'MariaDB to take connections', check });
+  await until(() => sql("DROP USER IF EXISTS root@'127.0.0.1', root@'::1'"), {
+    what: 'MariaDB to take connections',
+    check,
+  });
   return {
     address: `${host}:${port}`,
     port,
@@ -60,7 +86,10 @@ export async function startMariadb(processes: Processes, host = '127.0.0.1', opt
 
 /** Returns the reason why MariaDB is unavailable on this machine, or false. */
 export function whyNoMariadb(): string | false {
-  return !['mariadbd', 'mariadb-install-db'].every(findProgram) && 'MariaDB is not installed: see test/servers/README.md';
+  return (
+    !['mariadbd', 'mariadb-install-db'].every(findProgram) &&
+    'MariaDB is not installed: see test/servers/README.md'
+  );
 }
 
 function findProgram(name: string): string | undefined {

@@ -27,7 +27,12 @@ export async function startMinio(processes: Processes, host = '127.0.0.1'): Prom
     name: 'minio',
     program: await programPath('minio'),
     args: ['server', '--address', address, join(processes.folder, 'minio')],
-    env: { MINIO_ROOT_USER: root.id, MINIO_ROOT_PASSWORD: root.secret, MINIO_UPDATE: 'off', MINIO_BROWSER: 'off' },
+    env: {
+      MINIO_ROOT_USER: root.id,
+      MINIO_ROOT_PASSWORD: root.secret,
+      MINIO_UPDATE: 'off',
+      MINIO_BROWSER: 'off',
+    },
   });
   const s3 = { s3Url: `http://${address}`, region: 'us-east-1' };
   const client = await programPath('mc');

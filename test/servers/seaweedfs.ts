@@ -24,7 +24,15 @@ export async function startSeaweedfs(processes: Processes, host = '127.0.0.1'): 
   await mkdir(folder);
   const root = { id: 'ADMIN', secret: randomBytes(16).toString('hex') };
   const port = await freePort();
-  const ports = ['master.port', 'master.port.grpc', 'volume.port', 'volume.port.grpc', 'filer.port', 'filer.port.grpc', 's3.port.grpc'];
+  const ports = [
+    'master.port',
+    'master.port.grpc',
+    'volume.port',
+    'volume.port.grpc',
+    'filer.port',
+    'filer.port.grpc',
+    's3.port.grpc',
+  ];
   const { check } = processes.start({
     name: 'seaweedfs',
     program: await programPath('weed'),
@@ -48,10 +56,19 @@ export async function startSeaweedfs(processes: Processes, host = '127.0.0.1'): 
   });
   const url = `http://${host}:${port}`;
   const s3 = { s3Url: url, region: 'us-east-1' };
-  const client = new AwsClient({ accessKeyId: root.id, secretAccessKey: root.secret, service: 'iam', region: s3.region, retries: 0 });
+  const client = new AwsClient({
+    accessKeyId: root.id,
+    secretAccessKey: root.secret,
+    service: 'iam',
+    region: s3.region,
+    retries: 0,
+  });
   const iam: Seaweedfs['iam'] = async (action, parameters) => {
     const body = new URLSearchParams({ Action: action, Version: '2010-05-08', ...parameters }).toString();
-    const response = await client.fetch(url, { body, headers: { 'content-type': 'application/x-www-form-urlencoded' } });
+    const response = await client.fetch(url, {
+      body,
+      headers: { 'content-type': 'application/x-www-form-urlencoded' },
+    });
     if (!response.ok) throw new Error(`SeaweedFS's ${action}: ${await response.text()}`);
     return response.text();
   };
@@ -70,7 +87,10 @@ export async function startSeaweedfs(processes: Processes, host = '127.0.0.1'): 
         await iam('PutUserPolicy', { UserName: name, PolicyName: name, PolicyDocument: bucketPolicy(name) });
       }
       const xml = await iam('CreateAccessKey', { UserName: name });
-      return { id: /<AccessKeyId>(.+?)</.exec(xml)?.[1] ?? '', secret: /<SecretAccessKey>(.+?)</.exec(xml)?.[1] ?? '' };
+      return {
+        id: /<AccessKeyId>(.+?)</.exec(xml)?.[1] ?? '',
+        secret: /<SecretAccessKey>(.+?)</.exec(xml)?.[1] ?? '',
+      };
     },
   };
 }

@@ -227,7 +227,8 @@ const secretCreator = 'src/clients/kubernetes/create-secret.ts';
 
 const writersOfValues = [
   'src/clients/vault/write.ts',
-  'src/worker/restore.ts',
+  'src/worker/versions.ts',
+  'src/worker/issuers',
   'src/clients/sops/write-secret.ts',
   secretCreator,
 ];
@@ -239,7 +240,7 @@ const writersOfValues = [
 export const opensValues: Rule = ({ path, code, imports }) => {
   if (imports.includes(secretCreator) && path !== 'src/app/init/init.ts')
     return [`${path} may not import ${secretCreator}`];
-  if (writersOfValues.includes(path) || isIn(path, 'playground')) return [];
+  if ([...writersOfValues, 'playground'].some((place) => isIn(path, place))) return [];
   const opens = /\.\s*open\s*\(|\[\s*['"`]open['"`]\s*\]/.test(code);
   return opens ? [`${path} opens something: values are opened by their writers only`] : [];
 };

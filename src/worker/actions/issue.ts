@@ -1,0 +1,82 @@
+/** Creates a credential like the stored one, and stores it once it works. */
+
+import { WorkerError } from '../error.ts';
+import { withCredential } from '../issuers/credentials.ts';
+import type { ListedKey, NewCredential } from '../issuers/issuer.ts';
+import { issuedName, issuedOrigin, lineageOf } from '../issuers/names.ts';
+import { type ReadVersion, writeVersion } from '../versions.ts';
+import {
+  type IssuerTask,
+  readCurrentVersion,
+  requireCredential,
+  requireOwnKey,
+  takesEffect,
+} from './task.ts';
+
+/** A key is stored within this time of being named, or never. A revocation relies on that to remove leftovers. */
+const storeWithinMs = 60_000;
+
+export async function checkIssue(task: IssuerTask): Promise<void> {
+  await findModel(task, await readCurrentVersion(task));
+}
+
+export async function issueKey(task: IssuerTask): Promise<void> {
+  const { issuer, entry, clock } = task;
+  const stored = await readCurrentVersion({ ...task, current: undefined });
+  if (stored.version !== task.current) return confirmEarlierAttempt(task, stored);
+  const model = await findModel(task, stored);
+  const origin = { lineage: lineageOf(entry, model), version: stored.version + 1, createdAt: clock.now() };
+  const created = await issuer.create(issuedName(entry, origin), model.id);
+  try {
+    await store(task, stored, created, origin.createdAt + storeWithinMs);
+  } catch (error) {
+    // Only this process has the secret, unless Vault may have it. If the deletion fails, a later run removes the key.
+    if (!hasReason(error, 'write-unanswered')) await issuer.delete(created.id).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Returns the key whose permissions are copied. It may have expired. */
+async function findModel(task: IssuerTask, stored: ReadVersion): Promise<ListedKey> {
+  const keys = await task.issuer.list();
+  const credential = requireCredential(task, stored);
+  const model = await requireOwnKey(task, keys, credential);
+  // A rotation must not turn a temporary credential into a permanent one.
+  if (model.hasExpiry === true && task.entry.lifetimeMs === undefined)
+    throw new WorkerError('lifetime-required');
+  if (task.action === 'check' && model.state === 'active' && !(await task.issuer.works(credential)))
+    throw new WorkerError('stored-invalid');
+  return model;
+}
+
+async function store(
+  task: IssuerTask,
+  stored: ReadVersion,
+  created: NewCredential,
+  deadline: number,
+): Promise<void> {
+  const { issuer, vault, entry, clock } = task;
+  if (!(await takesEffect(task, () => issuer.works(created)))) throw new WorkerError('new-invalid');
+  if (clock.now() > deadline) throw new WorkerError('issuer-unreachable');
+  const result = await writeVersion(
+    vault,
+    { ...entry, current: stored.version },
+    withCredential(stored.data, entry, created),
+  );
+  if (result !== 'written') throw new WorkerError(result);
+}
+
+/** Succeeds if an earlier pod wrote the requested version, and died before it could say so. */
+async function confirmEarlierAttempt(task: IssuerTask, stored: ReadVersion): Promise<void> {
+  if (stored.version - 1 !== task.current) throw new WorkerError('conflict');
+  const key = await findModel(task, stored).catch((error: unknown) => {
+    const isForeign = hasReason(error, 'stored-invalid', 'wrong-identity', 'lifetime-required');
+    throw new WorkerError(isForeign ? 'conflict' : 'write-unanswered');
+  });
+  if (key.state !== 'active' || issuedOrigin(task.entry, key)?.version !== stored.version)
+    throw new WorkerError('conflict');
+}
+
+function hasReason(error: unknown, ...reasons: readonly WorkerError['reason'][]): boolean {
+  return error instanceof WorkerError && reasons.includes(error.reason);
+}

@@ -1,0 +1,146 @@
+/** Disables, deletes or prunes an entry's keys, except the stored one. */
+
+import { workerDeadlineMs } from '../../ports/worker.ts';
+import { WorkerError } from '../error.ts';
+import { credentialIn } from '../issuers/credentials.ts';
+import type { IssuerCredential, ListedKey } from '../issuers/issuer.ts';
+import { issuedOrigin, lineageOf } from '../issuers/names.ts';
+import type { EntrySettings } from '../issuers/settings.ts';
+import { readVersion } from '../versions.ts';
+import {
+  findEarlierKey,
+  type IssuerTask,
+  readCurrentVersion,
+  requireCredential,
+  requireOwnKey,
+  takesEffect,
+} from './task.ts';
+
+/** What to do about the credential in the request's `version`. */
+interface Replaced {
+  /** The key to revoke. */
+  readonly key?: ListedKey | undefined;
+  /** The credential that must no longer work afterwards. */
+  readonly credential?: IssuerCredential;
+  /** Why it can't be revoked. This is reported after the other keys have been. */
+  readonly obstacle?: WorkerError;
+}
+
+export async function revokeKeys(task: IssuerTask): Promise<void> {
+  const { issuer } = task;
+  // Taken before Vault is read: a key that was already too old to be stored can't appear in a later version.
+  const abandonedBefore = task.clock.now() - workerDeadlineMs;
+  const credential = requireCredential(task, await readCurrentVersion(task));
+  const keys = await issuer.list();
+  const stored = await requireOwnKey(task, keys, credential);
+  if (stored.state !== 'active' || !(await issuer.works(credential))) throw new WorkerError('stored-invalid');
+  const inUse = new Set([stored.id, ...(await idsOfOtherEntries(task))]);
+  const replaced = await findReplaced(task, keys, inUse).catch(asObstacle);
+  const lineages = [stored, replaced.key ?? stored].map((key) => lineageOf(task.entry, key));
+  const targets: ListedKey[] = [];
+  for (const key of keys.filter(({ id }) => !inUse.has(id)))
+    if (key === replaced.key || (await isObsolete(task, key, lineages, abandonedBefore))) targets.push(key);
+  await revoke(task, targets);
+  await confirmRevoked(task, targets, replaced.credential);
+  if (replaced.obstacle) throw replaced.obstacle;
+}
+
+function asObstacle(error: unknown): Replaced {
+  if (error instanceof WorkerError) return { obstacle: error };
+  throw error;
+}
+
+async function findReplaced(
+  task: IssuerTask,
+  keys: readonly ListedKey[],
+  inUse: ReadonlySet<string | undefined>,
+): Promise<Replaced> {
+  if (task.version === undefined) return {};
+  const earlier = await readVersion(task.vault, task.entry, task.version);
+  if (earlier === undefined) throw new WorkerError('version-unavailable');
+  const credential = requireCredential(task, earlier);
+  // An earlier pod may have just deleted the key, so that it still works for a moment.
+  if (credential.id !== undefined && !keys.some(({ id }) => id === credential.id)) return { credential };
+  const key = await findEarlierKey(task, keys, credential);
+  if (key !== undefined) requireRevocable(task, key, inUse);
+  return { key, credential };
+}
+
+function requireRevocable(
+  { entry, action, isConfirmed }: IssuerTask,
+  key: ListedKey,
+  inUse: ReadonlySet<string | undefined>,
+): void {
+  if (inUse.has(key.id)) throw new WorkerError('still-in-use');
+  const isOurs =
+    issuedOrigin(entry, key) !== undefined || key.isRetired === true || key.id === entry.initialId;
+  if (!isOurs && isConfirmed !== true) throw new WorkerError('confirmation-required');
+  if (action === 'prune' && key.state === 'active') throw new WorkerError('still-in-use');
+}
+
+async function isObsolete(
+  task: IssuerTask,
+  key: ListedKey,
+  lineages: readonly string[],
+  abandonedBefore: number,
+): Promise<boolean> {
+  const { entry, action, current = 0, version = current } = task;
+  const origin = issuedOrigin(entry, key);
+  if (origin === undefined) return key.isRetired === true;
+  if (!lineages.includes(origin.lineage)) return false;
+  // Check-and-set keeps a paused worker from storing a key for an existing version. For the next one, only time does.
+  if (origin.version > current) return origin.createdAt < abandonedBefore;
+  if (action !== 'prune') return true;
+  return (key.state !== 'active' && origin.version <= version) || wasNeverStored(task, key, origin.version);
+}
+
+/** If the key's version can't be read, an app may have the key. */
+async function wasNeverStored(task: IssuerTask, key: ListedKey, version: number): Promise<boolean> {
+  const id = await storedId(task, task.entry, version);
+  return id !== undefined && id !== key.id;
+}
+
+/** Several entries may have started with the same hand-made key, which has to work until the last one has moved on. */
+function idsOfOtherEntries(task: IssuerTask): Promise<readonly (string | undefined)[]> {
+  const { settings, entry } = task;
+  const mayShare = ({ identity, initialId }: EntrySettings): boolean =>
+    identity === entry.identity || (initialId ?? entry.initialId) !== undefined;
+  const others = settings.entries.filter(
+    (other) => other !== entry && other.vault === entry.vault && mayShare(other),
+  );
+  return Promise.all(others.map((other) => storedId(task, other)));
+}
+
+async function storedId(
+  { vault, issuer }: IssuerTask,
+  entry: EntrySettings,
+  version?: number,
+): Promise<string | undefined> {
+  const stored = await readVersion(vault, entry, version);
+  const credential = stored && credentialIn(stored.data, entry);
+  return credential && (credential.id ?? issuer.identify(credential));
+}
+
+async function revoke(task: IssuerTask, targets: readonly ListedKey[]): Promise<void> {
+  for (const { id, state } of targets) {
+    // Someone may have restored the version that has this key.
+    await readCurrentVersion(task);
+    if (task.action !== 'disable') await task.issuer.delete(id);
+    else if (state === 'active') await task.issuer.disable(id);
+  }
+}
+
+/** An issuer may accept a call that has no effect, such as for a key from its configuration file. */
+async function confirmRevoked(
+  task: IssuerTask,
+  targets: readonly ListedKey[],
+  replaced: IssuerCredential | undefined,
+): Promise<void> {
+  const { issuer, action } = task;
+  const remains = ({ id, state }: ListedKey): boolean =>
+    targets.some((target) => target.id === id) && (action !== 'disable' || state === 'active');
+  const isRevoked = async (): Promise<boolean> =>
+    !(await issuer.list()).some(remains) && !(replaced !== undefined && (await issuer.works(replaced)));
+  if (!(await takesEffect(task, isRevoked))) throw new WorkerError('issuer-unexpected');
+  await readCurrentVersion(task);
+}

@@ -1,0 +1,72 @@
+/** The connection settings and error handling that the database issuers share. */
+
+import { z } from 'zod';
+import type { SecretValue } from '../../core/secret-value.ts';
+import type { ReportedFailure } from '../../ports/worker-job.ts';
+import { WorkerError } from '../error.ts';
+import type { IssuerContext } from './issuer.ts';
+import { readAdminKey, requireSetting } from './settings.ts';
+
+export interface DatabaseAccount {
+  readonly user: string;
+  readonly password: SecretValue;
+}
+
+export interface DatabaseServer {
+  readonly host: string;
+  readonly port: number | undefined;
+  readonly database: string | undefined;
+  readonly tls: { readonly ca: string | undefined; readonly rejectUnauthorized: boolean } | undefined;
+  readonly admin: DatabaseAccount;
+}
+
+/** The time limit for connecting, and for each statement. */
+export const databaseTimeoutMs = 10_000;
+
+const Options = z.strictObject({ tls: z.enum(['verify-full', 'require', 'disable']).default('verify-full') });
+
+/** `user` is the login that the entry manages. It must not be the admin, because the bot chooses its password. */
+export function databaseServer(
+  { settings, entry }: IssuerContext,
+  protocol: RegExp,
+  user: string,
+): DatabaseServer {
+  const url = new URL(requireSetting(z.url({ protocol, hostname: /./ }), settings.url));
+  // A parameter such as `sslmode` would otherwise be ignored silently.
+  requireSetting(z.literal(''), url.search + url.username + url.password);
+  requireSetting(z.undefined(), entry.lifetimeMs);
+  const { tls } = requireSetting(Options, settings.options);
+  const admin = {
+    user: readAdminKey(settings, 'username').open(),
+    password: readAdminKey(settings, 'password'),
+  };
+  if (admin.user === user) throw new WorkerError('wrong-identity');
+  return {
+    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: Number(url.port) || undefined,
+    database: decodeURIComponent(url.pathname.slice(1)) || undefined,
+    tls:
+      tls === 'disable'
+        ? undefined
+        : { ca: settings.caCertificates, rejectUnauthorized: tls === 'verify-full' },
+    admin,
+  };
+}
+
+const Coded = z.object({ code: z.string() });
+
+/** Returns a handler that replaces a driver's error, which may quote a statement, with the reason for its code. */
+export function failWithReason(
+  reasons: Readonly<Record<string, ReportedFailure>>,
+  otherwise: ReportedFailure,
+): (error: unknown) => never {
+  return (error) => {
+    throw new WorkerError(reasons[Coded.safeParse(error).data?.code ?? ''] ?? otherwise);
+  };
+}
+
+/** Turns a rejected login into `false`, and throws any other error again. */
+export function falseIfDenied(error: unknown): false {
+  if (error instanceof WorkerError && error.reason === 'issuer-denied') return false;
+  throw error;
+}

@@ -1,0 +1,100 @@
+/** Sets the password of a MariaDB account. The identity is `user@host`, or `user` for the host `%`. */
+
+import { hash } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { Connection } from 'mysql2/promise';
+import type { ReportedFailure } from '../../ports/worker-job.ts';
+import { WorkerError } from '../error.ts';
+import {
+  type DatabaseAccount,
+  type DatabaseServer,
+  databaseServer,
+  databaseTimeoutMs,
+  failWithReason,
+  falseIfDenied,
+} from './database.ts';
+import type { IssuerContext, PasswordIssuer } from './issuer.ts';
+
+/** After each of these errors, the server has changed nothing. */
+const reasons: Readonly<Record<string, ReportedFailure>> = {
+  ER_ACCESS_DENIED_ERROR: 'issuer-denied',
+  ER_ACCESS_DENIED_NO_PASSWORD_ERROR: 'issuer-denied',
+  ER_SPECIFIC_ACCESS_DENIED_ERROR: 'issuer-denied',
+  ER_HOST_NOT_PRIVILEGED: 'issuer-denied',
+  ER_CANNOT_USER: 'wrong-identity',
+  ER_OPTION_PREVENTS_STATEMENT: 'issuer-unexpected',
+  ER_CON_COUNT_ERROR: 'issuer-rate-limited',
+  HANDSHAKE_NO_SSL_SUPPORT: 'issuer-tls',
+  HANDSHAKE_SSL_ERROR: 'issuer-tls',
+};
+
+export function openMariadb(context: IssuerContext): PasswordIssuer {
+  const [, user = context.entry.identity, host = '%'] = /^(.+)@([^@]+)$/.exec(context.entry.identity) ?? [];
+  const server = databaseServer(context, /^(?:mariadb|mysql)$/, user);
+  // The driver would check the certificate of an IP address against "localhost".
+  if (server.tls?.rejectUnauthorized === true && isIP(server.host) !== 0) throw new WorkerError('issuer-tls');
+  return {
+    checkAdmin: () =>
+      withConnection(server, server.admin, async (connection) => {
+        const grants = await firstColumn(connection, 'SHOW GRANTS');
+        if (!grants.some((grant) => /^GRANT .*(?:CREATE USER|ALL PRIVILEGES).* ON \*\.\* /.test(grant)))
+          throw new WorkerError('issuer-denied');
+      }),
+    setPassword: (password) =>
+      withConnection(server, server.admin, async (connection) => {
+        // The form in which MariaDB stores a password. Sending it keeps the password out of the server's logs.
+        const stored = `*${hash('sha1', hash('sha1', password.open(), 'buffer')).toUpperCase()}`;
+        await connection
+          .query({ sql: 'ALTER USER ?@? IDENTIFIED BY PASSWORD ?', timeout: databaseTimeoutMs }, [
+            user,
+            host,
+            stored,
+          ])
+          .catch(failWithReason(reasons, 'apply-unconfirmed'));
+      }),
+    canLogIn: (password) =>
+      withConnection(server, { user, password }, async (connection) => {
+        // The server picks the account by the client's address, so it may have picked another one.
+        const [account] = await firstColumn(connection, 'SELECT CURRENT_USER()');
+        if (account !== `${user}@${host}`) throw new WorkerError('wrong-identity');
+        return true;
+      }).catch(falseIfDenied),
+  };
+}
+
+async function firstColumn(connection: Connection, sql: string): Promise<readonly string[]> {
+  const [rows] = await connection
+    .query({ sql, timeout: databaseTimeoutMs, rowsAsArray: true })
+    .catch(failWithReason(reasons, 'issuer-unexpected'));
+  return (rows as readonly (readonly unknown[])[]).map(([value]) => String(value));
+}
+
+async function withConnection<Result>(
+  { host, port = 3306, tls }: DatabaseServer,
+  { user, password }: DatabaseAccount,
+  work: (connection: Connection) => Promise<Result>,
+): Promise<Result> {
+  const { default: mysql } = await import('mysql2/promise');
+  const ssl = tls && { ...tls, verifyIdentity: tls.rejectUnauthorized };
+  const connection = await mysql
+    .createConnection({
+      host,
+      port,
+      user,
+      password: password.open(),
+      ssl,
+      connectTimeout: databaseTimeoutMs,
+      disableEval: true,
+      flags: ['-LOCAL_FILES'],
+    })
+    .catch(failWithReason(reasons, 'issuer-unreachable'));
+  // The pending call fails too.
+  connection.on('error', () => undefined);
+  try {
+    const result = await work(connection);
+    await connection.end().catch(() => undefined);
+    return result;
+  } finally {
+    connection.destroy();
+  }
+}

@@ -1,0 +1,47 @@
+/** Names the keys that the worker creates. A name is the record of who issued a key, and the bot can't change it. */
+
+import { hash, randomBytes } from 'node:crypto';
+import type { ListedKey } from './issuer.ts';
+import type { EntrySettings } from './settings.ts';
+
+interface Origin {
+  /** See `lineageOf`. */
+  readonly lineage: string;
+  /** The Vault version that the key was created for. */
+  readonly version: number;
+  readonly createdAt: number;
+}
+
+export function entryTag({ vault, mount, path, secretKey }: EntrySettings): string {
+  return digest(JSON.stringify([vault, mount, path, secretKey]));
+}
+
+/** For example, `backups-chatelaine-v4-5f0c2a9e71b3d648-tk9x2c-e01a`. The random end makes it unique. */
+export function issuedName(entry: EntrySettings, { lineage, version, createdAt }: Origin): string {
+  const time = Math.ceil(createdAt / 1000).toString(36);
+  return `${entry.identity}-chatelaine-v${version}-${entryTag(entry)}${lineage}-${time}-${randomBytes(2).toString('hex')}`;
+}
+
+/** Returns undefined unless the worker issued the key for this entry. */
+export function issuedOrigin(entry: EntrySettings, { name }: ListedKey): Origin | undefined {
+  const [, identity, version, tag, lineage = '', time = ''] =
+    /^(.+)-chatelaine-v(\d+)-(\w{8})(\w{8})-(\w+)-\w{4}$/.exec(name) ?? [];
+  if (identity !== entry.identity || tag !== entryTag(entry)) return undefined;
+  return { lineage, version: Number(version), createdAt: Number.parseInt(time, 36) * 1000 };
+}
+
+/**
+ * Identifies the hand-made key that a key descends from. Two installations with the same chart values may share an
+ * issuer, and this keeps them from revoking each other's keys.
+ */
+export function lineageOf(entry: EntrySettings, key: ListedKey): string {
+  return issuedOrigin(entry, key)?.lineage ?? digest(key.id);
+}
+
+export function belongsToEntry(entry: EntrySettings, key: ListedKey): boolean {
+  return key.name === entry.identity || key.id === entry.initialId || issuedOrigin(entry, key) !== undefined;
+}
+
+function digest(text: string): string {
+  return hash('sha256', text).slice(0, 8);
+}

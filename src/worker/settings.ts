@@ -1,0 +1,56 @@
+/** The settings and parameters that all of the worker's commands share. */
+
+import { z } from 'zod';
+import { withoutVaultUiPath } from '../config/problems/pasted-values.ts';
+import type { ReportedFailure } from '../ports/worker-job.ts';
+import type { VaultAccess } from './login.ts';
+
+export type WorkerEnvironment = Readonly<Record<string, string | undefined>>;
+
+/** The settings come from the chart, and so from Git. The bot can only select one of these Vaults and mounts. */
+export const WorkerSettings = z.object({
+  role: z.string().min(1),
+  tokenFile: z.string().min(1),
+  vaults: z
+    .array(
+      z.object({
+        name: z.string(),
+        // Like the bot, accept a URL that was copied from Vault's web UI.
+        address: z.url({ protocol: /^https?$/ }).overwrite(withoutVaultUiPath),
+        namespace: z.string().optional(),
+        ca: z.string().optional(),
+        login: z.string().min(1),
+        mounts: z.array(z.string()),
+      }),
+    )
+    .min(1),
+});
+
+export type WorkerSettings = z.infer<typeof WorkerSettings>;
+
+export interface WorkerResult {
+  /** What was attempted, as the subject of a sentence. */
+  readonly subject?: string;
+  readonly failure?: ReportedFailure;
+}
+
+export function parseSettings<Parsed>(schema: z.ZodType<Parsed>, text = ''): Parsed | undefined {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
+export const VersionParameter = z
+  .string()
+  .regex(/^[1-9]\d{0,8}$/)
+  .transform(Number);
+
+export function accessTo(
+  vault: WorkerSettings['vaults'][number],
+  { role, tokenFile }: WorkerSettings,
+): VaultAccess {
+  const { address, namespace, ca, login } = vault;
+  return { address, namespace, ca, auth: { kind: 'kubernetes', mount: login, role, tokenFile } };
+}

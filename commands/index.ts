@@ -14,6 +14,7 @@ import { list } from './secret/list/list.ts';
 import { newSecret } from './secret/new/new.ts';
 import { policy } from './secret/policy/policy.ts';
 import { remove } from './secret/remove/remove.ts';
+import { revoke } from './secret/revoke.ts';
 import { revoked } from './secret/revoked.ts';
 import { rotate } from './secret/rotate.ts';
 import { set } from './secret/set.ts';
@@ -49,6 +50,7 @@ export const commands: readonly Command[] = [
   policy,
   classify,
   todo,
+  revoke,
   revoked,
   dismiss,
   lease,

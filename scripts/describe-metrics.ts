@@ -87,6 +87,8 @@ requests, or \`recovery\` for snapshots.
 | \`rotate-role\` | Rotating the password of a static database role in Vault |
 | \`rotate-user\` | Replacing the credentials issued by a dynamic database role in Vault |
 | \`switch-login\` | Rotating database credentials for an app that alternates between two database users |
+| \`rotate-credential\` | Rotating a key or a database password at its issuer |
+| \`revoke\` | Revoking a replaced credential for \`/secret revoke\` |
 | \`set\` | Writing a value that a user provides |
 | \`set-by-hand\` | Waiting for a user to write a value with the Vault CLI, and then rolling out that value |
 | \`restore\` | Restoring an earlier version for \`/secret undo\` |

@@ -167,6 +167,7 @@ ${Object.entries(planActions)
 | \`secret history\` | \`secret\`, \`paths\`. Each path includes a \`versions\` list. |
 | \`secret list\` | \`externalSecrets\`, \`keys\`, \`todo\`, \`unmanagedExternalSecrets\`, \`freezes\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
 | \`secret new\`, \`secret remove\`, \`secret adopt\` | \`pullRequest\` |
+| \`secret revoke\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`credentials\`. A rotation, an undo and \`secret status\` also have \`credentials\` if an issuer manages the key. |
 | \`secret todo\`, \`secret revoked\`, \`secret dismiss\` | \`todo\` |
 | \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |

@@ -43,6 +43,12 @@ export const leaked = defineCommand({
         'Only replace values that were written before this date or time. To resume an interrupted run without replacing values twice, specify the time when that run started',
       isAskedLater: true,
     }),
+    revokeFirst: z.boolean().optional().meta({
+      title: 'Revoke first',
+      description:
+        'Delete leaked credentials at their configured issuers before the apps have the new ones. The apps fail until they have restarted',
+      isAskedLater: true,
+    }),
     reason: reasonArgument(),
     confirm: z
       .boolean()

@@ -14,10 +14,13 @@ import { mayWorkOn, nextActions } from '../../src/rotation/todo/actions.ts';
 import { workLines } from '../../src/rotation/todo/cards.ts';
 import { renewalLinks, workFacts } from '../../src/rotation/todo/wording.ts';
 import { findSecretToChange } from '../../src/secrets/choose-path.ts';
+import { credentialRecordsPatch, unrevokedCredentials } from '../../src/secrets/metadata/credentials.ts';
 import {
+  isInVersion,
   mayBeInVersion,
   readValueRecords,
   type ValueRecord,
+  type Versioned,
   valueRecordsPatch,
 } from '../../src/secrets/metadata/values/records.ts';
 import { awaitsRevocation } from '../../src/secrets/metadata/values/revocation.ts';
@@ -52,8 +55,8 @@ export const revoked = defineCommand({
     const secret = await findSecretToChange(context, { ...request, permission: 'set' });
     const path = singlePath(secret, vault.mount);
     const metadata = await vault.metadata(path, call);
-    const records = readValueRecords(metadata);
-    const pending = records.filter((each) => awaitsRevocation(metadata.custom, each));
+    const { records, atIssuers } = withOldCredentials(metadata);
+    const pending = records.filter((each) => atIssuers.has(each) || awaitsRevocation(metadata.custom, each));
     // A version also finds a value that a rollback has put back into use since the user was asked to revoke it.
     const chosen = (
       version === undefined
@@ -72,6 +75,8 @@ export const revoked = defineCommand({
     context.reviewPlan([
       { action: 'save-metadata', name: `${vault.mount}/${path}`, settings: { revoked: listValues(chosen) } },
     ]);
+    for (const each of chosen)
+      Object.assign(patch, credentialRecordsPatch(each.key, atIssuers.get(each) ?? []));
     await vault.annotate(path, patch, call);
     const { open, catalog } = await readWorkOn(context, secret);
     const rest = open.filter((item) => item.path === path && chosen.some(({ key }) => key === item.key));
@@ -92,6 +97,28 @@ export const revoked = defineCommand({
     };
   },
 });
+
+/** Adds the credentials that the worker has yet to revoke, and maps their records to their versions. */
+function withOldCredentials(metadata: Versioned): {
+  readonly records: readonly ValueRecord[];
+  readonly atIssuers: ReadonlyMap<ValueRecord, readonly number[]>;
+} {
+  const stored = readValueRecords(metadata);
+  const atIssuers = new Map<ValueRecord, readonly number[]>();
+  for (const { key, version } of unrevokedCredentials(metadata)) {
+    const added: ValueRecord = {
+      key,
+      first: version,
+      last: version,
+      earlier: [],
+      replacedIn: version + 1,
+      revoke: 'no',
+    };
+    const record = stored.find((each) => each.key === key && isInVersion(each, version)) ?? added;
+    atIssuers.set(record, [...(atIssuers.get(record) ?? []), version]);
+  }
+  return { records: [...new Set([...stored, ...atIssuers.keys()])], atIssuers };
+}
 
 function listValues(records: readonly ValueRecord[]): string {
   return listInProse(records.map(({ key, last }) => `${key} (v${last})`));

@@ -18,6 +18,7 @@ import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
+import { plannedCredential } from '../../src/secrets/credentials/state.ts';
 import { restorePreviewCard } from '../../src/secrets/restore/cards.ts';
 import { findRestore, undoError } from '../../src/secrets/restore/choose-version.ts';
 import { type RestoreState, restoreType } from '../../src/secrets/restore/state.ts';
@@ -138,7 +139,7 @@ function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest
 async function planRestore(context: Planning, secret: Secret, request: UndoRequest): Promise<RestoreState> {
   const { version, reason, regenerate } = request;
   const path = singlePath(secret, context.vault.mount);
-  const { restores, keys, effects, current } = await findRestore(context, {
+  const { restores, keys, effects, issuers, current } = await findRestore(context, {
     target: secret.name,
     path,
     version,
@@ -151,11 +152,18 @@ async function planRestore(context: Planning, secret: Secret, request: UndoReque
     regenerate,
     path,
     isRestore: true,
+    issuers,
   });
   const expected = request.from ?? current;
   if (planned.before !== expected) throw changedSincePreviewError(planned, expected);
   const writer = request.ownLogin === true ? 'requester' : 'worker';
-  return { ...planned, restores, effects, writer };
+  return {
+    ...planned,
+    restores,
+    effects,
+    writer,
+    ...(issuers && { credentials: issuers.map((each) => plannedCredential(each)) }),
+  };
 }
 
 /** Previews the rollback or runs it. If nothing can write the version, the user gets the Vault command instead. */

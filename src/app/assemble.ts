@@ -33,6 +33,7 @@ import type { Recovery } from '../recovery/readiness.ts';
 import { takeSnapshot } from '../recovery/snapshot/snapshot.ts';
 import { batchOperation, type Schedule } from '../rotation/batch/batch.ts';
 import { rotationOperations } from '../rotation/kinds/kinds.ts';
+import { revocation } from '../rotation/revocation/revocation.ts';
 import { type RollbackOptions, rollbackOperation } from '../rotation/rollback/rollback.ts';
 import { withRollback } from '../rotation/rollback/trigger.ts';
 import { staged } from '../rotation/staged/staged.ts';
@@ -242,6 +243,7 @@ export function operationKinds(
   const rollback = { ...noRollback, ...options.rollback, mention: schedule?.mention ?? [] };
   const kinds: readonly Operation[] = [
     ...rotationOperations,
+    revocation,
     batchOperation(options.schedule),
     renew,
     sync,

@@ -40,6 +40,7 @@ export const errorCodes = [
   'policy-not-enforced',
   'cache-not-ready',
   'restore-failed',
+  'issuer-failed',
   // Git host
   'forge-unreachable',
   'forge-denied',

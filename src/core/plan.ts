@@ -10,6 +10,20 @@ export const planActions = {
   'rotate-role': { label: 'Rotate password', meaning: 'Rotate the password of a static role' },
   'switch-login': { label: 'Switch to', meaning: 'Switch the apps to the other database user' },
   'create-user': { label: 'Create user', meaning: 'Get new credentials from a dynamic role' },
+  issue: { label: 'Issue a credential at', meaning: 'Create a credential at an issuer' },
+  enable: {
+    label: 'Enable the restored credential at',
+    meaning: 'Enable a disabled credential at an issuer',
+  },
+  'apply-password': { label: 'Set the password in', meaning: 'Have the worker set a database password' },
+  'disable-credential': {
+    label: 'Disable the replaced credential at',
+    meaning: 'Disable a credential at an issuer, and delete it later',
+  },
+  'delete-credential': {
+    label: 'Delete the replaced credential at',
+    meaning: 'Delete a credential at an issuer',
+  },
   sync: { label: 'Sync', meaning: 'Force a sync of an ExternalSecret' },
   regenerate: { label: 'Regenerate', meaning: 'Replace the generated values of an ExternalSecret' },
   'set-password': { label: 'Set password', meaning: 'Wait for an operator to update a database user' },

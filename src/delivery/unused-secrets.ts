@@ -6,9 +6,10 @@ import { count } from '../core/text.ts';
 import type { SecretLocation } from '../ports/other-holders.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Workload } from '../ports/workloads.ts';
+import { otherHolder } from './inventory.ts';
 import { narrowToKeys } from './plan/affected-workloads.ts';
 import type { PlanContext } from './plan/context.ts';
-import type { OtherHolder } from './state.ts';
+import type { DeliveryState, OtherHolder } from './state.ts';
 
 /** Limits the list, because it is saved in the operation's journal. */
 const maxSecrets = 30;
@@ -59,4 +60,14 @@ function mergeLocations(locations: readonly SecretLocation[]): SecretLocation {
 function isReader(workload: Workload, keys: SecretLocation['keys']): boolean {
   const affected = narrowToKeys(workload, keys);
   return affected !== undefined && affected.isUnaffected !== true;
+}
+
+/**
+ * Returns the Secrets without a workload as unverifiable, because whatever read the old value from them may still
+ * use or accept it. A Secret whose users read it again each time they need it is exempt.
+ */
+export function unaccountedSecrets({ others = [] }: DeliveryState): readonly OtherHolder[] {
+  return others
+    .filter((each) => otherHolder(each).state === 'no-workload' && each.reason?.code !== 'read-on-demand')
+    .map((each) => ({ ...each, state: 'unverifiable' }));
 }

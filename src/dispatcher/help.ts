@@ -18,7 +18,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   ],
   'Add and remove secrets': ['secret new', 'secret adopt', 'secret remove'],
   'Inspect secrets': ['secret list', 'secret status', 'secret uses', 'secret history', 'secret activity'],
-  'Track open work': ['secret todo', 'secret revoked', 'secret dismiss'],
+  'Track open work': ['secret todo', 'secret revoke', 'secret revoked', 'secret dismiss'],
   'Get access': ['secret get', 'secret lease'],
   'Respond to an incident': ['secret leaked', 'secret freeze', 'secret thaw'],
   'Operate Vault': ['vault status', 'vault unseal', 'vault doctor'],

@@ -163,6 +163,21 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
       'It was issued by a third party, which would not accept a generated value.',
       say`Get a new value from the issuer, then enter it: ${suggest(`/secret set ${target} ${key}`)}.`,
     ),
+  'managed-by-issuer': ({ target, key, issuer }) => ({
+    problem: `\`${key}\` has to be changed at its issuer, ${issuer}`,
+    state: 'Nothing was changed.',
+    next: say`To rotate it on its own, run ${suggest(`/secret rotate ${target} ${key}`)}.`,
+  }),
+  'password-not-set': ({ target, key, path, version }) => ({
+    problem: `the newest \`${key}\` may not have been set in its database, so delivering it could lock the apps out`,
+    state: 'Nothing was changed.',
+    next: say`Unless a rotation is still running, run ${suggest(`/secret undo ${target} --path ${path} --version ${version}`)}.`,
+  }),
+  'no-first-credential': ({ target, key, issuer }) => ({
+    problem: `\`${key}\` has no value yet, and the worker can only replace an existing credential`,
+    state: 'Nothing was changed.',
+    next: say`Create the first one at ${issuer}, then enter it: ${suggest(`/secret set ${target} ${key}`)}.`,
+  }),
   'half-of-key-pair': ({ key, pair }) => ({
     problem: `\`${key}\` is half of a key pair${pair.length > 1 ? ` (${pair.join(' and ')})` : ''}`,
     state: 'The keys would no longer match if only one were replaced. Nothing was changed.',

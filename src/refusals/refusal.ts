@@ -76,6 +76,9 @@ export interface RefusalParameters {
   'location-differs': OfKey & { readonly stored: string; readonly given: string };
   'stored-elsewhere': OfKey;
   'issued-elsewhere': OfKey;
+  'managed-by-issuer': OfKey & { readonly issuer: string };
+  'password-not-set': OfKey & { readonly path: string; readonly version: number };
+  'no-first-credential': OfKey & { readonly issuer: string };
   'half-of-key-pair': OfKey & { readonly pair: readonly KeyName[] };
 
   // The delivery.

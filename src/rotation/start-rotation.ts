@@ -11,7 +11,7 @@ export type RotationContext = RequestContext & VersionContext;
 
 /** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
 export async function startRotation(context: RotationContext, request: RotationRequest): Promise<Answer> {
-  const kind = kindFor(request);
+  const kind = kindFor(request, context);
   const state = await kind.plan(context, request);
   const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
   return { operationCard: await start(context, kind.operation, state, locks) };

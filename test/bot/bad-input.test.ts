@@ -66,6 +66,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret list': '/secret list [NAMESPACE]',
   'secret status': '/secret status SECRET',
   'secret todo': '/secret todo [NAMESPACE]',
+  'secret revoke': '/secret revoke SECRET [KEYS…]',
   'secret revoked': '/secret revoked SECRET [KEYS…]',
   'secret dismiss': '/secret dismiss SECRET [KEYS…]',
   'secret get': '/secret get SECRET',

@@ -119,6 +119,7 @@ function linesFor(name: string): readonly string[] {
     `/secret history ${target}`,
     `/secret get ${target}`,
     '/secret todo media',
+    `/secret revoke ${target}`,
     `/secret revoked ${target} --version 99`,
     `/secret dismiss ${target} --kind paused --reason canary`,
     `/secret leaked ${target}`,

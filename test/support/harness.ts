@@ -18,6 +18,7 @@ import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { type Grant, type Permission, permissionNames } from '../../src/permissions/permissions.ts';
 import type { DoctorCheck } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
+import type { WorkerWithIssuers } from '../../src/ports/issuers.ts';
 import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
@@ -185,7 +186,7 @@ export function openHarness(
       vault: through('vault', vault),
       ...clusterPorts(through('cluster', cluster)),
       snapshots: options.snapshots,
-      worker: worker && through('worker', worker),
+      worker: worker && workerThrough(worker, through),
       deployer: through('deployer', flux),
       certificates: through('certificates', certificates),
       permissions,
@@ -309,6 +310,16 @@ export function shownText(card: Card): string {
     .replace(/--plan [0-9a-f]{12}/, '--plan ID')
     .replace(/Request [0-9a-f]{8}/, 'Request ID')
     .replace(/\d+ days ago|\d+ h (?:\d+ min )?ago|\d+ min (?:\d+ s )?ago/g, 'AGO');
+}
+
+function workerThrough(fake: FakeWorker, through: Through): WorkerWithIssuers {
+  const worker = through('worker', fake);
+  return {
+    policyStatus: () => worker.policyStatus(),
+    startRestore: (request) => worker.startRestore(request),
+    awaitRestore: (request) => worker.awaitRestore(request),
+    issuers: fake.issuers && through('issuers', fake.issuers),
+  };
 }
 
 function seededVault(): FakeVault {

@@ -152,7 +152,7 @@ export async function saveRolePolicy(
 }
 
 export async function planInterval(
-  { secretSync, deployer, workloads, databases, call, permissions, actor, view }: CommandContext,
+  { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker }: CommandContext,
   { name, target }: Secret,
   { path, tree, metadata, properties, every, auto }: PathChange,
 ): Promise<MetadataPatch> {
@@ -175,7 +175,7 @@ export async function planInterval(
     lockedOut,
     protections,
   } = await findReplaceable(
-    { secretSync, deployer, workloads, databases, call, permissions, actor, view },
+    { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker },
     { target: name, path, custom: metadata.custom, tree, properties: candidates },
   );
   if (names.length === 0 || properties.length > 0)

@@ -15,7 +15,7 @@ import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './car
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
-import { withWork } from './work.ts';
+import { issuerFacts, withWork } from './work.ts';
 
 /** Reads only Vault metadata, the cluster cache, pods and the Certificate. It never reads a value. */
 export const status = defineCommand({
@@ -67,6 +67,7 @@ export const status = defineCommand({
       facts: () => ({
         upToDate: card.state === 'success',
         todo: work.open.map(workFacts),
+        ...issuerFacts(context, secret, work),
         ...statusFacts(context, secret, paths, inventory),
       }),
     };

@@ -2,8 +2,10 @@
 
 import { type Card, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
+import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
+import type { IssuerEntry } from '../../../src/ports/issuers.ts';
 import { type CatalogPath, gapLines } from '../../../src/rotation/catalog/catalog.ts';
 import { dismissAction, mayWorkOn, nextActions } from '../../../src/rotation/todo/actions.ts';
 import { workLines } from '../../../src/rotation/todo/cards.ts';
@@ -11,6 +13,7 @@ import type { WorkItem } from '../../../src/rotation/todo/items.ts';
 import { kindsOfWork, type WorkKind } from '../../../src/rotation/todo/kinds.ts';
 import type { WorkList } from '../../../src/rotation/todo/read.ts';
 import { renewalLinks, workLabel, workSubject } from '../../../src/rotation/todo/wording.ts';
+import { issuerEntriesAt } from '../../../src/secrets/credentials/entries.ts';
 import { readExpiry } from '../../../src/secrets/metadata/values/expiry.ts';
 import { readValueRecords } from '../../../src/secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
@@ -37,7 +40,11 @@ export function withWork(
     ...(gaps.length > 0 && { state: 'warning' }),
     ...headline(card, items),
     lines: [...workLines(items, now), ...gaps, ...lines],
-    fields: [...fields, ...catalog.paths.flatMap((each) => expiryFields(each, now))],
+    fields: [
+      ...fields,
+      ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
+      ...catalog.paths.flatMap((each) => expiryFields(each, now)),
+    ],
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
     actions: [
       ...steps.filter(({ command }) => !actions.some((each) => each.command === command)),
@@ -85,4 +92,21 @@ function revocationLines({ facts }: CatalogPath): readonly Text[] {
       ...mentionActor(by),
       '. Chatelaine can’t verify that.',
     ]);
+}
+
+function issuerField({ secretKey, issuer, identity }: IssuerEntry): Field {
+  return { label: `Issuer of ${secretKey}`, value: `${issuer} (${identity})` };
+}
+
+export function issuerFacts(context: CommandContext, secret: Secret, { catalog }: WorkList): ResultFacts {
+  const credentials = secret.paths.flatMap((path) => {
+    const metadata = catalog.paths.find((each) => each.path === path)?.facts.metadata;
+    return issuerEntriesAt(context, path).map(({ issuer, secretKey: key }) => ({
+      issuer,
+      path,
+      key,
+      expires: metadata && readExpiry(metadata, key),
+    }));
+  });
+  return credentials.length === 0 ? {} : { credentials };
 }

@@ -13,6 +13,7 @@ import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { operationsInView } from '../../engine/views.ts';
+import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import { type FleetMount, ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
@@ -74,6 +75,12 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
     log,
     alerts,
     proposals,
+    deletions: {
+      fleet: parts.home.fleet,
+      createGate: ({ permissions }) => createGates({ freezes: parts.freezes, permissions, clock }),
+      clock,
+      log,
+    },
     welcome: welcomeOptions(options, parts, surfaces),
     quietHours: loaded.configuration.slack?.quietHours,
     refreshHomes: surfaces.refreshHomes,
@@ -213,6 +220,7 @@ async function rotateDue(
         clock,
         settings,
         fleet: home.fleet,
+        worker: (view === undefined ? home : home.fleet.viewOf(view)).worker,
       },
       due,
     );

@@ -10,6 +10,7 @@ import type { Vault } from '../../ports/vault.ts';
 import { remindDeletedPaths } from '../../proposals/watch/destroy-reminder.ts';
 import type { ProposalWatchOptions } from '../../proposals/watch/options.ts';
 import { ProposalWatch } from '../../proposals/watch/watch.ts';
+import { credentialDeletionLoops, type DeletionOptions } from '../../rotation/revocation/delete-disabled.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
@@ -35,6 +36,7 @@ export interface WatchOptions extends LeadershipOptions {
   };
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
+  readonly deletions?: DeletionOptions | undefined;
   readonly welcome?: WelcomeOptions | undefined;
   readonly refreshHomes?: (call: Call) => Promise<void>;
 }
@@ -58,6 +60,9 @@ export function startWatch(options: WatchOptions): Watch {
           new ProposalWatch({ ...proposals, role, isQuiet }),
           deletedPathReminders(proposals, unlessQuiet(role, isQuiet)),
         ]),
+    ...(options.deletions === undefined
+      ? []
+      : credentialDeletionLoops(options.deletions, () => role() === 'leader').map(watcherOf)),
     ...(welcome === undefined ? [] : [watcherOf(welcomeAdmins(welcome, () => role() === 'leader'))]),
     ...(refreshHomes === undefined ? [] : [watcherOf(homeRefresh(options, refreshHomes, role))]),
   ];

@@ -65,6 +65,8 @@ export const otherHolderReasons = {
   'unwatched-mount': {
     it: 'mounts the Secret as a file, which updates within a few minutes. If the app reads the file only at startup, restart it yourself',
   },
+  'job-running': { it: 'is still running, and may have the old credential' },
+  'may-have-old-credential': { it: 'wasn’t updated by this operation, so it may have the old credential' },
   'keys-may-change': withParameters(
     { secret: text },
     ({ secret }) =>

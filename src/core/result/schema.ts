@@ -172,6 +172,24 @@ const rollbacks = listOf(
   },
 );
 
+const credentials = listOf('Credentials that an issuer manages', {
+  issuer: text('Name of the issuer in the configuration'),
+  path: text('Vault path, relative to the mount'),
+  key: text('Key that contains the secret or password'),
+  state: z
+    .enum(['disabled', 'deleted', 'not-revoked', 'applied', 'not-applied', 'unconfirmed', 'unchanged'])
+    .describe(
+      'What happened to the replaced credential, or whether the database got the password. Absent for `secret status`',
+    )
+    .optional(),
+  reason: text('Why the worker failed, such as `confirmation-required` or `issuer-unreachable`').optional(),
+  deleteAt: text('When the disabled credential is due for deletion').optional(),
+  gapMs: integer(
+    'Upper bound for the time from the password change until the workloads were ready',
+  ).optional(),
+  expires: text('Date on which the credential in Vault expires').optional(),
+});
+
 const todo = listOf('Items of the to-do list that you have permission to view, most urgent first', {
   kind: text(
     'Kind of item, such as `leaked`, `expiring` or `revocation`. `secret todo --help` lists them all',
@@ -323,6 +341,7 @@ export const CommandResult = z.strictObject({
     .describe('The plan that a dry run or a preview shows'),
   batch: batch.optional(),
   rollbacks: rollbacks.optional(),
+  credentials: credentials.optional(),
   todo: todo.optional(),
   certificate: certificate.optional(),
   pullRequest: z

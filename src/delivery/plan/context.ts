@@ -16,6 +16,7 @@ export type PlanContext = Pick<
   | 'secrets'
   | 'settings'
   | 'vault'
+  | 'worker'
   | 'view'
   | 'fleet'
 >;

@@ -47,7 +47,10 @@ export interface Recipients {
 const templateDoubts: ReadonlySet<SyncDoubt['code']> = new Set(['template-unreadable', 'template-unclear']);
 
 /** Finds the recipients of new values for some keys of a KV path. Reads key names from Vault. */
-export async function recipientsOfKeys(context: PlanContext, write: VaultWrite): Promise<Recipients> {
+export async function recipientsOfKeys(
+  context: Omit<PlanContext, 'settings'>,
+  write: VaultWrite,
+): Promise<Recipients> {
   const { secretSync, vault, call } = context;
   const unloaded = unloadedClusters(context.cluster);
   const all = await secretSync.predictEffects(write, vault, call);
@@ -118,7 +121,7 @@ function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined
  * read.
  */
 function overriddenHolder(
-  { permissions, actor, vault }: PlanContext,
+  { permissions, actor, vault }: Pick<PlanContext, 'permissions' | 'actor' | 'vault'>,
   {
     reader: { namespace, name },
     by: path,

@@ -30,7 +30,7 @@ export function restartModeOf(flag: boolean | undefined): RestartMode {
 export interface RestartRules {
   readonly mode: RestartMode;
   /**
-   * Whether the apps switch to another database user. If so, workloads that mount the Secret as a file restart too.
+   * Whether the apps switch to another login or key. If so, workloads that mount the Secret as a file restart too.
    * Threat: an app reads its login from the file only at startup, and is locked out when that login is revoked.
    */
   readonly isOtherLogin?: boolean;

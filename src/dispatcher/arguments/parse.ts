@@ -29,7 +29,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   'secret remove': ['destroy', 'del'],
   'secret status': ['describe', 'info'],
   'secret history': ['log', 'versions'],
-  'secret leaked': ['leak', 'revoke'],
+  'secret leaked': ['leak'],
   'secret thaw': ['unfreeze', 'resume'],
   'vault snapshot': ['backup'],
 };

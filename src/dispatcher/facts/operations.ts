@@ -6,6 +6,7 @@ import type { OperationStatus, OperationType } from '../../engine/operation.ts';
 import { proposeType } from '../../proposals/propose/propose.ts';
 import { batchType } from '../../rotation/batch/batch.ts';
 import { rotationOperations } from '../../rotation/kinds/kinds.ts';
+import { revocation } from '../../rotation/revocation/revocation.ts';
 import { rollbackType } from '../../rotation/rollback/rollback.ts';
 import { staged } from '../../rotation/staged/staged.ts';
 import { restoreType } from '../../secrets/restore/state.ts';
@@ -34,6 +35,7 @@ export function operationFacts({ kind, state, fault }: OperationSnapshot): Resul
 
 const operationsWithFacts: readonly OperationType[] = [
   ...rotationOperations,
+  revocation,
   batchType,
   staged,
   setType,

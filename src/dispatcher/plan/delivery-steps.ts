@@ -81,6 +81,7 @@ function consumerSteps(
   updated: ReadonlySet<string>,
   object: StepObject,
 ): readonly PlanStep[] {
+  if (planned.state === 'ready') return [{ action: 'keep', ...object }];
   const step = consumerStep(skipIfSecretIsStale(planned, updated), object);
   // The bot waits for all of a workload's Secrets, but Reloader and Flux react to any one of them.
   const isAutomatic = planned.by === 'reloader' || planned.by === 'flux';

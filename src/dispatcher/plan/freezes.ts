@@ -12,6 +12,7 @@ import { applyType } from '../../proposals/apply/apply.ts';
 import { proposeType } from '../../proposals/propose/propose.ts';
 import { touchedByProposal } from '../../proposals/scope.ts';
 import { rotationOperations } from '../../rotation/kinds/kinds.ts';
+import { revocation } from '../../rotation/revocation/revocation.ts';
 import { restoreType } from '../../secrets/restore/state.ts';
 import { setByHand } from '../../secrets/set/by-hand.ts';
 import { setType } from '../../secrets/set/state.ts';
@@ -25,6 +26,7 @@ interface Freezable {
 
 const freezable: readonly Freezable[] = [
   ...rotationOperations,
+  revocation,
   sync,
   renew,
   setByHand,

@@ -14,10 +14,12 @@ import { credentialsPath, newUserPath } from '../../ports/vault.ts';
 import { applyType } from '../../proposals/apply/apply.ts';
 import { proposeType } from '../../proposals/propose/propose.ts';
 import { takeSnapshot } from '../../recovery/snapshot/snapshot.ts';
+import { credentialRotation } from '../../rotation/kinds/credential.ts';
 import { dualLoginRotation } from '../../rotation/kinds/dual-login.ts';
 import { dynamicRoleRotation } from '../../rotation/kinds/dynamic-role.ts';
 import { kvRotation } from '../../rotation/kinds/kv.ts';
 import { type StaticRoleState, staticRoleRotation } from '../../rotation/kinds/static-role.ts';
+import { revocation } from '../../rotation/revocation/revocation.ts';
 import { effectLines } from '../../secrets/restore/effects.ts';
 import { restoreType } from '../../secrets/restore/state.ts';
 import { setByHand } from '../../secrets/set/by-hand.ts';
@@ -25,6 +27,7 @@ import { type SetByHandState, type SetState, setType } from '../../secrets/set/s
 import type { SyncState } from '../../secrets/sync/state.ts';
 import { sync } from '../../secrets/sync/sync.ts';
 import type { VersionState } from '../../secrets/write/state.ts';
+import { stepsWithCredentials } from './credential-steps.ts';
 import { objectNamer, type PlanViewer, stepsOfDelivery } from './delivery-steps.ts';
 import { generatedKey, noteSteps, stepsOfApply, stepsOfProposal } from './proposal-steps.ts';
 
@@ -47,6 +50,13 @@ const stepsByKind = new Map([
     },
     ...stepsOfDelivery(state, viewer),
   ]),
+  row(credentialRotation.operation, (state, viewer) =>
+    stepsWithCredentials(state, viewer, {
+      ...writeStep(state, viewer),
+      keys: state.properties.map(({ name, recipe }) => (recipe ? generatedKey({ name, recipe }) : { name })),
+    }),
+  ),
+  row(revocation, stepsWithCredentials),
   row(staticRoleRotation.operation, (state, viewer) => [
     roleStep(state, viewer),
     ...stepsOfDelivery(state, viewer),
@@ -113,14 +123,17 @@ function setSteps(
       ? []
       : effectLines({ ...state, restores, effects }, { phase: 'working' });
   return [
-    restores === undefined
-      ? {
-          ...write,
-          keys: keys.map((key) => ({ ...key, kind: 'typed' })),
-          ...(expiry && { settings: { expires: expiry.date } }),
-        }
-      : { ...write, action: 'restore', restoredVersion: restores, keys },
-    ...stepsOfDelivery(state, viewer),
+    ...stepsWithCredentials(
+      state,
+      viewer,
+      restores === undefined
+        ? {
+            ...write,
+            keys: keys.map((key) => ({ ...key, kind: 'typed' })),
+            ...(expiry && { settings: { expires: expiry.date } }),
+          }
+        : { ...write, action: 'restore', restoredVersion: restores, keys },
+    ),
     ...noteSteps(target, [...lines.map(textWithCommands), ...warnings]),
   ];
 }

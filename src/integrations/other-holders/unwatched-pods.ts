@@ -50,6 +50,12 @@ export function podSource(
   locations: ValueLocations,
 ): HolderSource {
   const secrets = locations.secrets.filter((each) => each.namespace === namespace);
+  const includesEndingPods = secrets.some((each) => each.includesEndingPods);
+  const isIgnored = (deletedAt: string | null | undefined): boolean =>
+    deletedAt != null && !includesEndingPods;
+  const unreported = (owner: WorkloadSummary): readonly SecretLocation[] =>
+    includesEndingPods && owner.workload.kind === 'CronJob' ? secrets : missingFromTemplate(owner, secrets);
+
   function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): Reason | undefined {
     const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));
     const use = explainUse(object, createdAt, unwatched);
@@ -67,12 +73,12 @@ export function podSource(
       // Don't match a Rollout's pod to a Deployment by name, because an Argo Rollout often has the same name as the
       // Deployment from which it takes its pod template.
       const isRollout = labels?.[rolloutHashLabel] !== undefined;
-      if (deletionTimestamp != null) return undefined;
+      if (isIgnored(deletionTimestamp)) return undefined;
       const createdAt = Date.parse(creationTimestamp ?? '');
       const workload = isRollout ? undefined : watchedOwnerOf(context, namespace, owner);
       const rollout = isRollout ? rolloutOf(context, namespace, owner) : undefined;
       const reason = workload
-        ? explainUse(object, createdAt, missingFromTemplate(workload, secrets))
+        ? explainUse(object, createdAt, unreported(workload))
         : explain(object, { createdAt, agent: agentReadsOf(annotations), rollout });
       if (reason === undefined) return undefined;
       return { reason, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };

@@ -28,7 +28,7 @@ import {
 } from './progress.ts';
 import { planContextOf, rotationContext, runRotation } from './rotation.ts';
 import { type IndexedItem, type RunningRotation, runningRotations, withRunning } from './running.ts';
-import { BatchState, type ItemRotation, isScheduled } from './state.ts';
+import { BatchState, type ItemRotation, isScheduled, vaultPathOfItem } from './state.ts';
 import { batchWatch, lateFailureCheck, watchedAfter } from './watch.ts';
 import { candidatesForWave, canJoinWave, nextWaveSize } from './waves.ts';
 
@@ -143,7 +143,12 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
   const plan = async ({ item, index }: IndexedItem): Promise<RunningRotation | undefined> => {
     try {
       const earlier = await findEarlierResult(planning, item, batch);
-      if (earlier === undefined) return { ...(await planItem(planning, item, batch)), item, index };
+      if (earlier === undefined)
+        return {
+          ...(await planItem({ ...planning, settings: settingsFor(item, batch) }, item, batch)),
+          item,
+          index,
+        };
       rotations[index] = withResult(item, earlier);
     } catch (error) {
       rotations[index] = withResult(item, skipOrRethrow(context, error));
@@ -155,6 +160,15 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
     for (const each of plans) if (each !== undefined && canJoinWave(wave, each)) wave.push(each);
   }
   await context.save(withRunning(rotations, wave));
+}
+
+/** A path has one item for each issuer's entry. They are one request, so there is no pause between them. */
+function settingsFor(item: ItemRotation, { rotations, settings }: BatchState): BatchState['settings'] {
+  const isSibling = (each: ItemRotation): boolean =>
+    each.version !== undefined &&
+    vaultPathOfItem(each) === vaultPathOfItem(item) &&
+    isDeepStrictEqual(each.view, item.view);
+  return rotations.some(isSibling) ? { ...settings, pauseSeconds: 0 } : settings;
 }
 
 interface WaveOutcome {

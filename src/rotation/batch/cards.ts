@@ -17,10 +17,13 @@ import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { credentialWarnings } from '../../secrets/credentials/cards.ts';
+import { openCredentials } from '../../secrets/credentials/state.ts';
 import { locationWarnings, unknownFormatWarning } from '../../secrets/location-cards.ts';
 import { rollBackAction } from '../../secrets/write/cards.ts';
 import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
+import { versionRotationState } from '../kinds/kinds.ts';
 import { leakFollowUpLines } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
 import { describeAwaitedPods, failingWorkloads, finalItems, problemItems, visibleBatch } from './progress.ts';
@@ -49,13 +52,14 @@ export function itemLabel(rotation: ItemRotation): string {
 
 /** Builds the command that runs this batch again, with any extra flags. */
 function commandFor(
-  { scope, isLeak, location, reason, rollback }: BatchState,
+  { scope, isLeak, location, reason, rollback, revokeFirst }: BatchState,
   ...more: readonly string[]
 ): string {
   const scopes = scope.split(', ');
   const flags = location === undefined ? more : ['--location', location, ...more];
   const words = [...(isLeak ? scopes : [scopes.join(',')]), ...flags];
   if (rollback !== undefined) words.push(rollback ? '--rollback' : '--no-rollback');
+  if (revokeFirst) words.push('--revoke-first');
   const why = reason === undefined ? [] : ['--reason', reason];
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
@@ -103,6 +107,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
         : []),
       ...open,
       ...batchWarnings(plan),
+      ...issuerWarnings(plan),
       // Last, because a phone shows only the lines just above the button.
       ...confirmedLines(state),
     ],
@@ -140,6 +145,27 @@ export function batchWarnings({ state, hasUnknownLocation, unknownFormats }: Bat
       : [
           `${unknownFormatWarning(listSome(unknownFormats))} If an app needs another format, rotate its key separately with --kind.`,
         ]),
+  ];
+}
+
+function issuerWarnings({ state: { isLeak, revokeFirst }, parts }: BatchPlan): readonly string[] {
+  const credentials = parts.flatMap(
+    ({ kind, state }) => versionRotationState(kind, state)?.credentials ?? [],
+  );
+  const issuers = new Set(openCredentials({ credentials }, 'issue').map(({ issuer }) => issuer));
+  const old = `The old credentials at ${listInProse([...issuers])}`;
+  const when = revokeFirst
+    ? ''
+    : ' They stay valid until the apps have switched, unless you add --revoke-first.';
+  const revocation = isLeak
+    ? `${old} will be deleted, even if they were made by hand.${when}`
+    : `${old} will be revoked once the apps have switched.`;
+  const unused = revokeFirst
+    ? ['--revoke-first has no effect, because no issuer can revoke these values.']
+    : [];
+  return [
+    ...(issuers.size === 0 ? unused : [revocation]),
+    ...credentialWarnings({ credentials, revokesFirst: revokeFirst }),
   ];
 }
 

@@ -8,6 +8,8 @@ import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../../ports/vault.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
 import { isActiveLoginVerified, readActiveLogin } from '../../secrets/active-login.ts';
+import { issuerEntriesAt } from '../../secrets/credentials/entries.ts';
+import { unrevokedCredentials } from '../../secrets/metadata/credentials.ts';
 import { isRotatedSince } from '../../secrets/metadata/rotation-policy.ts';
 import { readVerifiedVersion } from '../../secrets/metadata/versions.ts';
 import { hasRead, type NewestValue, newestPassword } from '../../secrets/newest-value.ts';
@@ -40,14 +42,15 @@ export function isReplaced(
     readVerifiedVersion(custom) === currentVersion &&
     isWrittenSince(metadata, since) &&
     keys.every((key) => isRotatedSince(custom, key, since)) &&
-    !(isLeak && isOldLive)
+    !(isLeak && isOldLive) &&
+    !unrevokedCredentials(metadata).some(({ key }) => keys.includes(key))
   );
 }
 
 /** The keys of one KV path, or the password of one static role. */
 export type BatchItem = Pick<PathRotation, 'path' | 'target' | 'properties'> | PlannedRole;
 
-export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location'>;
+export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location' | 'revokeFirst'>;
 
 /** Plans the item's rotation, or throws if the rotation is refused. Changes nothing. */
 export async function planItem(
@@ -64,14 +67,14 @@ export async function planItem(
   const assertApproved = async (): Promise<void> => {
     throw new RefusalError({ code: 'key-removed', target, keys: properties }, `rotating ${target}`);
   };
-  const kind = batchKindFor(request);
+  const kind = batchKindFor(request, context);
   return { kind, state: await kind.plan({ ...context, assertApproved }, request) };
 }
 
 async function requestFor(
   context: PlanContext,
   item: BatchItem,
-  { isLeak, reason, location }: BatchOptions,
+  { isLeak, reason, location, revokeFirst }: BatchOptions,
 ): Promise<RotationRequest> {
   // After a leak every workload restarts, because an app that mounts the value may have read it only at startup.
   const common = { mode: isLeak ? 'all' : 'needed', reason } as const;
@@ -79,7 +82,8 @@ async function requestFor(
     const { target, path, properties } = item;
     // The roles are left out, so that a key with the same name as a role is still rotated as a key.
     const secret = { ...context.secrets.find(target, 'rotate', properties), paths: [path], staticRoles: [] };
-    return { ...common, secret, properties, location };
+    const hasIssuer = issuerEntriesAt(context, path, properties).length > 0;
+    return { ...common, secret, properties, ...(hasIssuer ? { isLeak, revokeFirst } : { location }) };
   }
   // Rotating a role requires permission for that role only, regardless of what else the secret reads.
   const secret = context.secrets.find(item.target, 'read');

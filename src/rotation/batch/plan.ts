@@ -12,9 +12,10 @@ import { hasRoomToGrow } from '../../engine/records/text.ts';
 import type { FreezeScope } from '../../permissions/freeze-scope.ts';
 import { viewField } from '../../ports/fleet.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
-import { credentialsPath } from '../../ports/vault.ts';
+import { credentialsPath, type SecretMetadata } from '../../ports/vault.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
 import { changeInVault } from '../../refusals/refusal-text.ts';
+import { managedKeysAt, splitByIssuer } from '../../secrets/credentials/entries.ts';
 import { existingKeys } from '../../secrets/keys/existing.ts';
 import { findLeaves } from '../../secrets/keys/nested.ts';
 import { readLocations, type StoredLocation, secretKeysAmong } from '../../secrets/metadata/locations.ts';
@@ -98,6 +99,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     reason,
     location,
     rollback: request.rollback,
+    revokeFirst: request.revokeFirst,
     rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
     left: [
       ...plans.flatMap(({ left }) =>
@@ -232,15 +234,17 @@ async function planItems(
     });
     return [
       ...[...paths].map(([path, target]) =>
-        limit(async () => ({
-          ...inView(await planPath(context, request, { path, target })),
-          source: { path, target, ...viewField(context) },
-        })),
+        limit(async () =>
+          (await planPath(context, request, { path, target })).map((plan) => ({
+            ...inView(plan),
+            source: { path, target, ...viewField(context) },
+          })),
+        ),
       ),
       ...roles.map((planned) => limit(() => planRole(context, request, planned).then(inView))),
     ];
   });
-  return Promise.all(plans);
+  return (await Promise.all(plans)).flat();
 }
 
 function scopeTooLarge(scope: string, problem: string): ChatelaineError {
@@ -299,13 +303,13 @@ async function planPath(
   context: RequestContext,
   request: BatchRequest,
   { path, target }: PlannedPath,
-): Promise<ItemPlan> {
+): Promise<readonly ItemPlan[]> {
   const { vault, call } = context;
   try {
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
     const { names, unnamed } = findLeaves(tree);
     const existing = secretKeysAmong(metadata.custom, names);
-    const { isLeak, before: since } = request;
+    const { isLeak } = request;
     const { custom } = metadata;
     const locations = readLocations(custom, existing);
     const locationOf = (name: KeyName): StoredLocation | undefined => locations.get(name) ?? request.location;
@@ -346,22 +350,44 @@ async function planPath(
       left.push({ what: `${count(unnamed, 'unsupported key')} in ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
-    if (
-      properties.length === 0 ||
-      (since !== undefined && isReplaced(metadata, properties, { since, isLeak }))
-    )
-      return { left };
-    const { work, refusal } = await planOrExplain(context, { path, target, properties }, request);
-    if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
-    const isRetry = since !== undefined && isWrittenSince(metadata, since);
-    const unknownFormats = properties
-      .filter((name) => readRecipe(custom, name) === undefined)
-      .map((name) => `${quoteIfWord(name)} in ${target}`);
-    return { left, isRetry, unknownFormats, work, rotation: { target, path, properties, state: 'waiting' } };
+    const groups = splitByIssuer(context, path, properties);
+    const [first = { left: [] }, ...rest] = await Promise.all(
+      groups.map((keys) => planKeys(context, request, { path, target, properties: keys }, metadata)),
+    );
+    return [{ ...first, left: [...first.left, ...left] }, ...rest];
   } catch (error) {
-    if (isKnownError(error, 'vault-missing')) return { left: stepsForMissingPath(context, { path, target }) };
-    return { left: [{ what: target, next: explainFailure(context, error) }] };
+    if (isKnownError(error, 'vault-missing'))
+      return [{ left: stepsForMissingPath(context, { path, target }) }];
+    return [{ left: [{ what: target, next: explainFailure(context, error) }] }];
   }
+}
+
+/** Plans the keys that one rotation replaces. */
+async function planKeys(
+  context: RequestContext,
+  request: BatchRequest,
+  item: Exclude<BatchItem, PlannedRole>,
+  metadata: SecretMetadata,
+): Promise<ItemPlan> {
+  const { isLeak, before: since } = request;
+  const { target, path, properties } = item;
+  if (since !== undefined && isReplaced(metadata, properties, { since, isLeak })) return { left: [] };
+  const { work, refusal } = await planOrExplain(context, item, request);
+  if (refusal !== undefined) return { left: [{ what: target, next: refusal }] };
+  const isRetry = since !== undefined && isWrittenSince(metadata, since);
+  const unknownFormats = properties
+    .filter(
+      (name) =>
+        readRecipe(metadata.custom, name) === undefined && !managedKeysAt(context, path).includes(name),
+    )
+    .map((name) => `${quoteIfWord(name)} in ${target}`);
+  return {
+    left: [],
+    isRetry,
+    unknownFormats,
+    work,
+    rotation: { target, path, properties, state: 'waiting' },
+  };
 }
 
 /**

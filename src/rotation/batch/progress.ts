@@ -9,13 +9,16 @@ import { findProblem } from '../../delivery/cards/problems.ts';
 import { type ConsumerProgress, deliveryFields, hasFailure } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { kvRotation } from '../kinds/kv.ts';
+import { openCredentials } from '../../secrets/credentials/state.ts';
+import { describeCredentials } from '../kinds/batch-notes.ts';
+import { describeRevert } from '../kinds/credential-cards.ts';
 import { staticRoleRotation } from '../kinds/static-role.ts';
 import {
   type PlannedRotation,
   type RunningRotation,
   runningRotations,
   stateOfKind,
+  versionStateOf,
   withRunning,
 } from './running.ts';
 import { type BatchState, type ItemRotation, isRoleItem } from './state.ts';
@@ -61,7 +64,7 @@ export function describeAwaitedPods({ state }: PlannedRotation): string | undefi
 
 /** The KV version that a rotation wrote, if it is known. */
 export function writtenVersion(rotation: PlannedRotation): number | undefined {
-  const write = stateOfKind(kvRotation, rotation)?.write;
+  const write = versionStateOf(rotation)?.write;
   return write?.state === 'written' ? write.version : undefined;
 }
 
@@ -73,17 +76,31 @@ export function stoppedRotations(batch: BatchState): readonly RunningRotation[] 
 /** Returns the item of a rotation that stopped after a write, with an explanation in `why`. */
 function stoppedItem(rotation: RunningRotation, { isLeak }: BatchState): ItemRotation {
   const { item } = rotation;
+  const kv = versionStateOf(rotation);
+  if (kv?.reverted?.state === 'written') return { ...item, state: 'failed', why: describeRevert(kv) };
+  const atIssuers = kv && describeCredentials(kv);
+  // The advice to sync would lock the apps out.
+  const isUnapplied = kv !== undefined && openCredentials(kv, 'apply').length > 0;
+  const sentences = [describeWrite(rotation), !isUnapplied && describeStop(rotation, isLeak), atIssuers];
+  return {
+    ...item,
+    state: 'unverified',
+    why: sentences.filter(Boolean).join(' '),
+    version: writtenVersion(rotation),
+  };
+}
+
+function describeStop(rotation: RunningRotation, isLeak: boolean): string {
+  const { item } = rotation;
   const delivery = Delivery.parse(rotation.state);
   const problem = findProblem(delivery, isRoleItem(item) ? 'password' : 'value');
   const sentences = [
-    describeWrite(rotation),
     problem && `${problem.title}. ${problem.why}`.trim(),
     describeLockOut(delivery, stateOfKind(staticRoleRotation, rotation) !== undefined),
     problem && `After you fix the problem, run ${commandExample(`/secret sync ${item.target}`)}.`,
     isLeak && !isRoleItem(item) && 'The old versions may still be readable.',
   ];
-  const why = sentences.filter(Boolean).join(' ');
-  return { ...item, state: 'unverified', why, version: writtenVersion(rotation) };
+  return sentences.filter(Boolean).join(' ');
 }
 
 /** Returns the workloads that fail with their new value, by the position of their item. */
@@ -147,7 +164,7 @@ export function withRolledBack(batch: BatchState, indexes: readonly number[]): B
 }
 
 function describeWrite(rotation: PlannedRotation): string {
-  const kv = stateOfKind(kvRotation, rotation);
+  const kv = versionStateOf(rotation);
   if (kv !== undefined) {
     const where = `${kv.mount}/${kv.path}`;
     return kv.write.state === 'written'

@@ -5,6 +5,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
 import { uniqueHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
+import { unaccountedSecrets } from '../../delivery/unused-secrets.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import { type ChildState, childContext, runChild } from '../../engine/child.ts';
 import type { Context, StepContext } from '../../engine/operation.ts';
@@ -14,15 +15,14 @@ import { leakedVersionsPatch } from '../../secrets/metadata/leaked-versions.ts';
 import { isVisible } from '../../verdict/inventory-cards.ts';
 import type { BatchNote } from '../kinds/batch-notes.ts';
 import { type BatchResult, withNotes } from '../kinds/definition.ts';
-import { kvRotation } from '../kinds/kv.ts';
-import { findUnrestartedWorkloads, unaccountedSecrets } from '../leaks/holders.ts';
+import { findUnrestartedWorkloads } from '../leaks/holders.ts';
 import { Delivery } from './progress.ts';
 import {
   type PlannedRotation,
   type RunningRotation,
   readRunningState,
   replaceRunningState,
-  stateOfKind,
+  versionStateOf,
 } from './running.ts';
 import type { BatchState } from './state.ts';
 
@@ -76,7 +76,7 @@ async function markLeakedVersions(
   { vault, call }: Context,
   planned: PlannedRotation,
 ): Promise<BatchNote | undefined> {
-  const rotation = stateOfKind(kvRotation, planned);
+  const rotation = versionStateOf(planned);
   if (rotation === undefined) return undefined;
   try {
     await vault.annotate(rotation.path, leakedVersionsPatch(rotation.before), call);
@@ -97,7 +97,7 @@ async function addLeakHolders(
   planned: PlannedRotation,
 ): Promise<void> {
   const delivery = Delivery.parse(context.state);
-  const kv = stateOfKind(kvRotation, planned);
+  const kv = versionStateOf(planned);
   const write = kv && { path: kv.path, keys: kv.properties.map(({ name }) => name) };
   const found = [
     ...(await findUnrestartedWorkloads(planning, delivery, write)),

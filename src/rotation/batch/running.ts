@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { ChildState } from '../../engine/child.ts';
 import type { RotationDefinition } from '../kinds/definition.ts';
-import { type BatchKind, batchKinds } from '../kinds/kinds.ts';
+import { type BatchKind, batchKinds, versionRotationState } from '../kinds/kinds.ts';
 import type { BatchState, ItemRotation } from './state.ts';
 
 /** A rotation that was planned for an item of a batch. */
@@ -74,4 +74,9 @@ export function stateOfKind<Schema extends z.ZodObject>(
   { kind, state }: PlannedRotation,
 ): z.infer<Schema> | undefined {
   return kind.operation.kind === operation.kind ? operation.state.parse(state) : undefined;
+}
+
+/** Returns the rotation's state if it writes a KV version. */
+export function versionStateOf({ kind, state }: PlannedRotation): ReturnType<typeof versionRotationState> {
+  return versionRotationState(kind.operation.kind, state);
 }

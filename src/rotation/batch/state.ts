@@ -8,6 +8,7 @@ import type { PlannedPart } from '../../engine/operation.ts';
 import { withStoredValues } from '../../engine/records/stored-names.ts';
 import { ViewName, type Viewpoint } from '../../ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
+import { credentialRotation } from '../kinds/credential.ts';
 import { batchKinds } from '../kinds/kinds.ts';
 import { StaticRoleState } from '../kinds/static-role.ts';
 
@@ -66,7 +67,12 @@ export type ManualStep = z.infer<typeof ManualStep>;
  * defaults to the first kind whose schema accepts the state.
  */
 const StoredRotation = z.union(
-  batchKinds.map(({ operation: { kind, state } }) => state.extend({ kind: z.literal(kind).default(kind) })),
+  batchKinds.map(({ operation: { kind, state } }) =>
+    // This kind is always stored, and its schema would also accept the state of a KV rotation.
+    state.extend({
+      kind: kind === credentialRotation.operation.kind ? z.literal(kind) : z.literal(kind).default(kind),
+    }),
+  ),
 );
 
 /** Rotations that run at the same time. `index` is the position of a rotation's item in the batch. */
@@ -85,6 +91,8 @@ export const BatchState = z.strictObject({
   location: z.enum(['vault-only']).optional(),
   /** Whether to roll back automatically. Absent if the user left that to the configuration. */
   rollback: z.boolean().optional(),
+  /** Whether leaked credentials are revoked at their issuers before the apps have new ones. */
+  revokeFirst: z.boolean().optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
   left: z.array(ManualStep),
   /** The leaked paths that have no rotation, and only go on the to-do list. */

@@ -1,9 +1,12 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
+import { commandExample } from '../../core/cards/message.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
+import { describeCredential, repairCommand, revokeAction } from '../../secrets/credentials/cards.ts';
+import { type CredentialState, openCredentials } from '../../secrets/credentials/state.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import { hiddenHolderLines, unusedSecretLines, type Visibility } from '../../verdict/inventory-cards.ts';
 
@@ -17,6 +20,7 @@ interface UnverifiedDelivery {
 
 export type BatchNote =
   | UnverifiedDelivery
+  | { readonly code: 'credentials'; readonly state: CredentialState }
   | { readonly code: 'secrets-unused'; readonly secrets: Inventory }
   | { readonly code: 'response-lost' | 'old-versions-readable' }
   | { readonly code: 'metadata-not-saved' | 'leak-not-marked'; readonly error: string }
@@ -33,6 +37,8 @@ function describeNote(note: BatchNote): string {
   switch (note.code) {
     case 'delivery-unverified':
       return describeDelivery(note);
+    case 'credentials':
+      return describeCredentials(note.state);
     case 'secrets-unused':
       return unusedSecretLines(note.secrets).join(' ');
     case 'response-lost':
@@ -58,4 +64,16 @@ function describeDelivery({ delivery, noun, canSee }: UnverifiedDelivery): strin
     ...hiddenHolderLines(deliveryInventory(delivery), canSee),
   ];
   return sentences.filter(Boolean).join(' ');
+}
+
+export function describeCredentials(state: CredentialState): string {
+  const next = [
+    ...openCredentials(state, 'issue').map(
+      (each) => `To revoke it, run ${commandExample(`/${revokeAction(state, each).command}`)}.`,
+    ),
+    ...openCredentials(state, 'apply').map(
+      () => `To repair that, run ${commandExample(`/${repairCommand(state)}`)}.`,
+    ),
+  ];
+  return [...(state.credentials ?? []).map((each) => describeCredential(state, each)), ...next].join(' ');
 }

@@ -12,6 +12,7 @@ import type { Operation, StepContext } from '../../engine/operation.ts';
 import { visibleNamespaces } from '../../permissions/permissions.ts';
 import type { Secret } from '../../permissions/visible-secrets.ts';
 import type { StaticRole } from '../../ports/vault.ts';
+import type { WorkerPort } from '../../secrets/credentials/entries.ts';
 import type { RotationLocation } from '../../secrets/metadata/locations.ts';
 import type { Alphabet, ValueKind } from '../../secrets/values/generate.ts';
 import type { VersionContext } from '../../secrets/write/plan.ts';
@@ -45,6 +46,10 @@ export interface RotationRequest {
   readonly regenerate?: boolean | undefined;
   /** Whether to roll back automatically if the new value breaks an app. By default, the configuration decides. */
   readonly rollback?: boolean | undefined;
+  /** Whether a person has reported the old value as leaked. */
+  readonly isLeak?: boolean;
+  /** Whether to revoke a leaked credential at its issuer before the apps have the new one. */
+  readonly revokeFirst?: boolean | undefined;
 }
 
 /** The format that the user chose for a generated value. An option that wasn't given is absent. */
@@ -61,7 +66,7 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
    */
   readonly operation: Omit<Operation<Schema>, 'card'>;
   /** Whether this kind handles the request. It is asked only if no earlier kind in kinds.ts does. */
-  applies(request: RotationRequest): boolean;
+  applies(request: RotationRequest, ports: WorkerPort): boolean;
   /** Returns the operation's initial state, or throws if the rotation is refused. Changes nothing. */
   plan(context: VersionContext, request: RotationRequest): Promise<z.infer<Schema>>;
   /** The Vault paths that no other operation may change while this one runs. */

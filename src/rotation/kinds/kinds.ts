@@ -3,13 +3,17 @@
 import type { z } from 'zod';
 import type { Lock, Operation } from '../../engine/operation.ts';
 import type { Vault } from '../../ports/vault.ts';
+import type { WorkerPort } from '../../secrets/credentials/entries.ts';
 import { vaultLock } from '../../secrets/write/vault-lock.ts';
+import { credentialRotation } from './credential.ts';
+import { credentialCard } from './credential-cards.ts';
+import { CredentialRotationState } from './credential-state.ts';
 import type { RotationDefinition, RotationKind, RotationRequest } from './definition.ts';
 import { dualLoginRotation } from './dual-login.ts';
 import { dualLoginCard } from './dual-login-cards.ts';
 import { dynamicRoleRotation } from './dynamic-role.ts';
 import { dynamicRoleCard } from './dynamic-role-cards.ts';
-import { kvRotation } from './kv.ts';
+import { KvRotationState, kvRotation } from './kv.ts';
 import { kvCard } from './kv-cards.ts';
 import { staticRoleRotation } from './static-role.ts';
 import { staticRoleCard } from './static-role-cards.ts';
@@ -19,6 +23,7 @@ const rotationKinds: readonly RotationKind[] = [
   row(dualLoginRotation, dualLoginCard),
   row(dynamicRoleRotation, dynamicRoleCard),
   row(staticRoleRotation, staticRoleCard),
+  row(credentialRotation, credentialCard),
   row(kvRotation, kvCard),
 ];
 
@@ -35,16 +40,20 @@ export type BatchKind = RotationKind & Required<Pick<RotationKind, 'finishInBatc
 
 export const batchKinds = rotationKinds.filter((kind): kind is BatchKind => kind.finishInBatch !== undefined);
 
-export function kindFor(request: RotationRequest): RotationKind {
-  return firstThatApplies(rotationKinds, request);
+export function kindFor(request: RotationRequest, ports: WorkerPort): RotationKind {
+  return firstThatApplies(rotationKinds, request, ports);
 }
 
-export function batchKindFor(request: RotationRequest): BatchKind {
-  return firstThatApplies(batchKinds, request);
+export function batchKindFor(request: RotationRequest, ports: WorkerPort): BatchKind {
+  return firstThatApplies(batchKinds, request, ports);
 }
 
-function firstThatApplies<Kind extends RotationKind>(kinds: readonly Kind[], request: RotationRequest): Kind {
-  const kind = kinds.find((each) => each.applies(request));
+function firstThatApplies<Kind extends RotationKind>(
+  kinds: readonly Kind[],
+  request: RotationRequest,
+  ports: WorkerPort,
+): Kind {
+  const kind = kinds.find((each) => each.applies(request, ports));
   if (kind === undefined) throw new Error('no kind of rotation applies');
   return kind;
 }
@@ -57,4 +66,13 @@ export function kindNamed(name: string): RotationKind | undefined {
 /** Builds the locks for the paths that a kind's `locks` returned. */
 export function rotationLocks(vault: Vault, target: string, paths: readonly string[]): readonly Lock[] {
   return paths.map((path) => vaultLock(vault, path, `rotating ${target}`));
+}
+
+/** Returns a rotation's state if its kind writes a KV version. */
+export function versionRotationState(
+  kind: string | undefined,
+  state: unknown,
+): CredentialRotationState | undefined {
+  if (kind === credentialRotation.operation.kind) return CredentialRotationState.parse(state);
+  return kind === kvRotation.operation.kind ? KvRotationState.parse(state) : undefined;
 }

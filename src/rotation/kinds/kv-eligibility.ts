@@ -10,6 +10,7 @@ import {
 import type { KeyTree, SecretMetadata } from '../../ports/vault.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { isAppliedToDatabase } from '../../secrets/checks/key-checks.ts';
+import { managedKeysAt } from '../../secrets/credentials/entries.ts';
 import { findStructuredKeys, isNestedKey } from '../../secrets/keys/nested.ts';
 import { findProtections } from '../../secrets/keys/protected.ts';
 import { checkNotParsed } from '../../secrets/keys/template-uses.ts';
@@ -18,7 +19,7 @@ import { findKeyPair } from '../../secrets/metadata/recipes.ts';
 import type { VersionContext } from '../../secrets/write/plan.ts';
 
 export interface Replaceable {
-  /** The keys that can be replaced with a generated value, without any manual step. */
+  /** The keys that can be replaced with a generated or issued value, without any manual step. */
   readonly replaceable: readonly KeyName[];
   /** The keys whose database would keep the old value, even if a user declared that they are stored only in Vault. */
   readonly lockedOut: readonly KeyName[];
@@ -29,13 +30,13 @@ export interface Replaceable {
 }
 
 export async function findReplaceable(
-  context: DatabaseContext & Pick<VersionContext, 'workloads'>,
+  context: DatabaseContext & Pick<VersionContext, 'workloads' | 'worker'>,
   {
     target,
     path,
     custom,
     tree,
-    properties,
+    properties: all,
     location,
   }: {
     readonly target: string;
@@ -47,6 +48,8 @@ export async function findReplaceable(
     readonly location?: Location | undefined;
   },
 ): Promise<Replaceable> {
+  const managed = managedKeysAt(context, path).filter((name) => all.includes(name));
+  const properties = all.filter((name) => !managed.includes(name));
   const change = { readers: context.secretSync.readersOf(path), path, properties };
   const databases = await findDatabaseUsage(context, change, context.call);
   const locations = knownLocations(custom, properties, location);
@@ -75,5 +78,5 @@ export async function findReplaceable(
       !lockedOut.includes(name) &&
       (locations.get(name) === 'vault-only' || isAppliedToDatabase(name, locations, databases)),
   );
-  return { replaceable, lockedOut, protections };
+  return { replaceable: [...managed, ...replaceable], lockedOut, protections };
 }

@@ -18,7 +18,12 @@ import { recipesPatch } from '../../secrets/metadata/recipes.ts';
 import { alphabets, generate, valueKinds } from '../../secrets/values/generate.ts';
 import { checkRecipesFitYaml } from '../../secrets/values/substitution.ts';
 import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
-import { touchedByVersion, versionFacts, versionFields } from '../../secrets/write/state.ts';
+import {
+  touchedByVersion,
+  type VersionState,
+  versionFacts,
+  versionFields,
+} from '../../secrets/write/state.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
 import { deleteLeakedVersions, findRetention } from '../leaks/delete-versions.ts';
 import type { BatchNote } from './batch-notes.ts';
@@ -57,12 +62,12 @@ export const kvRotation = defineRotation({
   applies: () => true,
   plan: planKvRotation,
   locks: ({ path }) => [path],
-  finishInBatch,
+  finishInBatch: finishVersionInBatch,
   operation: {
     kind: 'rotate',
     state: KvRotationState,
     facts: versionFacts,
-    check: checkPermission,
+    check: checkRotatePermission,
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
@@ -72,11 +77,11 @@ export const kvRotation = defineRotation({
 });
 
 /** One grant has to cover both the secret's namespace and the path. */
-function checkPermission({
+export function checkRotatePermission({
   state,
   permissions,
   actor,
-}: Pick<StepContext<KvRotationState>, 'state' | 'permissions' | 'actor'>): void {
+}: Pick<StepContext<Omit<KvRotationState, 'properties'>>, 'state' | 'permissions' | 'actor'>): void {
   const namespace = namespaceOf(state.target);
   permissions.require(actor, 'rotate', { namespace, path: state.path, holders: otherHoldersOf(state) });
   if (state.location !== undefined) permissions.require(actor, 'policy', { namespace, path: state.path });
@@ -124,7 +129,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     location,
     rollback: request.rollback,
   };
-  checkPermission({ ...context, state });
+  checkRotatePermission({ ...context, state });
   assertNoRefusal([checkRecipesFitYaml(state, state.properties)], `rotating ${secret.name}`);
   return state;
 }
@@ -133,8 +138,8 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
  * Returns the item's result for the batch. After a leak, it first deletes the old versions, provided that the new one
  * was verified everywhere, and that the pods still show this.
  */
-async function finishInBatch(
-  context: StepContext<KvRotationState>,
+export async function finishVersionInBatch(
+  context: StepContext<VersionState>,
   isLeak: boolean,
   planning: PlanContext,
 ): Promise<BatchResult> {

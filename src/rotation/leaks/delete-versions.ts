@@ -14,6 +14,7 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import type { KeyPath } from '../../ports/vault.ts';
+import { unrevokedCredentials } from '../../secrets/metadata/credentials.ts';
 import { isVisible, type Visibility } from '../../verdict/inventory-cards.ts';
 import type { BatchNote } from '../kinds/batch-notes.ts';
 import { findOtherHoldersOfPath } from './holders.ts';
@@ -67,7 +68,14 @@ export async function findRetention(
       .filter(({ workload }) => !rotation.restarted.includes(formatWorkload(workload))),
   );
   const facts = { ...rotation, consumers, others, keys, metadata, readers, otherReaders, isClusterVisible };
-  return decideRetention(facts);
+  const { deletable, kept } = decideRetention(facts);
+  const needed = unrevokedCredentials(metadata)
+    .map(({ version }) => version)
+    .filter((version) => deletable.includes(version));
+  return {
+    deletable: deletable.filter((version) => !needed.includes(version)),
+    kept: [...kept, ...needed.map((version) => ({ version, reason: { code: 'not-revoked' } as const }))],
+  };
 }
 
 /**
@@ -135,6 +143,7 @@ const reasonsWithoutReader = {
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
   'keys-unknown':
     'Vault didn’t report which keys the old versions contain, so Chatelaine can’t tell whether they are still needed.',
+  'not-revoked': 'the worker needs that version to revoke the credential in it.',
   'not-deleted': 'Vault accepted the request, but didn’t delete the version. Delete it in Vault yourself.',
 } as const;
 

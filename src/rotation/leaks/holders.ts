@@ -48,16 +48,6 @@ export async function findUnrestartedWorkloads(
   return [...new Map(holders.map((each) => [otherHolder(each).name, each])).values()];
 }
 
-/**
- * Returns the Secrets without a workload as unverifiable, because whatever read the leaked value from them may still
- * use or accept it. A Secret whose users read it again each time they need it is exempt.
- */
-export function unaccountedSecrets({ others = [] }: DeliveryState): readonly OtherHolder[] {
-  return others
-    .filter((each) => otherHolder(each).state === 'no-workload' && each.reason?.code !== 'read-on-demand')
-    .map((each) => ({ ...each, state: 'unverifiable' }));
-}
-
 async function currentConsumers(
   context: PlanContext,
   { readers }: DeliveryState,

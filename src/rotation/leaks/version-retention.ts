@@ -35,7 +35,15 @@ export interface RetentionFacts {
 }
 
 export type KeepReason =
-  | { readonly code: 'cluster-not-visible' | 'no-readers' | 'superseded' | 'keys-unknown' | 'not-deleted' }
+  | {
+      readonly code:
+        | 'cluster-not-visible'
+        | 'no-readers'
+        | 'superseded'
+        | 'keys-unknown'
+        | 'not-deleted'
+        | 'not-revoked';
+    }
   | { readonly code: 'other-holder'; readonly holder: Holder }
   | { readonly code: 'not-restarted'; readonly reader: string; readonly workload: string }
   | { readonly code: 'other-store' | 'pinned' | 'pin-unknown' | 'not-synced'; readonly reader: string }

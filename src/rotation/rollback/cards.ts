@@ -11,7 +11,13 @@ import { formatWorkload } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { OperationEnd, OperationStatus } from '../../engine/operation.ts';
 import { notificationOf } from '../../engine/operation-message.ts';
-import { incompleteTitle, manualRestoreLines, restoreDeliveryCard } from '../../secrets/restore/cards.ts';
+import { withCredentials } from '../../secrets/credentials/cards.ts';
+import {
+  incompleteTitle,
+  manualRestoreLines,
+  restoreCard,
+  restoreDeliveryCard,
+} from '../../secrets/restore/cards.ts';
 import { pauseLines } from '../../secrets/restore/effects.ts';
 import type { RestoreState } from '../../secrets/restore/state.ts';
 import { rollBackAction } from '../../secrets/write/cards.ts';
@@ -42,7 +48,14 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
     ...obstacleLines(origin, state, policy),
   ];
   const cards = restored.flatMap((item) =>
-    item.restore ? restoredCard(item, item.restore, status, items) : [],
+    item.restore
+      ? withCredentials(
+          restoredCard(item, item.restore, status, items),
+          item.restore,
+          { ...status, fault: item.fault },
+          '',
+        )
+      : [],
   );
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
   if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
@@ -99,7 +112,7 @@ function workingCard(item: RollbackItem, status: OperationStatus): Card {
     state: 'working',
     title: `Rolling back ${nameValue(item)}, because it broke ${nameBroken(item, status)}`,
     lines: [describeFailure(item, status)],
-    steps: item.restore && restoreDeliveryCard(item.restore, status, []).steps,
+    steps: item.restore && restoreCard(item.restore, status).steps,
   };
 }
 
@@ -116,6 +129,10 @@ function notRestoredLines(item: RollbackItem, all: readonly RollbackItem[]): rea
 function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
   const { target, mount, path, version, view, fault } = item;
   const restores = version - 1;
+  if (item.hasIssuer)
+    return [
+      ['To try again, run ', { command: `/secret undo ${target} --path ${path} --version ${restores}` }, '.'],
+    ];
   if (all.every((each) => each.view?.vault === view?.vault))
     return manualRestoreLines({ target, mount, path, restores }, fault?.code);
   const code = `chatelaine secret undo ${target} --path ${path} --version ${restores} --own-login`;

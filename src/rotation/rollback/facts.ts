@@ -1,7 +1,9 @@
 /** Describes an automatic rollback for JSON output. */
 
+import { joinFacts } from '../../core/result/facts.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
+import { credentialFacts } from '../../secrets/credentials/state.ts';
 import {
   failedForMs,
   mayBeRestored,
@@ -37,6 +39,7 @@ export function rollbackFacts(rollback: RollbackState): ResultFacts {
       ...merged('workloads'),
       ...merged('databaseUsers'),
     }),
+    ...joinFacts(restored.flatMap(({ restore }) => (restore === undefined ? [] : credentialFacts(restore)))),
     rollbacks: rollback.items.map(itemFacts),
   };
 }

@@ -17,8 +17,7 @@ import { Delivery, withRolledBack } from '../batch/progress.ts';
 import { runningRotations } from '../batch/running.ts';
 import { type BatchState, isRoleItem } from '../batch/state.ts';
 import { batchWatch } from '../batch/watch.ts';
-import { rotationOperations } from '../kinds/kinds.ts';
-import { KvRotationState, kvRotation } from '../kinds/kv.ts';
+import { rotationOperations, versionRotationState } from '../kinds/kinds.ts';
 import { staticRoleRotation } from '../kinds/static-role.ts';
 import { otherStageLines } from '../staged/cards.ts';
 import { staged } from '../staged/staged.ts';
@@ -66,12 +65,13 @@ function origin<Schema extends z.ZodObject>(definition: Origin<Schema>): Origin 
 
 function ofRotation(kind: string, state: unknown): Omit<FailedDelivery, 'index' | 'target'> {
   const { consumers } = Delivery.parse(state);
-  if (kind !== kvRotation.operation.kind)
+  const kv = versionRotationState(kind, state);
+  if (kv === undefined)
     return {
       consumers,
       written: kind === staticRoleRotation.operation.kind ? 'password-replaced' : 'database-login',
     };
-  const { path, properties, write, rollback } = KvRotationState.parse(state);
+  const { path, properties, write, rollback } = kv;
   const version = write.state === 'written' ? write.version : undefined;
   const keys = properties.map(({ name }) => name);
   return { consumers, rollback, written: version === undefined ? 'writer-unknown' : { path, keys, version } };

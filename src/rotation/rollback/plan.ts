@@ -4,6 +4,8 @@ import { isFailingConsumer } from '../../delivery/cards/failures.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { formatWorkload } from '../../delivery/state.ts';
+import { issuerEntriesAt } from '../../secrets/credentials/entries.ts';
+import { plannedCredential } from '../../secrets/credentials/state.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
 import { findScheduled } from '../../secrets/metadata/rotation-policy.ts';
 import { readPreviousVerifiedVersion } from '../../secrets/metadata/versions.ts';
@@ -50,7 +52,16 @@ export async function planRollback(
       paused: findScheduled(metadata, keys),
     },
     writer: 'worker',
+    ...credentialsOf(context, item),
   };
+}
+
+function credentialsOf(
+  context: PlanContext,
+  { path, keys }: RollbackItem,
+): Pick<RestoreState, 'credentials'> {
+  const credentials = issuerEntriesAt(context, path, keys).map((each) => plannedCredential(each));
+  return credentials.length === 0 ? {} : { credentials };
 }
 
 function planDelivery(
@@ -61,7 +72,16 @@ function planDelivery(
   const secret = context.secrets.find(target, 'rotate', keys, path);
   // A restore creates no key, so there is nothing to approve.
   const planning = { ...context, assertApproved: async (): Promise<void> => undefined };
-  return planVersion(planning, { secret, path, properties: keys, mode, action: 'set', isRestore: true });
+  const issuers = issuerEntriesAt(context, path, keys);
+  return planVersion(planning, {
+    secret,
+    path,
+    properties: keys,
+    mode,
+    action: 'set',
+    isRestore: true,
+    ...(issuers.length > 0 && { issuers }),
+  });
 }
 
 /** Whether the plan leaves a workload to its mounted file, although it has failed or the rotation restarted it. */

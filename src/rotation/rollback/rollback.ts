@@ -24,10 +24,12 @@ import {
 import { toStored } from '../../engine/records/stored-names.ts';
 import { toStoredError } from '../../engine/stored-error.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
+import { issuerEntriesAt } from '../../secrets/credentials/entries.ts';
+import { finishAtIssuers } from '../../secrets/credentials/finish.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
 import { pausedSchedulePatch } from '../../secrets/metadata/rotation-policy.ts';
+import { restoreWithCredentials } from '../../secrets/restore/restore.ts';
 import type { RestoreState } from '../../secrets/restore/state.ts';
-import { writeRestored } from '../../secrets/restore/write.ts';
 import { touchedByVersion } from '../../secrets/write/state.ts';
 import { recordVerified, versionSteps } from '../../secrets/write/steps.ts';
 import { vaultLock } from '../../secrets/write/vault-lock.ts';
@@ -114,7 +116,8 @@ const patienceMs = 30_000;
 const maxDelayMs = 30 * 60_000;
 
 async function rollBack(context: StepContext<RollbackItem>, settings: Settings): Promise<void> {
-  const { path, target, noticedAt } = context.state;
+  const { path, keys, target, noticedAt } = context.state;
+  if (issuerEntriesAt(context, path, keys).length > 0) context.show({ hasIssuer: true });
   // This equals the rotation's lock, so that a lock that is still held isn't released in between.
   await lockWithRetry(context, vaultLock(context.vault, path, `rotating ${target}`), patienceMs);
   const isUnwritten = (context.state.restore?.write.state ?? 'waiting') === 'waiting';
@@ -138,6 +141,7 @@ async function rollBack(context: StepContext<RollbackItem>, settings: Settings):
     context.show({ step: position + 1 });
   }
   context.show({ recoveredAt: await findRecovery(context, context.state) });
+  await finishAtIssuers.run(restoreContext);
 }
 
 async function plan(context: StepContext<RollbackItem>, settings: Settings): Promise<void> {
@@ -154,7 +158,7 @@ async function plan(context: StepContext<RollbackItem>, settings: Settings): Pro
 
 function stepsFor(item: RollbackItem): readonly OperationStep<RestoreState>[] {
   return versionSteps<RestoreState>(
-    { name: 'restore', action: 'rollback', run: (context) => writeRestored(context) },
+    { name: 'restore', action: 'rollback', run: (context) => restoreWithCredentials(context) },
     // If the rotation couldn't be recorded, its keys are still due, and would break the app again the next night.
     (_state, custom) => pausedSchedulePatch(custom, item.keys),
     {

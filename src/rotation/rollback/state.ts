@@ -32,6 +32,8 @@ export const RollbackItem = z.strictObject({
   restore: RestoreState.optional(),
   /** The index of the restore's next step. */
   step: z.int().min(0),
+  /** Set if restoring the version in Vault isn't enough. */
+  hasIssuer: z.literal(true).optional(),
   obstacle: Obstacle.optional(),
   fault: StoredError.optional(),
   hasEnded: z.literal(true).optional(),

@@ -9,6 +9,7 @@ import type { RequestContext, StartRequest } from '../../engine/operation.ts';
 import type { RecordKind } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
+import { splitByIssuer, type WorkerPort } from '../../secrets/credentials/entries.ts';
 import { batchType } from '../batch/batch.ts';
 import { problemItems } from '../batch/progress.ts';
 import type { PlannedPath, PlannedRole } from '../batch/selection.ts';
@@ -128,6 +129,7 @@ async function claimDueRotations(
 export function scheduledBatchState(
   due: readonly ((PlannedPath & { readonly property: KeyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,
+  ports: WorkerPort = {},
 ): BatchState {
   const roles = due.flatMap((each) => (isRoleItem(each) ? [each] : []));
   const byPath = Map.groupBy(
@@ -135,12 +137,18 @@ export function scheduledBatchState(
     ({ path }) => path,
   );
   const rotations: readonly ItemRotation[] = [
-    ...[...byPath].map(([path, all]) => ({
-      path,
-      target: all[0]?.target ?? path,
-      properties: all.map(({ property }) => property),
-      state: 'waiting' as const,
-    })),
+    ...[...byPath].flatMap(([path, all]) =>
+      splitByIssuer(
+        ports,
+        path,
+        all.map(({ property }) => property),
+      ).map((properties) => ({
+        path,
+        target: all[0]?.target ?? path,
+        properties,
+        state: 'waiting' as const,
+      })),
+    ),
     ...roles.map(({ role, target }) => ({ role, target, state: 'waiting' as const })),
   ];
   return {
@@ -156,7 +164,7 @@ export function scheduledBatchState(
 
 /** Rotates the overdue values as one batch, with the actor's permissions. */
 export async function startDueRotations(
-  context: StartContext & Pick<RequestContext, 'clock' | 'settings' | 'fleet'>,
+  context: StartContext & Pick<RequestContext, 'clock' | 'settings' | 'fleet' | 'worker'>,
   due: readonly OverdueRotation[],
 ): Promise<ScheduledOutcome> {
   const all = due.map(({ role, ...each }) =>
@@ -179,7 +187,7 @@ export async function startDueRotations(
   const operations = {
     start: (request: StartRequest) => context.operations.start({ ...request, onFinalState }),
   };
-  const state = scheduledBatchState(all, { since, settings: context.settings });
+  const state = scheduledBatchState(all, { since, settings: context.settings }, context);
   await start({ ...context, operations }, batchType, { ...state, ...clusterFields(context) });
   return outcome;
 }

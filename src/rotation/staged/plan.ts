@@ -33,7 +33,7 @@ export async function planStage(
     throw new RefusalError({ code: 'no-first-value', reader: target, keys }, `rotating ${target}`);
   };
   const request = { ...options, secret, path };
-  const kind = kindFor(request);
+  const kind = kindFor(request, context);
   return { kind: kind.operation.kind, state: await kind.plan({ ...context, assertApproved }, request) };
 }
 

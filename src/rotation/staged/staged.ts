@@ -14,7 +14,7 @@ import { defineOperation, type StepContext, type WatchContext } from '../../engi
 import { notificationOf } from '../../engine/operation-message.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { Delivery } from '../batch/progress.ts';
-import { KvRotationState } from '../kinds/kv.ts';
+import { versionRotationState } from '../kinds/kinds.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
 import { stagedCard, stagedFacts } from './cards.ts';
 import { planStage, stageLocks } from './plan.ts';
@@ -63,7 +63,7 @@ async function findFailedStages(
 ): Promise<Partial<StagedState> | undefined> {
   const { stages } = context.state;
   const deliveries = stages.map((stage) => {
-    const kv = KvRotationState.safeParse(stage.work?.state).data;
+    const kv = versionRotationState(stage.work?.kind, stage.work?.state);
     const written = kv && { path: kv.path, version: kv.write.version };
     return { view: stage.view, consumers: consumersOf(stage), written };
   });

@@ -45,6 +45,18 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
   },
 };
 
+const revokeAtIssuer: NextStep = {
+  permission: 'rotate',
+  action: (item) => ({
+    label: `Revoke the old credential of ${item.target}`,
+    command: `secret revoke ${argumentsOf(item)}`,
+  }),
+};
+
+function nextStepOf({ kind, next }: Pick<WorkItem, 'kind' | 'next'>): NextStep {
+  return kind === 'old-credential' && next === 'revoke' ? revokeAtIssuer : nextSteps[next];
+}
+
 function argumentsOf({ target, key, path, role, readers }: WorkItem): string {
   const needsPath =
     path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1);
@@ -52,7 +64,7 @@ function argumentsOf({ target, key, path, role, readers }: WorkItem): string {
 }
 
 export function nextAction(item: WorkItem): Action {
-  return nextSteps[item.next].action(item);
+  return nextStepOf(item).action(item);
 }
 
 const maxActions = 3;
@@ -80,8 +92,8 @@ export function dismissAction(item: WorkItem): Action {
 /** Whether the actor has a permission for the item, by default the one that its next step needs. */
 export function mayWorkOn(
   { permissions, actor }: { readonly permissions: Permissions; readonly actor: Actor },
-  { next, path, role, readers }: WorkItem,
-  permission = nextSteps[next].permission,
+  { kind, next, path, role, readers }: WorkItem,
+  permission = nextStepOf({ kind, next }).permission,
 ): boolean {
   const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
   return readers.some(({ namespace }) => permissions.allows(actor, permission, { namespace, ...scope }));

@@ -1,7 +1,16 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
 import { daysUntil } from '../../core/expiry-date.ts';
+import { dayMs } from '../../core/time.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
+import {
+  type CredentialRecord,
+  isDueForDeletion,
+  readCredentialRecords,
+  unappliedPasswords,
+  unrevokedCredentials,
+  wasRotatedAtIssuer,
+} from '../../secrets/metadata/credentials.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
 import {
   isInVersion,
@@ -39,13 +48,23 @@ function eachValue(
 }
 
 function replacementOf({ key }: ValueRecord, { custom }: SecretMetadata): WorkFinding['next'] {
-  return readLocations(custom, [key]).get(key) === 'vault-only' ? 'rotate' : 'set';
+  return readLocations(custom, [key]).get(key) === 'vault-only' || wasRotatedAtIssuer(custom, key)
+    ? 'rotate'
+    : 'set';
+}
+
+/** A rotation at the issuer revokes the value that it replaces. */
+function isRevokedByHand(value: ValueRecord, { custom }: SecretMetadata): boolean {
+  return (
+    awaitsRevocation(custom, value) &&
+    (value.replacedIn !== undefined || !wasRotatedAtIssuer(custom, value.key))
+  );
 }
 
 export const findLeaked = eachValue((value, metadata) => {
   const { leaked: date, replacedIn } = value;
   if (date === undefined) return undefined;
-  if (awaitsRevocation(metadata.custom, value)) return { date, next: 'revoke' };
+  if (isRevokedByHand(value, metadata)) return { date, next: 'revoke' };
   if (replacedIn === undefined) return { date, next: replacementOf(value, metadata) };
   if (!isOutOfUse(metadata.custom, value)) return { date, next: 'sync' };
   // A rollback needs a version that is still readable, and a revoked value is of no use to anyone.
@@ -99,7 +118,8 @@ export function findOverdueKeys({ policies, facts }: Subject, now: number): read
     .filter(({ due }) => Date.parse(due) <= now)
     .map((policy) => {
       const location = facts?.keys.find(({ key }) => key === policy.property)?.location;
-      const next = location === 'external' ? 'set' : 'rotate';
+      const hasIssuer = wasRotatedAtIssuer(facts?.metadata.custom ?? {}, policy.property ?? '');
+      const next = location === 'external' && !hasIssuer ? 'set' : 'rotate';
       return { key: policy.property, occurrence: policy.due, date: policy.due, policy, next };
     });
 }
@@ -119,4 +139,27 @@ export function findFailingSync({ failure }: Subject): readonly WorkFinding[] {
 export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {
   const items = unreadableValueRecords(facts?.metadata.custom ?? {});
   return items.length === 0 ? [] : [{ occurrence: items.join(), next: 'inspect' }];
+}
+
+function perKey(records: readonly CredentialRecord[], next: WorkFinding['next']): readonly WorkFinding[] {
+  const newest = new Map(records.map((each) => [each.key, each]));
+  return [...newest.values()].map(({ key, version }) => ({
+    key,
+    version,
+    occurrence: `${next} ${version}`,
+    next,
+  }));
+}
+
+export function findOldCredentials({ facts }: Subject, now: number): readonly WorkFinding[] {
+  const records = readCredentialRecords(facts?.metadata.custom ?? {});
+  if (facts === undefined || records.length === 0) return [];
+  const overdue = records.filter((each) => isDueForDeletion(each, now - dayMs));
+  return [...perKey(unrevokedCredentials(facts.metadata), 'revoke'), ...perKey(overdue, 'inspect')];
+}
+
+export function findUnappliedPasswords({ facts }: Subject): readonly WorkFinding[] {
+  const records = facts === undefined ? [] : unappliedPasswords(facts.metadata);
+  // The oldest record names the last password that is known to have worked.
+  return records.length === 0 ? [] : perKey(records.toReversed(), 'inspect');
 }

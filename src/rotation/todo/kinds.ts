@@ -7,10 +7,12 @@ import {
   findExpiring,
   findFailingSync,
   findLeaked,
+  findOldCredentials,
   findOverdueKeys,
   findPaused,
   findPendingRevocations,
   findRevokedInUse,
+  findUnappliedPasswords,
   findUndelivered,
   findUnreadableRecords,
 } from './findings.ts';
@@ -28,6 +30,16 @@ const rows = {
         : `Replace ${what}: its value was reported as revoked on ${date}.`,
   },
   expired: { label: 'expired', isWarning: true, find: findExpired, describe: describeExpiry },
+  'password-not-set': {
+    label: 'password not set',
+    isWarning: true,
+    find: findUnappliedPasswords,
+    describe: (what, { target, path, version }) => [
+      `The database may not accept ${what}. Unless a rotation is still running, run `,
+      { command: `/secret undo ${target} --path ${path} --version ${version}` },
+      '.',
+    ],
+  },
   'sync-failing': {
     label: 'can’t sync',
     isWarning: true,
@@ -42,6 +54,19 @@ const rows = {
       `Can’t tell whether ${what} has leaked or expired. Repair or remove chatelaine-values in the custom metadata of ${path}.`,
   },
   expiring: { label: 'expires soon', isWarning: true, find: findExpiring, describe: describeExpiry },
+  'old-credential': {
+    label: 'old credential not removed',
+    isWarning: true,
+    find: findOldCredentials,
+    describe: (what, { next }) =>
+      next === 'revoke'
+        ? `A replaced credential of ${what} may still be valid at its issuer.`
+        : [
+            `A disabled credential of ${what} is overdue for deletion. Check its issuer with `,
+            { command: '/vault doctor' },
+            '.',
+          ],
+  },
   revocation: {
     label: 'old value not revoked',
     find: findPendingRevocations,

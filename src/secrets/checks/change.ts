@@ -7,6 +7,7 @@ import type { DeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import type { DeliveryRequest } from '../../delivery/plan/plan.ts';
 import type { Recipients } from '../../delivery/plan/recipients.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
+import type { IssuerEntry } from '../../ports/issuers.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata } from '../../ports/vault.ts';
 import type { Refusal, WriteAction } from '../../refusals/refusal.ts';
@@ -37,6 +38,8 @@ export interface KvWrite {
   readonly location?: RotationLocation | undefined;
   /** Whether the request specifies a format, so that the stored recipe isn't needed. */
   readonly hasFormat?: boolean | undefined;
+  /** The entries whose issuers take part in this write. */
+  readonly issuers?: readonly IssuerEntry[] | undefined;
 }
 
 interface StaticRoleChange {

@@ -70,6 +70,7 @@ function checkEarlierClustersLoaded(
 /** Whether a database will reject the old value. */
 function replacesPassword(source: VaultChange): boolean {
   if (source.type !== 'kv') return source.type === 'static-role';
+  if (!source.isRestore && source.issuers?.some(({ method }) => method === 'apply')) return true;
   return source.keys.some((key) => isSetInAnyDatabase(key, source.databases));
 }
 

@@ -6,12 +6,20 @@ import { dayMs } from '../../core/time.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
+import { issuerEntriesAt, managedKeysAt, type WorkerPort } from '../credentials/entries.ts';
+import { unappliedPasswords } from '../metadata/credentials.ts';
 import type { CustomMetadata } from '../metadata/lists.ts';
+import type { Versioned } from '../metadata/values/records.ts';
 import { readVerifiedVersion, readWriteTimes } from '../metadata/versions.ts';
 import type { ChangeCheck, KvWrite, PathMetadata, PlannedChange } from './change.ts';
 
 export const pathChecks: readonly ChangeCheck<KvWrite>[] = [
   ({ source }, { vault }) => checkManager(`${vault.mount}/${source.path}`, source.metadata.custom),
+  checkIssuerTakesPart,
+  ({ target, source: { path, metadata, issuers, isRestore } }, context) =>
+    isRestore || issuers?.some(({ method }) => method === 'apply')
+      ? undefined
+      : checkPasswordsSet(context, { target, path }, metadata),
   checkRateLimits,
   ({ source }, context) => checkPinsSurvive(context, source.path, source.metadata),
   ({ recipients }, context) =>
@@ -110,4 +118,27 @@ export function checkSomeReaderUpdates(
     return blocker !== undefined && isVisible ? { reader: formatObjectName(each), blocker } : [];
   });
   return { code: 'no-reader-updates', readers, hidden: all.length - readers.length };
+}
+
+/** An issuer accepts neither a random value nor a password that nobody has set there. A person may enter a key. */
+function checkIssuerTakesPart(
+  { target, source }: PlannedChange<KvWrite>,
+  context: PlanContext,
+): Refusal | undefined {
+  const { path, keys, existing, action, isRestore, issuers } = source;
+  if (isRestore || issuers !== undefined) return undefined;
+  const entry = issuerEntriesAt(context, path, keys).find(
+    ({ method, secretKey }) => action === 'rotate' || (method === 'apply' && existing.includes(secretKey)),
+  );
+  return entry && { code: 'managed-by-issuer', target, key: entry.secretKey, issuer: entry.issuer };
+}
+
+/** Refuses to deliver a path whose database may not have the password in it. */
+export function checkPasswordsSet(
+  ports: WorkerPort,
+  { target, path }: { readonly target: string; readonly path: VaultPath },
+  metadata: Versioned,
+): Refusal | undefined {
+  const record = unappliedPasswords(metadata).find(({ key }) => managedKeysAt(ports, path).includes(key));
+  return record && { code: 'password-not-set', target, path, key: record.key, version: record.version };
 }

@@ -17,7 +17,9 @@ const checks: readonly ChangeCheck[] = [
   ...pathChecks.map((check) => forKv(check)),
   ...roleChecks,
   ...deliveryChecks,
-  ...keyChecks.map((check) => forKv(check, ({ action }) => action === 'rotate')),
+  ...keyChecks.map((check) =>
+    forKv(check, ({ action, issuers }) => action === 'rotate' && issuers === undefined),
+  ),
 ];
 
 function forKv(check: ChangeCheck<KvWrite>, applies: (write: KvWrite) => boolean = () => true): ChangeCheck {

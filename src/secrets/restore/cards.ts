@@ -7,10 +7,11 @@ import { isUnready } from '../../delivery/inventory.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { credentialWarnings, withCredentials } from '../credentials/cards.ts';
+import { openCredentials } from '../credentials/state.ts';
 import { versionCard } from '../write/cards.ts';
 import { restoreCommand } from '../write/command-by-hand.ts';
 import { isOtherVersion } from '../write/compare-restored.ts';
-import type { VersionState } from '../write/state.ts';
 import { effectLines } from './effects.ts';
 import type { RestoreState } from './state.ts';
 
@@ -30,6 +31,11 @@ export function restorePreviewCard(
     lines: [
       `Nothing has changed yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
       ...effectLines(state, { phase: 'working' }),
+      ...openCredentials(state, 'issue').map(
+        ({ issuer }) =>
+          `The credential in v${restores} will be enabled at ${issuer}, and the current one revoked once the apps have switched.`,
+      ),
+      ...credentialWarnings(state),
       ...warnings,
     ],
     actions: [{ label: `Roll back to v${restores}`, command, style: 'danger' }],
@@ -37,6 +43,15 @@ export function restorePreviewCard(
 }
 
 export function restoreCard(state: RestoreState, status: OperationStatus): Card {
+  return withCredentials(
+    versionRestoreCard(state, status),
+    state,
+    status,
+    `Rolling back ${state.target} to v${state.restores}`,
+  );
+}
+
+function versionRestoreCard(state: RestoreState, status: OperationStatus): Card {
   const { target, restores, write } = state;
   const card = restoreDeliveryCard(state, status, [...effectLines(state, status), ...state.warnings]);
   if (card.state === 'working') return { ...card, title: `Rolling back ${target} to v${restores}` };
@@ -132,9 +147,11 @@ const manualWarnings: Readonly<Record<string, string>> = {
 
 /** Says how to roll back without the worker. `code` is the error that kept the bot from doing so. */
 export function manualRestoreLines(
-  state: Pick<VersionState, 'target' | 'mount' | 'path'> & { readonly restores: number },
+  state: Pick<RestoreState, 'target' | 'mount' | 'path' | 'restores' | 'credentials'>,
   code: string | undefined,
 ): readonly Text[] {
+  // A rollback in Vault alone would deliver a credential that its issuer may no longer accept.
+  if (state.credentials !== undefined) return [];
   const warning = manualWarnings[code ?? ''] ?? '';
   return [
     [

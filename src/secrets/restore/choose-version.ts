@@ -4,7 +4,9 @@ import { commandExample, say, storedCommand, suggest, type Wording } from '../..
 import { ChatelaineError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Context } from '../../engine/operation.ts';
+import type { IssuerEntry } from '../../ports/issuers.ts';
 import { type SecretMetadata, undeleteCommand } from '../../ports/vault.ts';
+import { issuerEntriesAt } from '../credentials/entries.ts';
 import { existingKeyNames } from '../keys/existing.ts';
 import { mayHaveLeaked } from '../metadata/leaked-versions.ts';
 import { findLastHealthyVersion, readLastRestore } from '../metadata/restores.ts';
@@ -22,13 +24,15 @@ interface ChosenRestore {
   /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
   readonly keys: readonly KeyName[];
   readonly effects: RestoreEffects;
+  /** The entries whose credentials may change. Absent if there are none. */
+  readonly issuers: readonly IssuerEntry[] | undefined;
   /** The newest version, from which the rest was worked out. */
   readonly current: number;
 }
 
 /** Throws bad-argument, with advice, if there is no version that Vault can restore. Changes nothing. */
 export async function findRestore(
-  { vault, call, clock }: Pick<Context, 'vault' | 'call' | 'clock'>,
+  { vault, call, clock, worker }: Pick<Context, 'vault' | 'call' | 'clock' | 'worker'>,
   { target, path, version }: VersionChoice,
 ): Promise<ChosenRestore> {
   const [metadata, current] = await Promise.all([
@@ -44,7 +48,17 @@ export async function findRestore(
   const keys = [...new Set([...current, ...restored])].toSorted();
   const removed = current.filter((name) => !restored.includes(name));
   const effects = findEffects(metadata, restores, { keys, removed }, clock.now());
-  return { restores, keys, effects, current: metadata.currentVersion };
+  const mayChangeAny = effects.mayRevertOthers || (readLastRestore(metadata.custom)?.version ?? 0) > restores;
+  const issuers = issuerEntriesAt({ worker }, path).filter(
+    ({ secretKey }) => restored.includes(secretKey) && (mayChangeAny || effects.reverted.includes(secretKey)),
+  );
+  return {
+    restores,
+    keys,
+    effects,
+    issuers: issuers.length === 0 ? undefined : issuers,
+    current: metadata.currentVersion,
+  };
 }
 
 function findDefaultVersion(target: string, metadata: SecretMetadata): number {

@@ -1,7 +1,10 @@
 /** The operation that restores an earlier KV version and delivers it. */
 
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
-import { defineOperation, type Operation } from '../../engine/operation.ts';
+import { defineOperation, type Operation, type StepContext } from '../../engine/operation.ts';
+import { applyPasswords } from '../credentials/apply.ts';
+import { finishAtIssuers } from '../credentials/finish.ts';
+import { writeWithCredentials } from '../credentials/prepare.ts';
 import { checkSet } from '../set/plan.ts';
 import { touchedByVersion } from '../write/state.ts';
 import { afterVersion, versionSteps } from '../write/steps.ts';
@@ -18,10 +21,22 @@ export function restoreOperation(ownLogin?: OwnLoginRestore): Operation<typeof R
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
     ...afterVersion,
-    steps: versionSteps<RestoreState>({
-      name: 'restore',
-      action: 'undo',
-      run: (context) => writeRestored(context, ownLogin),
-    }),
+    steps: [
+      ...versionSteps<RestoreState>({
+        name: 'restore',
+        action: 'undo',
+        run: (context) => restoreWithCredentials(context, ownLogin),
+      }),
+      finishAtIssuers,
+    ],
   });
+}
+
+/** Restores the version, and makes the issuers accept its credentials again. */
+export async function restoreWithCredentials(
+  context: StepContext<RestoreState>,
+  ownLogin?: OwnLoginRestore,
+): Promise<void> {
+  await writeWithCredentials(context, () => writeRestored(context, ownLogin));
+  await applyPasswords(context);
 }

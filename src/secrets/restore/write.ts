@@ -1,10 +1,8 @@
 /** The step that gets an earlier version written as the newest one. The bot never sees its values. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
-import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError, isTransient } from '../../core/errors.ts';
+import { ChatelaineError } from '../../core/errors.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { ViewName } from '../../ports/fleet.ts';
 import {
@@ -12,8 +10,8 @@ import {
   type RestoreOutcome,
   type RestoreRequest,
   type WorkerFailure,
-  workerDeadlineMs,
 } from '../../ports/worker.ts';
+import { runWorkerJob, versionAfterJob } from '../worker-job.ts';
 import { compareRestored } from '../write/compare-restored.ts';
 import { isWriteFinished } from '../write/write-step.ts';
 import type { RestoreState } from './state.ts';
@@ -26,9 +24,6 @@ export type OwnLoginRestore = (
 ) => Promise<RestoreOutcome>;
 
 type RestoreContext = StepContext<RestoreState>;
-
-/** How long the API server or Vault may be unavailable. */
-const outageMs = 60_000;
 
 /**
  * Safe to repeat: the same request finds the same Job, and check-and-set lets only one write succeed. Throws unless
@@ -46,7 +41,7 @@ export async function writeRestored(context: RestoreContext, ownLogin?: OwnLogin
     return context.save({ write: { state: 'written', version: outcome.version, tookMs } });
   // After a takeover, the version that is in the way may be from this operation's first attempt.
   const isCertain = outcome.state === 'not-written' && !isResumed;
-  const newest = isCertain ? context.state.before : await readNewest(context);
+  const newest = isCertain ? context.state.before : await versionAfterJob(context, context.state.path);
   if (newest === undefined || newest <= context.state.before)
     throw await notRestored(context, outcome, newest);
   const mismatch = await compareRestored(context, { written: newest, restores });
@@ -61,37 +56,17 @@ async function attempt(
   isResumed: boolean,
   ownLogin: OwnLoginRestore | undefined,
 ): Promise<RestoreOutcome> {
-  const { id, worker, clock, call, view, state } = context;
+  const { id, worker, call, view, state } = context;
   const request = { id, path: state.path, version: state.restores, current: state.before };
   // A bot pod that takes over from the CLI has neither the user's token nor their consent to use the worker.
   if (state.writer === 'requester')
     return ownLogin?.(view, request, call) ?? { state: 'unconfirmed', reason: 'killed' };
   if (worker === undefined) return { state: 'not-written', reason: 'invalid-request' };
-  let mayExist = isResumed;
-  const start = (): Promise<void> =>
-    worker.startRestore(request, call).catch((error: unknown) => {
-      mayExist ||= isTransient(error);
-      throw error;
-    });
-  try {
-    await retryWhileUnavailable(clock, call, start, { timeoutMs: outageMs });
-  } catch (error) {
-    if (!mayExist && isRecoverableOrFrozen(error, call)) await context.save({ write: { state: 'waiting' } });
-    throw error;
-  }
-  const waiting = context.within(workerDeadlineMs);
-  return retryWhileUnavailable(clock, waiting, () => worker.awaitRestore(request, waiting));
-}
-
-/** Returns undefined if Vault can't be asked. */
-async function readNewest({ vault, clock, call, state }: RestoreContext): Promise<number | undefined> {
-  try {
-    const read = async (): Promise<number> => (await vault.metadata(state.path, call)).currentVersion;
-    return await retryWhileUnavailable(clock, call, read, { timeoutMs: outageMs });
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  return runWorkerJob(context, {
+    start: (each) => worker.startRestore(request, each),
+    wait: (each) => worker.awaitRestore(request, each),
+    onRefused: isResumed ? undefined : () => context.save({ write: { state: 'waiting' } }),
+  });
 }
 
 /** The worker's wording doesn't fit if the CLI did the restore. */

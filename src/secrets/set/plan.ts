@@ -15,6 +15,7 @@ import type { SecretMetadata, SecretValues } from '../../ports/vault.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { findSecretToChange } from '../choose-path.ts';
+import { managedKeysAt } from '../credentials/entries.ts';
 import { findSuspectedEncryptionKeys } from '../keys/encryption.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../keys/nested.ts';
 import { checkValueFitsUrls } from '../keys/template-uses.ts';
@@ -22,11 +23,11 @@ import { isConfirmedRotatable, readLocations, locations as validLocations } from
 import type { Versioned } from '../metadata/values/records.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../values/decoding.ts';
 import { substitutionWarnings } from '../values/substitution.ts';
-import { planVersion, type VersionContext } from '../write/plan.ts';
+import { planVersion, type VersionContext, type VersionRequest } from '../write/plan.ts';
 import { planIssuedValues } from './issued-values.ts';
 import { SetState } from './state.ts';
 
-export interface SetOptions {
+export interface SetOptions extends Pick<VersionRequest, 'issuers'> {
   readonly target: string;
   readonly properties: readonly KeyName[];
   readonly mode: RestartMode;
@@ -93,7 +94,11 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     ...issuedValues({ custom, currentVersion: state.before }, { properties, replaced }, options),
     warnings: [
       ...encryptionWarnings(custom, changed, suspected),
-      ...locationWarnings(custom, secret.name, replaced),
+      ...locationWarnings(
+        custom,
+        secret.name,
+        replaced.filter((key) => !managedKeysAt(context, path).includes(key)),
+      ),
       ...(options.isRestore ? [] : substitutionWarnings(state)),
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],

@@ -17,7 +17,9 @@ import { DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
 import type { Consumer, Secret } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
+import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { type ActiveLogin, readActiveLogin } from '../active-login.ts';
+import { checkPasswordsSet } from '../checks/path-checks.ts';
 import { currentLocations } from '../current-locations.ts';
 import { databaseUserKey } from '../metadata/versions.ts';
 import {
@@ -42,7 +44,14 @@ export async function planSync(
   const { versions, others, doubtAbout } = await predictVersionEffects(
     context,
     await Promise.all(
-      secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
+      secret.paths.map(async (path) => {
+        const metadata = await vault.metadata(path, call);
+        assertNoRefusal(
+          [checkPasswordsSet(context, { target: secret.name, path }, metadata)],
+          `syncing ${secret.name}`,
+        );
+        return newestVersion(path, metadata);
+      }),
     ),
   );
   const activeLogin = await readActiveLogin(context, secret.target);

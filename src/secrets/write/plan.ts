@@ -30,7 +30,7 @@ export interface VersionContext extends PlanContext {
   assertApproved(path: VaultPath, names: readonly KeyName[], call: Call): Promise<void>;
 }
 
-export interface VersionRequest extends Pick<KvWrite, 'action' | 'location' | 'hasFormat'> {
+export interface VersionRequest extends Pick<KvWrite, 'action' | 'location' | 'hasFormat' | 'issuers'> {
   readonly secret: Secret;
   readonly path: VaultPath;
   /** The keys to write. If empty, the path must have exactly one key, and that key is written. */
@@ -91,22 +91,24 @@ export async function planVersion(context: VersionContext, request: VersionReque
   // A restore may bring back keys that the current version lacks.
   const keys = request.isRestore ? [...properties, ...expected] : properties;
   const recipients = await recipientsOfKeys(context, { path, keys, tree });
+  const { issuers } = request;
+  const rules = { mode, ...(issuers && { isOtherLogin: true }) };
   const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders, deniedRestarts] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, properties }, context.call),
     findOtherHolders(context, recipients.locations),
-    findDeniedRestarts(context, recipients, { mode }),
+    findDeniedRestarts(context, recipients, rules),
   ]);
   const isRestore = request.isRestore === true;
-  const facts = { path, keys: properties, existing, tree, metadata, databases, unchecked };
+  const facts = { path, keys: properties, existing, tree, metadata, databases, unchecked, issuers };
   const delivery = await planChange(context, {
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
     recipients: { ...recipients, databases, holders },
     deniedRestarts,
     request: {
-      mode,
-      isPassword: isCheckedElsewhere(properties, databases, metadata.custom),
+      ...rules,
+      isPassword: isCheckedElsewhere(facts),
       activity,
       regenerate,
     },
@@ -135,11 +137,13 @@ function keysToChooseFrom(
 }
 
 /** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */
-function isCheckedElsewhere(
-  keys: readonly KeyName[],
-  databases: DatabaseUsage,
-  custom: SecretMetadata['custom'],
-): boolean {
+function isCheckedElsewhere({
+  keys,
+  databases,
+  metadata: { custom },
+  issuers,
+}: Pick<KvWrite, 'keys' | 'databases' | 'metadata' | 'issuers'>): boolean {
+  if (issuers?.some(({ method }) => method === 'apply')) return true;
   const locations = readLocations(custom, keys);
   return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
 }

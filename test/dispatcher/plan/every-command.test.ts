@@ -6,6 +6,7 @@ import { CommandResult } from '../../../src/core/result/schema.ts';
 import { isReadOnly } from '../../../src/dispatcher/command.ts';
 import { toolOf } from '../../../src/terminal/mcp/tools.ts';
 import { exitCodeOf } from '../../../src/terminal/result.ts';
+import { openWithIssuers } from '../../support/fake-issuers.ts';
 import { FakeSnapshots } from '../../support/fake-snapshots.ts';
 import { FakeWorker } from '../../support/fake-worker.ts';
 import { type GitHarness, openGitHarness } from '../../support/git-harness.ts';
@@ -43,6 +44,12 @@ async function withLeak(): Promise<Harness> {
   return harness;
 }
 
+async function withOldCredential(): Promise<Harness> {
+  const { harness } = openWithIssuers();
+  await harness.ask('secret rotate media/backups --no-restart');
+  return harness;
+}
+
 interface Case {
   readonly line: string;
   /** One of the actions in its plan. */
@@ -70,6 +77,15 @@ const cases: readonly Case[] = [
   { line: 'secret policy media/* --every 9d', action: 'save-metadata' },
   { line: 'secret classify media --set kv/media/sonarr/token=shared', action: 'save-metadata' },
   { line: 'secret leaked media/sonarr --confirm', action: 'save-metadata' },
+  { line: 'secret rotate media/backups', action: 'issue', open: () => openWithIssuers().harness },
+  { line: 'secret rotate media/wiki', action: 'apply-password', open: () => openWithIssuers().harness },
+  {
+    line: 'secret leaked media/backups --revoke-first',
+    action: 'delete-credential',
+    open: () => openWithIssuers().harness,
+  },
+  { line: 'secret revoke media/backups', action: 'disable-credential', open: withOldCredential },
+  { line: 'secret undo media/backups --version 7', action: 'enable', open: withOldCredential },
   { line: 'secret revoked media/sonarr', action: 'save-metadata', open: withLeak },
   { line: 'secret dismiss media/sonarr --reason unused', action: 'save-metadata', open: withLeak },
   { line: 'secret sync media/jellyfin', action: 'sync' },

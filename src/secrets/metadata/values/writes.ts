@@ -1,6 +1,7 @@
 /** Updates the value records when the bot writes or restores a version. */
 
 import type { KeyName } from '../../../core/names/names.ts';
+import { wasRotatedAtIssuer } from '../credentials.ts';
 import type { CustomMetadata, MetadataPatch } from '../lists.ts';
 import { readVersionRecords } from '../versions.ts';
 import {
@@ -18,7 +19,7 @@ import { awaitsRevocation, isOutOfUse } from './revocation.ts';
 export interface ValueWrite {
   readonly version: number;
   readonly keys: readonly KeyName[];
-  /** Whether the bot generated the new values, which means that they have no issuer. */
+  /** Whether the bot or the worker made the new values, so that no person has to revoke the old ones. */
   readonly isGenerated?: boolean;
   /** The version of which this one is a copy. */
   readonly restores?: number | undefined;
@@ -51,7 +52,12 @@ function afterWrite(
     const state = stateOfValue(before, record);
     if (state === 'replaced' || record.first >= version) return record;
     if (keys.includes(record.key))
-      return { ...record, replacedIn: version, revoke: isGenerated && record.leaked ? 'no' : undefined };
+      return {
+        ...record,
+        replacedIn: version,
+        revoke:
+          isGenerated && (record.leaked || wasRotatedAtIssuer(before.custom, record.key)) ? 'no' : undefined,
+      };
     return state === 'current' ? { ...record, last: version } : record;
   });
   return [

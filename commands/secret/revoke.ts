@@ -1,0 +1,50 @@
+/** `secret revoke`: revokes a replaced credential at its issuer. */
+
+import { z } from 'zod';
+import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
+import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
+import { start } from '../../src/engine/start.ts';
+import { planRevocation } from '../../src/rotation/revocation/plan.ts';
+import { checkRevokePermission, revocation } from '../../src/rotation/revocation/revocation.ts';
+import { findSecretToChange } from '../../src/secrets/choose-path.ts';
+import { vaultLock } from '../../src/secrets/write/vault-lock.ts';
+
+export const revoke = defineCommand({
+  name: 'secret revoke',
+  notDone: (target) => `Nothing was revoked for ${target}`,
+  summary: 'Revoke a replaced credential at its issuer',
+  details: [
+    'Use this command if a rotation left the old credential valid. It restarts the workloads that still have the old one, verifies that all of them have switched, and then has the worker revoke it. It never revokes the credential that is in Vault.',
+  ],
+  guide: 'issuers.md',
+  examples: ['secret revoke storage/backups', 'secret revoke storage/backups --confirm'],
+  permission: 'rotate',
+  writes: true,
+  needsPerson: ({ confirm, force, regenerate }) =>
+    confirm !== undefined || force !== undefined || regenerate === true,
+  args: z.object({
+    target: secretTarget(),
+    properties: keyArguments().default([]),
+    confirm: z.boolean().optional().meta({
+      title: 'Confirm',
+      description: 'Also revoke a credential that was made by hand, and may be in use outside the cluster',
+      isAskedLater: true,
+    }),
+    force: z.boolean().optional().meta({
+      title: 'Force',
+      description: 'Revoke before verifying. Anything that still has the old credential stops working',
+      isAskedLater: true,
+    }),
+    regenerate: regenerateArgument(),
+    path: pathArgument(),
+  }),
+  positional: ['target', 'properties'],
+  async handler(context, request) {
+    const secret = await findSecretToChange(context, { ...request, permission: 'rotate' });
+    const state = await planRevocation(context, secret, request);
+    checkRevokePermission({ ...context, state });
+    const lock = vaultLock(context.vault, state.path, `revoking the old credential of ${secret.name}`);
+    return { operationCard: await start(context, revocation, state, [lock]) };
+  },
+});

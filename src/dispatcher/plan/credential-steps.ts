@@ -1,0 +1,41 @@
+/** Lists the steps of a delivery together with its work at issuers. */
+
+import { type PlanAction, PlanStep } from '../../core/plan.ts';
+import { credentialWarnings } from '../../secrets/credentials/cards.ts';
+import { keysOfEntry } from '../../secrets/credentials/entries.ts';
+import {
+  type CredentialProgress,
+  type CredentialState,
+  openCredentials,
+} from '../../secrets/credentials/state.ts';
+import { type PlanViewer, stepsOfDelivery } from './delivery-steps.ts';
+import { noteSteps } from './proposal-steps.ts';
+
+/** `write` is the step that writes the version, if there is one. */
+export function stepsWithCredentials(
+  state: CredentialState,
+  viewer: PlanViewer,
+  write?: PlanStep,
+): readonly PlanStep[] {
+  const { target, restores, revokesFirst } = state;
+  const keys = openCredentials(state, 'issue');
+  const revocations = keys.map((each) =>
+    stepAt(each, each.deleteAfterMs === undefined ? 'delete-credential' : 'disable-credential'),
+  );
+  const delivery = stepsOfDelivery(state, viewer);
+  const message = 'only once everything is verified to have switched';
+  return [
+    ...(write === undefined
+      ? []
+      : [...keys.map((each) => stepAt(each, restores === undefined ? 'issue' : 'enable')), write]),
+    ...openCredentials(state, 'apply').map((each) => stepAt(each, 'apply-password')),
+    ...(revokesFirst
+      ? [...revocations, ...delivery]
+      : [...delivery, ...revocations.map((each) => ({ ...each, message }))]),
+    ...noteSteps(target, credentialWarnings(state)),
+  ];
+}
+
+function stepAt(credential: CredentialProgress, action: PlanAction): PlanStep {
+  return { action, name: credential.issuer, keys: keysOfEntry(credential).map((name) => ({ name })) };
+}

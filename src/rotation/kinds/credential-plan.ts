@@ -1,0 +1,109 @@
+/** Plans the rotation of a credential that an issuer manages. */
+
+import { ChatelaineError } from '../../core/errors.ts';
+import { utcDate } from '../../core/expiry-date.ts';
+import { singlePath } from '../../permissions/visible-secrets.ts';
+import type { IssuerEntry } from '../../ports/issuers.ts';
+import { assertNoRefusal, RefusalError } from '../../refusals/refusal-error.ts';
+import { issuerEntriesAt, keysOfEntry } from '../../secrets/credentials/entries.ts';
+import { plannedCredential } from '../../secrets/credentials/state.ts';
+import { existingKeyNames } from '../../secrets/keys/existing.ts';
+import { chooseKey } from '../../secrets/keys/nested.ts';
+import { chooseKeys } from '../../secrets/keys/select.ts';
+import { mayHaveLeaked } from '../../secrets/metadata/leaked-versions.ts';
+import { secretKeysAmong } from '../../secrets/metadata/locations.ts';
+import { checkRecipesFitYaml } from '../../secrets/values/substitution.ts';
+import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
+import type { CredentialRotationState } from './credential-state.ts';
+import type { RotationRequest } from './definition.ts';
+import { checkRotatePermission } from './kv.ts';
+import { chooseRecipe } from './kv-recipes.ts';
+
+/** Throws if the rotation is refused. Changes nothing. */
+export async function planCredentialRotation(
+  context: VersionContext,
+  request: RotationRequest,
+): Promise<CredentialRotationState> {
+  const { secret, recipeOptions = {}, isLeak, rollback } = request;
+  const entry = await chooseEntry(context, request);
+  const { path, method } = entry;
+  assertOptionsApply(entry, request);
+  const plan = await planVersion(context, {
+    ...request,
+    path,
+    properties: keysOfEntry(entry),
+    action: 'rotate',
+    issuers: [entry],
+  });
+  const { custom, tree } = plan;
+  const structure = { target: secret.name, path, tree, custom, readers: context.secretSync.readersOf(path) };
+  const keys = plan.properties.map((name) => chooseKey(tree, name));
+  const generated =
+    method === 'apply'
+      ? keys.map((key) => ({ ...key, recipe: chooseRecipe(structure, key.name, recipeOptions) }))
+      : undefined;
+  const state: CredentialRotationState = {
+    ...plan.state,
+    properties: generated ?? keys,
+    rollback,
+    credentials: [plannedCredential(entry, isLeak || mayHaveLeaked(custom, plan.state.before))],
+    // Only a person can confirm `secret leaked`.
+    isConfirmed: isLeak,
+    ...(request.revokeFirst && { revokesFirst: true, ignoresRolloutOrder: true }),
+    expiries: expiriesOf(entry, context.clock.now()),
+  };
+  checkRotatePermission({ ...context, state });
+  assertNoRefusal([generated && checkRecipesFitYaml(state, generated)], `rotating ${secret.name}`);
+  return state;
+}
+
+function expiriesOf(
+  { secretKey, lifetimeMs }: IssuerEntry,
+  now: number,
+): CredentialRotationState['expiries'] {
+  return lifetimeMs === undefined ? undefined : [{ key: secretKey, date: utcDate(now + lifetimeMs) }];
+}
+
+/** A request needn't name a key if the path has no other secret. */
+async function chooseEntry(
+  context: VersionContext,
+  { secret, properties }: RotationRequest,
+): Promise<IssuerEntry> {
+  const { vault, call, actor } = context;
+  const target = secret.name;
+  const path = singlePath(secret, vault.mount);
+  const [entry] = issuerEntriesAt(context, path, properties);
+  if (entry === undefined) throw new Error(`no issuer manages ${path}`);
+  const { issuer, secretKey } = entry;
+  const own = keysOfEntry(entry);
+  const existing = await existingKeyNames(vault, path, call);
+  const missing = own.find((key) => !existing.includes(key));
+  assertNoRefusal(
+    [missing && { code: 'no-first-credential', target, key: missing, issuer }],
+    `rotating ${target}`,
+  );
+  const wanted =
+    properties.length > 0 ? properties : secretKeysAmong((await vault.metadata(path, call)).custom, existing);
+  if (wanted.every((key) => own.includes(key))) return entry;
+  // This throws if the request names no key, or an unknown one.
+  chooseKeys({ secret, properties, existing, where: `${vault.mount}/${path}`, action: 'rotate', actor });
+  throw new RefusalError({ code: 'managed-by-issuer', target, key: secretKey, issuer }, `rotating ${target}`);
+}
+
+function assertOptionsApply(
+  { method, issuer }: IssuerEntry,
+  { secret, recipeOptions = {}, location }: RotationRequest,
+): void {
+  const flags = [
+    ...(method === 'issue' ? Object.keys(recipeOptions) : []),
+    ...(location === undefined ? [] : ['location']),
+  ];
+  if (flags.length === 0) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `rotating ${secret.name}`,
+    problem: `this credential is rotated at its issuer, ${issuer}, so you can’t specify ${flags.map((flag) => `\`--${flag}\``).join(', ')}`,
+    state: 'Nothing was changed.',
+    next: 'Run the command again without it.',
+  });
+}

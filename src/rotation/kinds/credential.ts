@@ -1,0 +1,135 @@
+/** Rotates a credential at its issuer: a key that the worker issues, or a password that it sets in a database. */
+
+import { randomBytes } from 'node:crypto';
+import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import type { KeyName } from '../../core/names/names.ts';
+import { timeToVerifyMs } from '../../delivery/inventory.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
+import { syncReaders } from '../../delivery/steps/sync.ts';
+import { narrowContext } from '../../engine/child.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import { applyPasswords } from '../../secrets/credentials/apply.ts';
+import { issuerEntriesAt } from '../../secrets/credentials/entries.ts';
+import { finishAtIssuers } from '../../secrets/credentials/finish.ts';
+import { issueCredential } from '../../secrets/credentials/issue.ts';
+import { annotateIfPossible, writeWithCredentials } from '../../secrets/credentials/prepare.ts';
+import { revokeReplaced } from '../../secrets/credentials/revoke.ts';
+import { credentialFacts, openCredentials } from '../../secrets/credentials/state.ts';
+import { credentialRecordsPatch } from '../../secrets/metadata/credentials.ts';
+import { recipesPatch } from '../../secrets/metadata/recipes.ts';
+import { recordAuthor } from '../../secrets/metadata/record-version.ts';
+import type { RestoreState } from '../../secrets/restore/state.ts';
+import { writeRestored } from '../../secrets/restore/write.ts';
+import { generate, type Recipe } from '../../secrets/values/generate.ts';
+import { touchedByVersion, versionFacts } from '../../secrets/write/state.ts';
+import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
+import { planCredentialRotation } from './credential-plan.ts';
+import { CredentialRotationState } from './credential-state.ts';
+import { type BatchResult, defineRotation, unverifiedResult, withNotes } from './definition.ts';
+import { checkRotatePermission, finishVersionInBatch } from './kv.ts';
+
+type Context = StepContext<CredentialRotationState>;
+
+export const credentialRotation = defineRotation({
+  applies: ({ secret: { paths }, properties }, ports) =>
+    paths.length === 1 && issuerEntriesAt(ports, paths[0], properties).length > 0,
+  plan: planCredentialRotation,
+  locks: ({ path }) => [path],
+  sharedInBatch: ({ credentials = [] }) => credentials.map(({ issuer }) => `Issuer ${issuer}`),
+  finishInBatch,
+  operation: {
+    kind: 'rotate-credential',
+    state: CredentialRotationState,
+    facts: (state) => ({
+      ...versionFacts(state),
+      ...credentialFacts(state.write.state === 'written' ? state : { ...state, expiries: undefined }),
+    }),
+    check: checkRotatePermission,
+    touches: touchedByVersion,
+    timeToVerifyMs,
+    isPending: ({ write }) => write.state === 'waiting',
+    ...afterVersion,
+    steps: [
+      ...versionSteps<CredentialRotationState>(
+        { name: 'write', action: 'rotate', run: replace },
+        (state, custom) => recipesPatch(custom, recipesOf(state)),
+      ),
+      finishAtIssuers,
+    ],
+  },
+});
+
+function recipesOf({ properties }: CredentialRotationState): Map<KeyName, Recipe> {
+  return new Map(properties.flatMap(({ name, recipe }) => (recipe ? [[name, recipe]] : [])));
+}
+
+async function replace(context: Context): Promise<void> {
+  const key = context.state.credentials?.find(({ method }) => method === 'issue');
+  if (key === undefined) return replacePassword(context);
+  await writeWithCredentials(context, () => issueCredential(context, key));
+  const { revokesFirst, write } = context.state;
+  if (revokesFirst !== true || write.version === undefined) return;
+  // The apps need the new credential in any case, and the last step tries again.
+  await revokeReplaced(context, write.version, 'first').catch((error: unknown) => {
+    if (!isRecoverable(error, context.call)) throw error;
+  });
+}
+
+/** Vault gets the password first, so that the database never has one that nobody knows. */
+async function replacePassword(context: Context): Promise<void> {
+  const values = new Map(
+    [...recipesOf(context.state)].map(([name, recipe]) => [name, generate(recipe, randomBytes)]),
+  );
+  await writeWithCredentials(context, () => writeVersion(context, values));
+  try {
+    await applyPasswords(context);
+  } catch (error) {
+    if (isRecoverable(error, context.call))
+      await revert(context).catch((cause: unknown) => {
+        if (!isRecoverableOrFrozen(cause, context.call)) throw cause;
+        context.log.warn({ operation: context.id, reason: cause.problem }, 'old password not restored');
+      });
+    throw error;
+  }
+}
+
+/** Restores the previous version if the database certainly still has its password. */
+async function revert(context: Context): Promise<void> {
+  const {
+    path,
+    before,
+    write: { state, version },
+  } = context.state;
+  const [password] = openCredentials(context.state, 'apply');
+  if (password?.state !== 'failed' || state !== 'written' || version === undefined) return;
+  const restore = narrowContext<CredentialRotationState, RestoreState>(context, {
+    read: (whole) => ({
+      ...whole,
+      before: version,
+      restores: before,
+      write: whole.reverted ?? { state: 'waiting' },
+      writer: 'worker',
+      warnings: [],
+      effects: { reverted: [], removed: [], paused: [] },
+    }),
+    write: (whole, { write = whole.reverted }) => ({ reverted: write }),
+  });
+  await writeRestored(restore);
+  const { write } = restore.state;
+  if (write.state !== 'written') return;
+  await annotateIfPossible(context, credentialRecordsPatch(password.secretKey, [before]));
+  await recordAuthor(context, { path, write, properties: [], action: 'rollback', restores: before });
+  // A periodic refresh may have picked up the password that doesn't work.
+  await syncReaders(context);
+}
+
+async function finishInBatch(context: Context, isLeak: boolean, planning: PlanContext): Promise<BatchResult> {
+  const note = { code: 'credentials', state: context.state } as const;
+  if (openCredentials(context.state, 'issue').length === 0)
+    return withNotes(await finishVersionInBatch(context, isLeak, planning), note);
+  return withNotes(
+    unverifiedResult(context, 'value') ?? { state: 'unverified' },
+    note,
+    isLeak ? { code: 'old-versions-readable' } : undefined,
+  );
+}

@@ -1,0 +1,113 @@
+/** Deletes disabled credentials at their issuers once nobody has missed them for `deleteAfter`. */
+
+import { type Call, within } from '../../core/async/call.ts';
+import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { Log } from '../../core/log.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
+import type { CreateGate, Fleet, View } from '../../engine/operation.ts';
+import { viewOfMount } from '../../ports/fleet.ts';
+import type { IssuerEntry, IssuerOutcome } from '../../ports/issuers.ts';
+import { workerDeadlineMs } from '../../ports/worker.ts';
+import {
+  type CredentialRecord,
+  credentialRecordsPatch,
+  isDueForDeletion,
+  readCredentialRecords,
+} from '../../secrets/metadata/credentials.ts';
+
+export interface DeletionOptions {
+  readonly fleet: Fleet;
+  readonly createGate: (view: View) => CreateGate;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const hourMs = 60 * 60_000;
+
+function entriesOf(fleet: Fleet): readonly { readonly view: View; readonly entry: IssuerEntry }[] {
+  return fleet.mounts.flatMap((mount) => {
+    const view = fleet.viewOf(viewOfMount(mount));
+    return (view.worker?.issuers?.entries ?? [])
+      .filter(({ method }) => method === 'issue')
+      .map((entry) => ({ view, entry }));
+  });
+}
+
+/** Returns no loop if no issuer has keys. */
+export function credentialDeletionLoops(options: DeletionOptions, isLeader: () => boolean): readonly Loop[] {
+  const delays = entriesOf(options.fleet).map(({ entry }) => entry.deleteAfterMs ?? hourMs);
+  if (delays.length === 0) return [];
+  const task = {
+    name: 'deleting disabled credentials',
+    everyMs: Math.min(hourMs, ...delays),
+    timeoutMs: hourMs,
+    isLeader,
+  };
+  return [everyWhileLeading(options, { ...task, work: (call) => deleteDueCredentials(options, call) })];
+}
+
+/** A failure or a freeze postpones only its own entry. */
+export async function deleteDueCredentials(options: DeletionOptions, call: Call): Promise<void> {
+  for (const { view, entry } of entriesOf(options.fleet)) {
+    try {
+      await deleteDue(options, view, entry, call);
+    } catch (error) {
+      if (!isRecoverableOrFrozen(error, call)) throw error;
+      options.log.warn({ path: entry.path, code: error.code }, 'disabled credential not deleted');
+    }
+  }
+}
+
+async function deleteDue(
+  { createGate, clock, log }: DeletionOptions,
+  view: View,
+  entry: IssuerEntry,
+  call: Call,
+): Promise<void> {
+  const { path, secretKey } = entry;
+  const touches = (): readonly string[] => [
+    path,
+    ...view.secretSync.readersOf(path).flatMap((each) => [each.namespace, formatObjectName(each)]),
+  ];
+  const { vault, worker } = createGate(view)(touches, () => undefined, view).guard(view);
+  const issuers = worker?.issuers;
+  // Taken before the records are read, because an undo can take a credential off the schedule until it is due.
+  const now = clock.now();
+  const { custom, currentVersion: current } = await vault.metadata(path, call);
+  if (issuers === undefined) return;
+  for (const { version } of readCredentialRecords(custom, secretKey).filter((each) =>
+    isDueForDeletion(each, now),
+  )) {
+    // A hand-made credential was confirmed when it was disabled, and `prune` never deletes one that works.
+    const request = {
+      action: 'prune',
+      id: `prune ${version} ${now}`,
+      entry,
+      version,
+      current,
+      isConfirmed: true,
+    } as const;
+    await issuers.start(request, call);
+    const outcome = await within(call, workerDeadlineMs, 'deleting a credential', (each) =>
+      issuers.awaitOutcome(request, each),
+    );
+    const record = recordAfter(outcome);
+    log.info(
+      { path, outcome: 'reason' in outcome ? outcome.reason : outcome.state },
+      'deletion of a disabled credential ended',
+    );
+    if (record !== undefined)
+      await vault.annotate(path, credentialRecordsPatch(secretKey, [version], record), call);
+  }
+}
+
+/** Returns undefined if the deletion has to be tried again. */
+function recordAfter(outcome: IssuerOutcome): Partial<CredentialRecord> | undefined {
+  if (outcome.state === 'done') return {};
+  if (outcome.state !== 'failed') return undefined;
+  // Someone has enabled the credential again, so a person has to decide.
+  if (outcome.reason === 'still-in-use') return { state: 'unknown' };
+  return outcome.reason === 'version-unavailable' ? {} : undefined;
+}

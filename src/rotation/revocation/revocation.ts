@@ -1,0 +1,58 @@
+/** The operation that finishes delivering a credential, verifies it again, and revokes the ones that it replaced. */
+
+import { namespaceOf } from '../../core/names/names.ts';
+import { afterDelivery } from '../../delivery/afterwards.ts';
+import { deliveryFacts } from '../../delivery/facts.ts';
+import { deliverySteps } from '../../delivery/pipeline.ts';
+import { otherHoldersOf, touchedByWrite } from '../../delivery/reach.ts';
+import { defineOperation, type StepContext } from '../../engine/operation.ts';
+import { keysOfEntry } from '../../secrets/credentials/entries.ts';
+import { revokeReplaced } from '../../secrets/credentials/revoke.ts';
+import { credentialFacts } from '../../secrets/credentials/state.ts';
+import { hasEverythingSwitched } from '../../secrets/credentials/switched.ts';
+import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import { revocationCard } from './cards.ts';
+import { RevocationState } from './state.ts';
+
+export const revocation = defineOperation({
+  kind: 'revoke',
+  state: RevocationState,
+  card: revocationCard,
+  facts: (state) => ({ ...deliveryFacts(state), ...credentialFacts(state) }),
+  check: checkRevokePermission,
+  touches: (state) => [...touchedByWrite(state), state.path],
+  isPending: ({ credentials = [], readers }) =>
+    credentials.every(({ state }) => state === 'waiting') &&
+    readers.every(({ tookMs }) => tookMs === undefined),
+  ...afterDelivery,
+  steps: [
+    ...deliverySteps<RevocationState>({
+      write: [{ name: 'revoke first', run: revokeIfForced }],
+      written: ({ path, credentials = [] }) => ({ path, keys: credentials.flatMap(keysOfEntry) }),
+    }),
+    { name: 'revoke', run: revokeIfSwitched },
+  ],
+});
+
+export function checkRevokePermission({
+  state,
+  permissions,
+  actor,
+}: Pick<StepContext<RevocationState>, 'state' | 'permissions' | 'actor'>): void {
+  permissions.require(actor, 'rotate', {
+    namespace: namespaceOf(state.target),
+    path: state.path,
+    holders: otherHoldersOf(state),
+  });
+}
+
+async function revokeIfForced(context: StepContext<RevocationState>): Promise<void> {
+  if (context.state.revokesFirst) await revokeReplaced(context, context.state.version);
+}
+
+async function revokeIfSwitched(context: StepContext<RevocationState>): Promise<void> {
+  const { path, version, revokesFirst, verifiesVersion } = context.state;
+  if (revokesFirst || !(await hasEverythingSwitched(context))) return;
+  if (verifiesVersion) await recordVerifiedVersion(context, path, version);
+  await revokeReplaced(context, version);
+}

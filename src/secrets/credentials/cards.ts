@@ -1,0 +1,183 @@
+/** Adds the work at issuers to an operation's card. */
+
+import { type Action, type Card, type Step, sentence, type Text } from '../../core/cards/card.ts';
+import { describeDuration } from '../../core/time.ts';
+import type { OperationStatus } from '../../engine/operation.ts';
+import { describeWorkerFailure } from '../../ports/worker.ts';
+import type { VersionState } from '../write/state.ts';
+import { type CredentialProgress, type CredentialState, isCredentialOpen, openCredentials } from './state.ts';
+
+type State = CredentialState & Partial<Pick<VersionState, 'write' | 'before'>>;
+
+const passwordGapWarning =
+  'The database has only one password for this login, so new connections will fail from the password change until the apps have restarted.';
+
+const revokeFirstWarning =
+  'The old credential will be revoked before the apps switch, so their requests may fail until they have restarted.';
+
+/** The card is green only once the issuers have done their part too. */
+export function withCredentials(
+  card: Card,
+  state: State,
+  status: OperationStatus,
+  workingTitle: string,
+): Card {
+  const { credentials = [], write } = state;
+  if (credentials.length === 0) return card;
+  const steps = withSteps(card.steps ?? [], state, status);
+  if (status.phase === 'working') {
+    const lines = [...((card.state === 'working' && card.lines) || []), ...credentialWarnings(state)];
+    return { state: 'working', title: workingTitle, lines, steps };
+  }
+  if (write?.state === 'waiting') return card;
+  const [unapplied] = openCredentials(state, 'apply');
+  return {
+    ...card,
+    ...(unapplied ? unappliedCard(state, unapplied, status) : withResults(card, state)),
+    steps,
+  };
+}
+
+export function credentialWarnings({
+  credentials = [],
+  revokesFirst,
+}: Pick<CredentialState, 'credentials' | 'revokesFirst'>): readonly string[] {
+  const warnings = credentials.flatMap(({ method }) =>
+    method === 'apply' ? passwordGapWarning : (revokesFirst && revokeFirstWarning) || [],
+  );
+  return [...new Set(warnings)];
+}
+
+function withResults(card: Card, state: State): Partial<Card> {
+  const { lines = [], actions = [] } = card;
+  const open = openCredentials(state, 'issue');
+  const verb = open.some((each) => each.state === 'intended') ? 'may not have been' : 'wasn’t';
+  return {
+    ...(card.state === 'success' &&
+      open.length > 0 && {
+        state: 'warning',
+        title: [...[card.title].flat(), `, but the ${nounOf(state)} ${verb} revoked`],
+      }),
+    lines: [...lines, ...(state.credentials ?? []).flatMap((each) => resultLines(state, each))],
+    actions: [...actions, ...(card.state === 'failure' ? [] : open.map((each) => revokeAction(state, each)))],
+  };
+}
+
+/** After a restore, the "old" credential is the one in use. */
+function nounOf({ restores }: State): string {
+  return restores === undefined ? 'old credential' : 'replaced credential';
+}
+
+export function revokeAction(state: State, { secretKey, reason }: CredentialProgress): Action {
+  const command = `secret revoke ${state.target} ${secretKey} --path ${state.path}`;
+  return reason === 'confirmation-required'
+    ? { label: 'Revoke the hand-made credential', command: `${command} --confirm`, style: 'danger' }
+    : { label: 'Verify and revoke', command };
+}
+
+function resultLines(state: State, credential: CredentialProgress): readonly Text[] {
+  if (credential.state === 'unchanged') return [];
+  const result = describeCredential(state, credential);
+  if (!isCredentialOpen(credential)) return [result];
+  if (credential.reason === 'version-unavailable')
+    return [
+      [
+        `${result} Revoke it yourself, then run `,
+        { command: `/secret revoked ${state.target} ${credential.secretKey}` },
+        '.',
+      ],
+    ];
+  const advice =
+    credential.reason === 'confirmation-required'
+      ? 'If nothing outside the cluster uses it, run'
+      : 'To check again and revoke it, run';
+  return [[`${result} ${advice} `, { command: `/${revokeAction(state, credential).command}` }, '.']];
+}
+
+/** Says how the work on a credential ended. */
+export function describeCredential(state: State, credential: CredentialProgress): string {
+  const { issuer, method, deleteAt, reason } = credential;
+  if (method === 'apply') return describePassword(credential);
+  const what = `${nounOf(state)} at ${issuer}`;
+  if (credential.state === 'waiting') return `The ${what} is still valid.`;
+  if (credential.state === 'done')
+    return deleteAt === undefined
+      ? `Deleted the ${what}.`
+      : `Disabled the ${what}. Until it is deleted on ${deleteAt.slice(0, 10)}, an undo can enable it again.`;
+  if (reason === 'version-unavailable')
+    return `The ${what} may still be valid: the worker can’t identify it, because its version is no longer in Vault.`;
+  return `The ${what} may still be valid${reason === undefined ? '' : `: ${describeWorkerFailure(reason)}`}.`;
+}
+
+function describePassword({ issuer, state, gapMs }: CredentialProgress): string {
+  if (state !== 'done')
+    return `${issuer} ${state === 'intended' ? 'may not' : 'doesn’t'} accept the password that is now in Vault, so the apps can be locked out.`;
+  const gap =
+    gapMs === undefined
+      ? 'Anything that still has the previous one can’t log in.'
+      : `New connections may have failed for up to ${describeDuration(Math.max(1, Math.ceil(gapMs / 1000)) * 1000)}.`;
+  return `Set the password in ${issuer}, and logged in with it. ${gap}`;
+}
+
+/** A restore sets the password too. A sync would only deliver one that doesn't work. */
+export function repairCommand({ target, path, restores, before }: State): string {
+  return `secret undo ${target} --path ${path} --version ${restores ?? before}`;
+}
+
+function unappliedCard(state: State, credential: CredentialProgress, { fault }: OperationStatus): Card {
+  const command = repairCommand(state);
+  const isWritten = state.write?.version !== undefined;
+  return {
+    state: 'failure',
+    title: `Vault and ${credential.issuer} may have different passwords for ${state.target}`,
+    lines: [
+      ...(fault === undefined ? [] : [sentence(fault.problem)]),
+      describePassword(isWritten ? credential : { ...credential, state: 'intended' }),
+      [
+        'Don’t sync or restart the apps. Fix the problem, then run ',
+        { command: `/${command}` },
+        ' to give both the same password.',
+      ],
+    ],
+    actions: [{ label: 'Roll back', command }],
+  };
+}
+
+function withSteps(steps: readonly Step[], state: State, status: OperationStatus): readonly Step[] {
+  const { early = [], late = [] } = Object.groupBy(state.credentials ?? [], ({ method }) =>
+    method === 'apply' || state.revokesFirst ? 'early' : 'late',
+  );
+  const stepOf = (each: CredentialProgress): Step => credentialStep(state, each, status);
+  return [
+    ...steps.toSpliced(state.write === undefined ? 0 : 1, 0, ...early.map(stepOf)),
+    ...late.map(stepOf),
+  ];
+}
+
+const verbs = {
+  apply: { waiting: 'set', intended: 'setting', done: 'set' },
+  disable: { waiting: 'disable', intended: 'disabling', done: 'disabled' },
+  delete: { waiting: 'delete', intended: 'deleting', done: 'deleted' },
+} as const;
+
+function credentialStep(
+  whole: State,
+  { issuer, method, state, deleteAfterMs }: CredentialProgress,
+  { phase }: OperationStatus,
+): Step {
+  const revocation = deleteAfterMs === undefined ? verbs.delete : verbs.disable;
+  const [verb, what] =
+    method === 'apply'
+      ? [verbs.apply, `the password in ${issuer}`]
+      : [revocation, `the ${nounOf(whole)} at ${issuer}`];
+  if (state === 'unchanged') return { state: 'skipped', text: `nothing to revoke at ${issuer}` };
+  if (state === 'intended' && phase === 'ended')
+    return { state: 'unverifiable', text: `may have ${verb.done} ${what}` };
+  if (state === 'failed') return { state: 'failed', text: `couldn’t ${verb.waiting} ${what}` };
+  const shown = {
+    waiting: phase === 'ended' ? 'skipped' : 'waiting',
+    intended: 'working',
+    done: 'done',
+  } as const;
+  return { state: shown[state], text: `${verb[state]} ${what}` };
+}

@@ -1,0 +1,126 @@
+/** Gets the issuers and the records ready for a new version, so that no old credential can be forgotten after it. */
+
+import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import {
+  type CredentialRecord,
+  credentialRecordsPatch,
+  isDueForDeletion,
+  readCredentialRecords,
+  rotatedAtIssuerPatch,
+} from '../metadata/credentials.ts';
+import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
+import { locationsPatch, readLocations } from '../metadata/locations.ts';
+import { despiteOutage } from '../worker-job.ts';
+import { keysOfEntry } from './entries.ts';
+import { askIssuer, issuerError } from './jobs.ts';
+import {
+  type CredentialContext,
+  type CredentialProgress,
+  type CredentialWriteContext,
+  saveCredential,
+} from './state.ts';
+
+export function annotatePath(context: CredentialContext, patch: MetadataPatch): Promise<void> {
+  return despiteOutage(context, () => context.vault.annotate(context.state.path, patch, context.call));
+}
+
+/** For a patch that closes work. If it is lost, the work only stays on the to-do list. */
+export function annotateIfPossible(context: CredentialContext, patch: MetadataPatch): Promise<void> {
+  return annotatePath(context, patch).catch((error: unknown) => {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    context.log.warn({ path: context.state.path, reason: error.problem }, 'work at an issuer not recorded');
+  });
+}
+
+export async function readCustom(context: CredentialContext): Promise<CustomMetadata> {
+  return (await despiteOutage(context, () => context.vault.metadata(context.state.path, context.call)))
+    .custom;
+}
+
+/** Runs `write` once every credential is prepared. Safe to repeat. */
+export async function writeWithCredentials(
+  context: CredentialWriteContext,
+  write: () => Promise<void>,
+): Promise<void> {
+  const { credentials = [], before } = context.state;
+  try {
+    for (const each of credentials) if (each.replaced === undefined) await prepare(context, each);
+    await write();
+  } catch (error) {
+    if (isRecoverableOrFrozen(error, context.call) && context.state.write.state === 'waiting')
+      for (const { secretKey, replaced } of context.state.credentials ?? [])
+        if (replaced !== undefined)
+          await annotateIfPossible(context, credentialRecordsPatch(secretKey, [before]));
+    throw error;
+  }
+}
+
+async function prepare(context: CredentialWriteContext, credential: CredentialProgress): Promise<void> {
+  const { before, restores, path } = context.state;
+  const { method, secretKey, deleteAfterMs } = credential;
+  if (method === 'apply') await checkDatabase(context, credential);
+  else if (restores !== undefined) await enable(context, credential, restores);
+  const { custom, currentVersion } = await despiteOutage(context, () =>
+    context.vault.metadata(path, context.call),
+  );
+  // The record of `before` then belongs to the operation that replaced that version.
+  if (currentVersion !== before) throw issuerError(credential, 'conflict', 'Nothing was written.');
+  await annotatePath(context, {
+    ...managedKeysPatch(custom, credential),
+    ...credentialRecordsPatch(secretKey, [before], { state: method === 'apply' ? 'unapplied' : 'valid' }),
+  });
+  const earlier = readCredentialRecords(custom, secretKey).filter(
+    ({ state, version }) => version < before && (state !== 'disabled' || deleteAfterMs === undefined),
+  );
+  await saveCredential(context, credential, { replaced: [...earlier.map(({ version }) => version), before] });
+}
+
+/** The location keeps a bot that doesn't know the issuer from writing a random value. */
+function managedKeysPatch(custom: CustomMetadata, credential: CredentialProgress): MetadataPatch {
+  const keys = keysOfEntry(credential);
+  const known = readLocations(custom, keys);
+  const location = credential.method === 'apply' ? 'shared' : 'external';
+  const unprotected = keys.filter((key) => (known.get(key) ?? 'vault-only') === 'vault-only');
+  return {
+    ...rotatedAtIssuerPatch(custom, keys, credential.issuer),
+    ...locationsPatch(custom, new Map(unprotected.map((key) => [key, location]))),
+  };
+}
+
+async function checkDatabase(context: CredentialWriteContext, credential: CredentialProgress): Promise<void> {
+  const { before, restores } = context.state;
+  const result = await askIssuer(context, credential, { action: 'check', current: before });
+  // A restore is the remedy for a stored password that doesn't work.
+  if (result.state === 'done' || (restores !== undefined && result.reason === 'stored-invalid')) return;
+  throw issuerError(credential, result.reason, 'Nothing was changed.');
+}
+
+/** Allows for the time between reading a record and changing it, and for the clocks of two bot pods. */
+const deletionMarginMs = 10_000;
+
+/** Deletion takes no lock. So a credential is only enabled before it is due, and after it has left the schedule. */
+async function enable(
+  context: CredentialWriteContext,
+  credential: CredentialProgress,
+  version: number,
+): Promise<void> {
+  const { secretKey } = credential;
+  const records = readCredentialRecords(await readCustom(context), secretKey);
+  const own = records.find((each) => each.version >= version);
+  // An issuer that is down mustn't hold up the return to a credential that was never revoked.
+  if (own?.version === version && own.state === 'valid') return;
+  if (own !== undefined && isDueForDeletion(own, context.clock.now() + deletionMarginMs))
+    throw issuerError(credential, 'credential-deleted', 'Nothing was restored.');
+  const reopened = own?.state === 'disabled' ? [own.version] : [];
+  const patch = (record: Partial<CredentialRecord> | undefined): MetadataPatch =>
+    credentialRecordsPatch(secretKey, reopened, record);
+  if (reopened.length > 0) await annotatePath(context, patch({ state: 'unknown' }));
+  const result = await askIssuer(context, credential, {
+    action: 'enable',
+    version,
+    current: context.state.before,
+  });
+  if (result.state === 'done') return;
+  if (result.state === 'failed' && reopened.length > 0) await annotateIfPossible(context, patch(own));
+  throw issuerError(credential, result.reason, 'Nothing was restored.');
+}

@@ -1,0 +1,97 @@
+/** Has the worker revoke the replaced credentials. The caller decides whether that is safe. */
+
+import { credentialRecordsPatch, readCredentialRecords } from '../metadata/credentials.ts';
+import type { MetadataPatch } from '../metadata/lists.ts';
+import { askIssuer, type IssuerJobResult } from './jobs.ts';
+import { annotateIfPossible, annotatePath, readCustom } from './prepare.ts';
+import { type CredentialContext, type CredentialProgress, openCredentials, saveCredential } from './state.ts';
+
+/** `current` is the version that the apps have. Safe to repeat. A failure of the worker ends up in the state. */
+export async function revokeReplaced(
+  context: CredentialContext,
+  current: number,
+  attempt = '',
+): Promise<void> {
+  for (const credential of openCredentials(context.state, 'issue'))
+    await revoke(context, credential, current, attempt);
+}
+
+async function revoke(
+  context: CredentialContext,
+  credential: CredentialProgress,
+  current: number,
+  attempt: string,
+): Promise<void> {
+  const { secretKey, replaced = [], deleteAfterMs, state } = credential;
+  const { isConfirmed = false } = context.state;
+  const action = deleteAfterMs === undefined ? 'delete' : 'disable';
+  const surplus = await surplusRecordsPatch(context, credential);
+  await annotatePath(context, {
+    ...surplus,
+    ...credentialRecordsPatch(secretKey, replaced, { state: 'unknown' }),
+  });
+  await saveCredential(context, credential, { state: 'intended', reason: undefined });
+  const deleteAt =
+    deleteAfterMs === undefined ? undefined : new Date(context.clock.now() + deleteAfterMs).toISOString();
+  const results: IssuerJobResult[] = [];
+  for (const version of replaced) {
+    const result = await askIssuer(
+      context,
+      credential,
+      { action, version, isConfirmed, current },
+      {
+        attempt: `${attempt} ${version}`,
+        onRefused: () => saveCredential(context, credential, { state }),
+      },
+    );
+    // After a restore, an earlier version has the credential that is in use again.
+    const mayBeCurrent = context.state.restores !== undefined || version !== replaced.at(-1);
+    if (await recordResult(context, { secretKey, version, deleteAt, mayBeCurrent }, result))
+      results.push(result);
+  }
+  await saveCredential(context, credential, summarise(results, deleteAt));
+}
+
+interface Revoked extends Pick<CredentialProgress, 'secretKey' | 'deleteAt'> {
+  readonly version: number;
+  readonly mayBeCurrent: boolean;
+}
+
+/** Returns false if the version turned out to have nothing to revoke. */
+async function recordResult(
+  context: CredentialContext,
+  { secretKey, version, deleteAt, mayBeCurrent }: Revoked,
+  result: IssuerJobResult,
+): Promise<boolean> {
+  const isCurrent = mayBeCurrent && result.state === 'failed' && result.reason === 'still-in-use';
+  const record = isCurrent || deleteAt === undefined ? undefined : ({ state: 'disabled', deleteAt } as const);
+  if (isCurrent || result.state === 'done')
+    await annotateIfPossible(context, credentialRecordsPatch(secretKey, [version], record));
+  return !isCurrent;
+}
+
+function summarise(
+  results: readonly IssuerJobResult[],
+  deleteAt: string | undefined,
+): Partial<CredentialProgress> {
+  const failure = results.findLast((each) => each.state !== 'done');
+  if (failure !== undefined)
+    return { state: failure.state === 'failed' ? 'failed' : 'intended', reason: failure.reason };
+  return results.length === 0 ? { state: 'unchanged' } : { state: 'done', deleteAt };
+}
+
+const maxDisabledRecords = 6;
+
+/** Limits the metadata of a key that is rotated often. A later record's deletion includes the earlier credentials. */
+async function surplusRecordsPatch(
+  context: CredentialContext,
+  { secretKey }: CredentialProgress,
+): Promise<MetadataPatch> {
+  const disabled = readCredentialRecords(await readCustom(context), secretKey).filter(
+    ({ state }) => state === 'disabled',
+  );
+  return credentialRecordsPatch(
+    secretKey,
+    disabled.slice(maxDisabledRecords).map(({ version }) => version),
+  );
+}

@@ -9,11 +9,13 @@ import type { Command } from '../command.ts';
 import { argumentName, type FormField, fieldsOf } from './fields.ts';
 import type { RawArguments } from './raw.ts';
 
+const nameKeys: readonly string[] = ['target', 'namespace', 'scopes'];
+
 /** Returns the argument that can start with a cluster. Undefined if the command doesn't select secrets by name. */
 export function clusterFieldOf(command: Command): FormField | undefined {
   // The argument of `lease` is a database role in Vault.
-  if (!command.name.startsWith('secret ') || command.name === 'secret lease') return undefined;
-  return fieldsOf(command).find(({ key }) => key === command.positional[0]);
+  if (command.name === 'secret lease') return undefined;
+  return fieldsOf(command).find(({ key, isPositional }) => isPositional && nameKeys.includes(key));
 }
 
 /** Puts the cluster in front of every name in the command's first argument. */

@@ -1,7 +1,7 @@
 /** Runs the worker against real issuers and a real Vault, with the least privilege that the docs give for each. */
 
 import { execFile } from 'node:child_process';
-import { chown, copyFile, readFile, stat } from 'node:fs/promises';
+import { chown, copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -165,6 +165,8 @@ async function preparePostgres(): Promise<Database> {
   await sql(`CREATE ROLE rotator LOGIN CREATEROLE PASSWORD '${admin.password}'`);
   for (const setting of ['ssl = on', `ssl_key_file = '${key}'`, "log_statement = 'all'"])
     await sql(`ALTER SYSTEM SET ${setting}`);
+  const rules = join(socket, 'data', 'pg_hba.conf');
+  await writeFile(rules, `host all bypassed 127.0.0.1/32 trust\n${await readFile(rules, 'utf8')}`);
   await stop();
   await start();
   const createLogin: Database['createLogin'] = (user, password) =>
@@ -179,6 +181,7 @@ async function prepareMariadb(): Promise<Database> {
   await server.sql(
     `CREATE USER rotator IDENTIFIED BY '${admin.password}'; GRANT CREATE USER ON *.* TO rotator`,
   );
+  await server.sql("CREATE USER bypassed@'127.0.0.1' IDENTIFIED BY 'old'");
   return {
     ...server,
     ca,
@@ -204,9 +207,8 @@ describe.each([
 ] as const)('%s', (type, whyMissing, prepare) => {
   const database = useServer(whyMissing, prepare);
 
-  async function openLogin() {
+  async function openLogin(identity = `O'${uniqueName()}`) {
     const { port, ca, createLogin, canLogIn } = database();
-    const identity = `O'${uniqueName()}`;
     await createLogin(identity, 'old');
     const issuer = { type, url: `${type}://localhost:${port}`, admin, caCertificates: ca };
     const entry = await openEntry(await vaultWith(readOnly), issuer, { identity });
@@ -247,6 +249,12 @@ describe.each([
     for (const [options, reason] of cases)
       expect(await run('apply', options), JSON.stringify(options)).toBe(reason);
     expect(await works('old')).toBe(true);
+  });
+
+  // PostgreSQL trusts this user, and MariaDB has a second account with its name.
+  test('doesn’t count a login that bypasses the account’s password', async () => {
+    const { run } = await openLogin('bypassed');
+    expect(await run('check')).toBe(type === 'mariadb' ? 'wrong-identity' : 'stored-invalid');
   });
 
   test('doesn’t confirm a password that was replaced in Vault in the meantime', async () => {

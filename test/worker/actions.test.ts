@@ -77,6 +77,22 @@ test('lets one of two racing rotations win, and removes the other’s key', asyn
   expect([await works(), await count(), await version()]).toEqual([true, 2, 2]);
 });
 
+test.each([200, 500, 502, 503, 504])(
+  'keeps a stored key if a proxy replaces Vault’s response with %i',
+  async (status) => {
+    const { run, works, version } = await openKeyEntry(rig());
+    const intercept: Intercept = async (call, forward) => {
+      const reply = await forward();
+      return isVaultWrite(call) ? { status, body: '<html>' } : reply;
+    };
+    expect([await run('issue', { intercept }), await version(), await works()]).toEqual([
+      'write-unanswered',
+      2,
+      true,
+    ]);
+  },
+);
+
 test('doesn’t take someone else’s version for that of an earlier pod', async () => {
   const { run, ok, write, read } = await openKeyEntry(rig());
   await ok('issue');
@@ -147,6 +163,8 @@ test('keeps the keys of another entry that started with the same key', async () 
   await ok('issue');
   expect(await run('delete', { ...confirmedFirst, otherEntries: [other.entry] })).toBe('still-in-use');
   expect(await other.run('issue')).toBe('ok');
+  const shared = { entry: { initialId: first.id }, otherEntries: [{ ...other.entry, initialId: first.id }] };
+  expect(await run('delete', { version: 1, ...shared })).toBe('confirmation-required');
   await ok('delete', confirmedFirst);
   expect([await works(await other.read()), await count()]).toEqual([true, 2]);
 });

@@ -67,13 +67,14 @@ async function findReplaced(
 }
 
 function requireRevocable(
-  { entry, action, isConfirmed }: IssuerTask,
+  { settings, entry, action, isConfirmed }: IssuerTask,
   key: ListedKey,
   inUse: ReadonlySet<string | undefined>,
 ): void {
   if (inUse.has(key.id)) throw new WorkerError('still-in-use');
-  const isOurs =
-    issuedOrigin(entry, key) !== undefined || key.isRetired === true || key.id === entry.initialId;
+  // The bot has only verified this entry's apps. Those of another entry may still be switching from the same key.
+  const isConfigured = settings.entries.every((each) => (each.initialId === key.id) === (each === entry));
+  const isOurs = issuedOrigin(entry, key) !== undefined || key.isRetired === true || isConfigured;
   if (!isOurs && isConfirmed !== true) throw new WorkerError('confirmation-required');
   if (action === 'prune' && key.state === 'active') throw new WorkerError('still-in-use');
 }
@@ -86,8 +87,7 @@ async function isObsolete(
 ): Promise<boolean> {
   const { entry, action, current = 0, version = current } = task;
   const origin = issuedOrigin(entry, key);
-  if (origin === undefined) return key.isRetired === true;
-  if (!lineages.includes(origin.lineage)) return false;
+  if (origin === undefined || !lineages.includes(origin.lineage)) return key.isRetired === true;
   // Check-and-set keeps a paused worker from storing a key for an existing version. For the next one, only time does.
   if (origin.version > current) return origin.createdAt < abandonedBefore;
   if (action !== 'prune') return true;

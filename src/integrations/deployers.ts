@@ -62,6 +62,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
     unitsFollowing: (branch) => all.flatMap((each) => each.unitsFollowing(branch)),
     deployedElsewhere: (location) => all.flatMap((each) => each.deployedElsewhere?.(location) ?? []),
     remotes: () => all.flatMap((each) => each.remotes?.() ?? []),
+    hasUnit: (unit) => all.some((each) => each.hasUnit(unit)),
     followedBranch: (url) => first((each) => each.followedBranch(url)),
     applierOf: (object, branch) => firstApplier(all.flatMap((each) => each.applierOf(object, branch) ?? [])),
     usersOfSecret: (secret, which) => all.flatMap((each) => each.usersOfSecret(secret, which)),

@@ -68,6 +68,8 @@ export interface Deployments {
   remotes?(): readonly RemoteDestination[];
   /** Lists the Kustomizations and Application sources that build any part of this branch. */
   unitsFollowing(branch: GitBranch): readonly DeployUnit[];
+  /** Whether a Kustomization or Application with this name exists, whatever it deploys and wherever to. */
+  hasUnit(unit: UnitName): boolean;
   /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
   followedBranch(url: string): GitBranch | undefined;
   /**
@@ -123,6 +125,13 @@ export interface UnitName extends PlainObjectName {
    * directory exists.
    */
   readonly kind?: 'Application' | 'ApplicationSet';
+}
+
+/** Returns a unit as the unit that applies it lists it. */
+export function unitObject({ kind, namespace, name }: UnitName): AppliedObject {
+  return kind === undefined
+    ? { group: 'kustomize.toolkit.fluxcd.io', kind: 'Kustomization', namespace, name }
+    : { group: 'argoproj.io', kind, namespace, name };
 }
 
 /** Names a unit's deployer, for messages. */

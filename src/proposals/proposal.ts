@@ -114,6 +114,12 @@ export const ProposalProgress = z.strictObject({
 
 export type ProposalProgress = z.infer<typeof ProposalProgress>;
 
+const StoredUnit = z.strictObject({
+  namespace: Namespace,
+  name: ResourceName,
+  kind: z.enum(['Application', 'ApplicationSet']).optional(),
+});
+
 export const ProposedObject = z.strictObject({
   kind: z.enum(['ExternalSecret', 'Certificate', 'Secret', 'File']),
   namespace: Namespace,
@@ -124,19 +130,18 @@ export const ProposedObject = z.strictObject({
    * its path. `kind` is omitted for Flux, so that older releases of the bot, which don't support Argo CD, can read
    * the record.
    */
-  builtBy: z
-    .strictObject({
-      namespace: Namespace,
-      name: ResourceName,
-      kind: z.enum(['Application', 'ApplicationSet']).optional(),
-    })
-    .optional(),
+  builtBy: StoredUnit.optional(),
+  /**
+   * Set if the proposal also adds the unit `builtBy`: its file, and the unit that applies that file. A release that
+   * ignores this waits for the object instead.
+   */
+  declaration: z.strictObject({ path: z.string().max(1024), builtBy: StoredUnit }).optional(),
 });
 
 export type ProposedObject = z.infer<typeof ProposedObject>;
 
-export function proposedObject({ object: { kind, target, path, builtBy } }: Plan): ProposedObject {
-  return { kind, ...target, path, builtBy };
+export function proposedObject({ object: { kind, target, path, builtBy, declaration } }: Plan): ProposedObject {
+  return { kind, ...target, path, builtBy, ...(declaration && { declaration }) };
 }
 
 /** The fields that all three stages share. */

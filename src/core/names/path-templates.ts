@@ -63,3 +63,12 @@ function fillTemplate(template: string, namespace: string, name: string): string
 export function fillPath(template: PathTemplate, { namespace, name }: PlainObjectName): string {
   return fillTemplate(template, namespace, name);
 }
+
+/** Matches the paths that a template, or a part of one, can produce. Captures the groups `namespace` and `app`. */
+export function templatePattern(template: string): RegExp {
+  const source = template.replace(/\{(\w+)\}|[.+]/g, (part, name: string | undefined, at: number) => {
+    if (name === undefined) return `\\${part}`;
+    return template.indexOf(part) === at ? `(?<${name}>[^/]+)` : `\\k<${name}>`;
+  });
+  return new RegExp(`^${source}$`);
+}

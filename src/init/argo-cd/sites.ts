@@ -8,11 +8,11 @@ import type { ArgoApplication, DirectoryGenerator } from '../../ports/survey.ts'
 import { inferFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
 import { escapeForHelm } from '../../proposals/manifests/helm-chart.ts';
 import type { TextFile } from '../../proposals/manifests/kustomization.ts';
-import { textOf } from '../../proposals/manifests/yaml.ts';
-import { mostCommon } from '../flux/layout.ts';
+import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
+import { mostCommon } from '../../core/majority.ts';
 import { listAbove, newKustomization } from '../flux/plan.ts';
 import { isSharedNamespace, releaseName } from '../release.ts';
-import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile, valueAt } from '../site/applied.ts';
+import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile } from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
 import { findSecretsDirectory } from '../site/secrets-directory.ts';
 import { type Release, ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';

@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path/posix';
 import type { ClusterName } from '../../core/names/names.ts';
 import { namespaceSetBy } from '../../proposals/manifests/built-paths.ts';
 import { defaultFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
-import { isRecord, mapsIn, type PlainMap, plainDocuments } from '../../proposals/manifests/yaml.ts';
+import { isRecord, mapsIn, type PlainMap, plainDocuments, valueAt } from '../../proposals/manifests/yaml.ts';
 import { addToKustomization } from '../flux/plan.ts';
 import { namespaceLabels, remoteReleaseName } from '../release.ts';
-import { type Files, kustomizationAt, valueAt } from '../site/applied.ts';
+import { type Files, kustomizationAt } from '../site/applied.ts';
 import type { Installation } from '../site/installations.ts';
 import type { PlannedChange } from '../site/site.ts';
 

@@ -1,12 +1,13 @@
 /** Infers how a Flux repository organises its apps from the manifests already in it. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
+import { majorityValue, mostCommon } from '../../core/majority.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import { kustomizationNames, localEntries, type TextFile } from '../../proposals/manifests/kustomization.ts';
-import { isRecord, type PlainMap, plainDocuments, textOf } from '../../proposals/manifests/yaml.ts';
+import { isRecord, type PlainMap, plainDocuments, textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
-import { isUnder, mayDefine, valueAt } from '../site/applied.ts';
+import { isUnder, mayDefine } from '../site/applied.ts';
 
 /**
  * How a cluster's apps are organised in its repository. There are two styles:
@@ -230,13 +231,6 @@ function withNamesFromPath(file: AppFile, root: string): AppFile {
     : { ...file, namespace: app === undefined ? undefined : namespace };
 }
 
-/** Returns the most frequent string. The first one wins a tie. */
-export function mostCommon(texts: readonly string[]): string | undefined {
-  const counts = new Map<string, number>();
-  for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
-  return [...counts].toSorted(([, one], [, other]) => other - one)[0]?.[0];
-}
-
 /** An app's namespace and name, which recur throughout its manifests. */
 interface Names {
   readonly namespace: string;
@@ -282,25 +276,4 @@ function replaceNames(value: unknown, replacements: readonly Replacement[]): unk
   return Object.fromEntries(
     Object.entries(value).map(([key, each]) => [key, replaceNames(each, replacements)]),
   );
-}
-
-/** Returns the majority value. Maps are compared key by key, and other values as a whole. */
-function majorityValue(values: readonly unknown[]): unknown {
-  const maps = values.filter(
-    (each): each is PlainMap => typeof each === 'object' && each !== null && !Array.isArray(each),
-  );
-  if (maps.length <= values.length / 2) {
-    const most = mostCommon(values.map((each) => JSON.stringify(each)));
-    const alike = values.filter((each) => JSON.stringify(each) === most);
-    // A variable may not be defined for the bot.
-    return alike.length > values.length / 2 && most?.includes('${') !== true ? alike[0] : undefined;
-  }
-  const keys = [...new Set(maps.flatMap((each) => Object.keys(each)))];
-  const entries = keys.flatMap((key) => {
-    const found = maps.filter((each) => key in each).map((each) => each[key]);
-    if (found.length <= values.length / 2) return [];
-    const common = majorityValue(found);
-    return common === undefined ? [] : [[key, common] as const];
-  });
-  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }

@@ -3,9 +3,8 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { cleanPath } from '../../proposals/manifests/built-paths.ts';
 import { kustomizationNames } from '../../proposals/manifests/kustomization.ts';
-import { type PlainMap, textOf } from '../../proposals/manifests/yaml.ts';
+import { type PlainMap, textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import { releaseName } from '../release.ts';
-import { valueAt } from '../site/applied.ts';
 import { type AppFile, type AppLayout, commonManifest } from './layout.ts';
 
 export function namespaceKustomizations({ files, root }: AppLayout): readonly AppFile[] {

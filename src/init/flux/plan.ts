@@ -4,11 +4,11 @@ import { basename, dirname, join, relative } from 'node:path/posix';
 import type { Namespace } from '../../core/names/names.ts';
 import { type Formatting, inferFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
 import { addResource, type TextFile } from '../../proposals/manifests/kustomization.ts';
-import { isRecord, type PlainMap, textOf } from '../../proposals/manifests/yaml.ts';
+import { isRecord, type PlainMap, textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import { chartSource, chartValues } from '../chart-source.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 import { namespaceLabels, releaseName } from '../release.ts';
-import { isUnder, kustomizationAt, kustomizationsAbove, objectsOfKind, valueAt } from '../site/applied.ts';
+import { isUnder, kustomizationAt, kustomizationsAbove, objectsOfKind } from '../site/applied.ts';
 import type { PlannedChange, Release } from '../site/site.ts';
 import { type AppFile, type AppLayout, commonManifest, unitFileOf } from './layout.ts';
 import {

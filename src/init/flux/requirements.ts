@@ -1,7 +1,7 @@
 /** Finds what the bot's own Flux Kustomization needs in order to be applied, but wouldn't have. */
 
 import { objectsIn } from '../../proposals/manifests/survey.ts';
-import { mapsIn, plainDocuments, textOf } from '../../proposals/manifests/yaml.ts';
+import { mapsIn, plainDocuments, textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import { releaseName } from '../release.ts';
 import {
   type BuiltUnit,
@@ -11,7 +11,6 @@ import {
   isBotFluxUnit,
   kustomizationAt,
   objectsOfKind,
-  valueAt,
 } from '../site/applied.ts';
 import type { Site, SiteContext, SitePlan } from '../site/site.ts';
 

@@ -1,9 +1,11 @@
 /** Finds the places from which Flux would install the bot. */
 
+import { valueAt } from '../../proposals/manifests/yaml.ts';
 import { basename, dirname, join } from 'node:path/posix';
 import type { Namespace } from '../../core/names/names.ts';
 import { deployerOf } from '../../ports/deployer.ts';
 import { cleanPath } from '../../proposals/manifests/built-paths.ts';
+import { mostCommon } from '../../core/majority.ts';
 import { inferFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
 import { kustomizationNames, localEntries } from '../../proposals/manifests/kustomization.ts';
 import { isSharedNamespace, releaseName } from '../release.ts';
@@ -14,7 +16,6 @@ import {
   isUnder,
   isWorkload,
   objectsInFile,
-  valueAt,
 } from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
 import {
@@ -30,7 +31,6 @@ import {
   type AppFile,
   type AppLayout,
   appDirectoryOf,
-  mostCommon,
   perAppLayout,
   readAppFiles,
   sharedLayout,

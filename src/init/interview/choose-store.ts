@@ -3,7 +3,7 @@
 import { quote } from '../../core/sanitize.ts';
 import { count, trimEndSlashes } from '../../core/text.ts';
 import type { VaultStore } from '../../ports/survey.ts';
-import { mostCommon } from '../flux/layout.ts';
+import { mostCommon } from '../../core/majority.ts';
 import { countPaths, sharesVault, storeName } from '../stores/mounts.ts';
 import type { Prompt } from './prompt.ts';
 

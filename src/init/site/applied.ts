@@ -12,7 +12,7 @@ import { unescapeHelm } from '../../proposals/manifests/helm-chart.ts';
 import { kustomizationNames, type TextFile } from '../../proposals/manifests/kustomization.ts';
 import type { RepositoryReader } from '../../proposals/manifests/manifests.ts';
 import { type FoundObject, objectsIn } from '../../proposals/manifests/survey.ts';
-import { isRecord, textOf } from '../../proposals/manifests/yaml.ts';
+import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
 import { releaseName } from '../release.ts';
 
@@ -106,10 +106,6 @@ export function isApplication({ apiVersion, kind }: FoundObject): boolean {
 /** The directory that a Flux Kustomization builds. */
 export function declaredPath({ plain }: FoundObject): string {
   return cleanPath(textOf(valueAt(plain, 'spec', 'path')));
-}
-
-export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
-  return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
 }
 
 export function isUnder(path: string, folder: string): boolean {

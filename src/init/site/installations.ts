@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path/posix';
 import { Namespace } from '../../core/names/names.ts';
 import { namespaceSetBy } from '../../proposals/manifests/built-paths.ts';
 import type { TextFile } from '../../proposals/manifests/kustomization.ts';
-import { isRecord, mapsIn, type PlainMap, plainDocuments } from '../../proposals/manifests/yaml.ts';
+import { isRecord, mapsIn, type PlainMap, plainDocuments, valueAt } from '../../proposals/manifests/yaml.ts';
 import { applicationValuesKeys } from '../argo-cd/application.ts';
 import { chartPath } from '../chart-source.ts';
 import { withWorker } from '../configuration.ts';
@@ -19,7 +19,6 @@ import {
   isUnder,
   kustomizationsAbove,
   objectsInFile,
-  valueAt,
 } from './applied.ts';
 import { helmValuesPath, namespaceInValuesFile } from './helm.ts';
 import type { Site, ValuesLocation } from './site.ts';

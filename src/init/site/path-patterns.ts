@@ -3,7 +3,7 @@
 import { basename, dirname, join } from 'node:path/posix';
 import type { Namespace } from '../../core/names/names.ts';
 import { objectsIn } from '../../proposals/manifests/survey.ts';
-import { mostCommon } from '../flux/layout.ts';
+import { mostCommon } from '../../core/majority.ts';
 import { releaseName } from '../release.ts';
 import { type BuiltObject, type Files, objectsOfKind } from './applied.ts';
 import { type ClassifiedUnit, isInfrastructure } from './unit-roles.ts';

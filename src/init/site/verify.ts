@@ -5,7 +5,7 @@ import { Namespace } from '../../core/names/names.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import { describeUnit } from '../../proposals/manifests/build-tool.ts';
 import { kustomizationNames } from '../../proposals/manifests/kustomization.ts';
-import { plainDocuments } from '../../proposals/manifests/yaml.ts';
+import { plainDocuments, valueAt } from '../../proposals/manifests/yaml.ts';
 import type { NewFile } from '../checkout.ts';
 import { releaseName } from '../release.ts';
 import {
@@ -19,7 +19,6 @@ import {
   isUnder,
   kustomizationsAbove,
   objectsInFile,
-  valueAt,
 } from './applied.ts';
 import type { Site, SiteContext, SitePlan } from './site.ts';
 

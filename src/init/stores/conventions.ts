@@ -3,7 +3,7 @@
 import type { Gitops } from '../../config/schema/gitops.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { StoreRead, VaultStore } from '../../ports/survey.ts';
-import { mostCommon } from '../flux/layout.ts';
+import { mostCommon } from '../../core/majority.ts';
 import { isInfrastructure } from '../site/unit-roles.ts';
 
 export const defaultSecretPath = '{namespace}/{app}';

@@ -1,5 +1,6 @@
 /** Decides where the bot's tokens are stored: encrypted in Git, or directly in the cluster. */
 
+import { valueAt } from '../../proposals/manifests/yaml.ts';
 import { dirname } from 'node:path/posix';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -12,7 +13,6 @@ import { objectsIn } from '../../proposals/manifests/survey.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { tokensSecretName } from '../release.ts';
-import { valueAt } from '../site/applied.ts';
 import type { ChosenSite } from '../site/choose.ts';
 import type { Site } from '../site/site.ts';
 import { chooseTokensFile, findSopsRules, type TokensFile } from './file.ts';

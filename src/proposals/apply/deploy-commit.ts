@@ -59,15 +59,14 @@ async function deploy(context: StepContext<ApplyState>): Promise<StepProgress | 
       ? awaitObject(context, target.why, longMs)
       : { state: 'skipped', text: `didn’t trigger ${context.deployer.name}: ${target.why}` };
   }
-  const { unit, change } = target;
+  const { unit } = target;
   const isFlux = unit.kind === undefined;
   await saveApplied(context, {
     state: 'working',
     text: `waiting for ${deployerOf(unit)} to apply ${commit.slice(0, 7)}`,
   });
   const request = {
-    unit,
-    change,
+    ...target,
     merged: context.state,
     mark: context.id,
     onDelay: (delay: ApplyDelay) => showDelay(context, delay),
@@ -150,14 +149,15 @@ async function showDelay(context: StepContext<ApplyState>, { what, needsPerson }
 interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay'> {
   readonly merged: MergedChange;
   readonly change: ObjectChange;
+  readonly parent?: Pick<CommitToApply, 'unit' | 'change'>;
   /** Identifies the request, so that a retry doesn't trigger the deployer again. */
   readonly mark: string;
 }
 
 /** Asks the deployer to apply a commit of the base branch, and waits for it. Safe to repeat. */
-export function applyCommit(
+export async function applyCommit(
   ports: Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>,
-  { mark, merged, ...request }: ApplyRequest,
+  { mark, merged, parent, ...request }: ApplyRequest,
   call: Call,
 ): Promise<ApplyOutcome> {
   const { deployer, clock } = ports;
@@ -165,7 +165,10 @@ export function applyCommit(
   const isDescendant = (other: CommitId): Promise<boolean> =>
     retryWhileUnavailable(clock, call, () => carriesChange(host, merged, other, call));
   const readFile: CommitToApply['readFile'] = (path, at) => host.readFile(path, at, call);
-  return deployer.apply({ ...request, commit: merged.commit, isDescendant, readFile }, mark, call);
+  const own = { ...request, commit: merged.commit, isDescendant, readFile };
+  const first = parent && (await deployer.apply({ ...own, ...parent }, mark, call));
+  const isCreated = first === undefined || first.state === 'applied' || first.state === 'unconfirmed';
+  return isCreated ? deployer.apply(own, mark, call) : first;
 }
 
 function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {

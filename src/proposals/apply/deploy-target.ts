@@ -5,20 +5,19 @@ import type { Call } from '../../core/async/call.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { Namespace, ResourceName } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import type {
-  AppliedObject,
-  DeployCoverage,
-  Deployments,
-  ObjectChange,
-  UnitName,
-} from '../../ports/deployer.ts';
+import { type AppliedObject, type DeployCoverage, type Deployments, type ObjectChange, type UnitName, unitObject } from '../../ports/deployer.ts';
 import { appliedObject } from '../manifests/manifests.ts';
 import { baseBranch } from '../plan/repository.ts';
 import type { ApplyState } from '../proposal.ts';
 import { requireGitHost } from '../services.ts';
 
 export type DeployTarget =
-  | { readonly unit: UnitName; readonly change: ObjectChange }
+  | {
+      readonly unit: UnitName;
+      readonly change: ObjectChange;
+      /** Set while `unit` doesn't exist yet: the unit that has to create it from the same commit. */
+      readonly parent?: { readonly unit: UnitName; readonly change: ObjectChange };
+    }
   | {
       readonly unit?: undefined;
       /** Why no Kustomization or Application was found, as a sentence without its full stop. */
@@ -45,7 +44,20 @@ export async function findDeployTarget(
     isRemoved: merged.progress.change === 'remove' && merged.progress.properties.length === 0,
     database: databaseOf(merged),
   };
-  return chooseUnit(deployments, merged, change);
+  return newUnit(deployments, merged, change) ?? chooseUnit(deployments, merged, change);
+}
+
+function newUnit(
+  deployments: Deployments,
+  { object: { builtBy: unit, declaration } }: MergedChange,
+  change: ObjectChange,
+): DeployTarget | undefined {
+  if (unit === undefined || declaration === undefined || deployments.hasUnit(unit)) return undefined;
+  // A reviewer may have renamed or dropped the new unit.
+  if (deployments.applierOf(change.object) !== undefined) return undefined;
+  const file = { ...change.file, path: declaration.path };
+  const parent = { unit: declaration.builtBy, change: { object: unitObject(unit), file, isRemoved: false } };
+  return { unit, change, parent };
 }
 
 function databaseOf({ progress: { database = '' } }: MergedChange): AppliedObject | undefined {

@@ -1,6 +1,7 @@
 /** Builds a new ExternalSecret object. */
 
 import { parseDuration } from '../../core/time.ts';
+import { type Conventions, defaultPolicies } from './conventions.ts';
 import { planRefused } from './errors.ts';
 import type { ManifestSettings, NewExternalSecret, RequestedKey } from './manifests.ts';
 
@@ -17,18 +18,19 @@ export interface ExternalSecretParts {
 export function buildShortExternalSecret(
   parts: ExternalSecretParts,
   { store, refreshInterval }: ManifestSettings,
-  hasInterval: boolean,
+  { interval: theirs, policies }: Pick<Conventions, 'interval' | 'policies'>,
 ): Readonly<Record<string, unknown>> {
   const { name, namespace, how, secret, key, properties } = parts;
-  const interval = goDuration(refreshInterval);
+  const canonical = goDuration(refreshInterval);
+  const interval = theirs === undefined || /m0s$/.test(theirs) ? canonical : refreshInterval;
   return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
     metadata: { name, ...(namespace !== undefined && { namespace }) },
     spec: {
-      ...((hasInterval || interval !== '1h0m0s') && { refreshInterval: interval }),
+      ...((theirs !== undefined || canonical !== '1h0m0s') && { refreshInterval: interval }),
       secretStoreRef: { kind: store.kind, name: store.name },
-      target: { name: secret, ...(how === 'extract' && { template: { data: templateData(properties) } }) },
+      target: { name: secret, ...policies, ...(how === 'extract' && { template: { data: templateData(properties) } }) },
       ...(how === 'data'
         ? { data: properties.map((each) => dataEntry(key, each, false)) }
         : { dataFrom: [{ extract: { key } }] }),
@@ -54,8 +56,7 @@ export function buildExternalSecret(
       secretStoreRef: { kind: settings.store.kind, name: settings.store.name },
       target: {
         name: parts.secret,
-        creationPolicy: 'Owner',
-        deletionPolicy: 'Retain',
+        ...defaultPolicies,
         ...templateField(parts),
       },
       ...(how === 'data'

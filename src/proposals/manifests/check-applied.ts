@@ -12,6 +12,7 @@ import { cleanPath, kustomizationIn } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import { sharedWith } from './find-object.ts';
 import type { RepositorySnapshot } from './manifests.ts';
+import { chartRootOf } from './new-chart.ts';
 import type { Survey } from './survey.ts';
 
 /**
@@ -38,8 +39,21 @@ export async function checkApplied(
     code: 'manifest-refused',
     activity: `checking ${folder}`,
     problem: `can’t add ${path}. ${capitalise(problem)}`,
-    next: `${covering === undefined ? 'If the secret belongs to an existing app, start its name with the app’s name. ' : ''}To use a different directory, set gitops.paths in the configuration.`,
+    next: `${await newAppAdvice(snapshot, survey, target)}To use a different directory, set gitops.paths in the configuration.`,
   });
+}
+
+/** Says what to create first, if no unit is meant for the directory. */
+async function newAppAdvice(
+  snapshot: RepositorySnapshot,
+  { covering, folder, builtFolders }: Survey,
+  { namespace }: PlainObjectName,
+): Promise<string> {
+  const root = chartRootOf(folder);
+  const isBuilt = builtFolders.some(({ path }) => path === cleanPath(folder));
+  if (isBuilt || covering?.path === root || (await snapshot.buildersOf(root)).length > 0) return '';
+  const unit = (await snapshot.units()).every(isFluxUnit) ? 'a Flux Kustomization' : 'an Argo CD Application';
+  return `If the secret belongs to an existing app, start its name with the app’s name. For a new app, add ${unit} first that deploys ${root} to the namespace ${namespace}, then try again. `;
 }
 
 /**

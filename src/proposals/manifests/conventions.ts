@@ -1,9 +1,10 @@
 /** Infers the conventions of existing manifests, so that new ones match them. */
 
+import { majorityOf, majorityValue, mostCommon } from '../../core/majority.ts';
 import type { VaultMount } from '../../core/names/names.ts';
-import type { TextFile } from './kustomization.ts';
+import { inOrderOf } from './formatting.ts';
 import type { KeyFormat, ManifestSettings } from './manifests.ts';
-import { isRecord, mapsIn, type PlainMap, plainDocuments, textOf } from './yaml.ts';
+import { isRecord, mapsIn, type PlainMap, textOf, valueAt } from './yaml.ts';
 
 /** Conventions of neighbouring ExternalSecrets. */
 export interface Conventions {
@@ -13,40 +14,71 @@ export interface Conventions {
   readonly read?: ManifestSettings['read'];
   /** Whether they write out fields that have default values. Undefined if no neighbour reads from this store. */
   readonly writesDefaults?: boolean;
-  readonly hasInterval?: boolean;
-  /**
-   * The suffix that turns an ExternalSecret's name into its Secret's name: `-secret`, or '' if the names are the
-   * same.
-   */
+  /** The refresh interval of the nearest one, as it is written. */
+  readonly interval?: string;
+  readonly hasNamespace: boolean;
+  /** The default policies of `spec.target` that most of them write out. */
+  readonly policies: PlainMap;
+  /** The Argo CD sync wave that most of them have. */
+  readonly syncWave?: string;
+  /** The nearest one, for the order of its fields. */
+  readonly model?: PlainMap;
+  /** What the names of their Secrets end with: `-secret`, or '' if a Secret is simply named like its ExternalSecret. */
   readonly secretSuffix?: string;
 }
 
+/** The most neighbours that count towards a majority. */
+const maxVoters = 7;
+
+const syncWaveKey = 'argocd.argoproj.io/sync-wave';
+
 /**
- * Infers the conventions from existing ExternalSecrets, given nearest first. Each convention is taken from the first
- * one that shows it.
+ * Infers the conventions from existing ExternalSecrets, given nearest first.
+ *
+ * Threat: a neighbour merges into another Secret, has it copied to other namespaces, or reads further paths. So the
+ * conventions only choose among forms that the bot knows, and never carry a neighbour's labels, policies or paths.
  */
 export function inferConventions(
-  neighbours: readonly TextFile[],
+  neighbours: readonly { readonly manifest: PlainMap }[],
   { mount, store }: ManifestSettings,
 ): Conventions {
-  const specs = neighbours
-    .flatMap(({ text }) => plainDocuments(text) ?? [])
-    .filter((each) => isRecord(each) && each['kind'] === 'ExternalSecret' && isRecord(each['spec']))
-    .map((each) => each as { metadata?: unknown; spec: Readonly<Record<string, unknown>> });
-  const sameStoreSpecs = specs.map(({ spec }) => spec).filter((spec) => usesStore(spec, store));
-  const references = sameStoreSpecs.flatMap(remoteReferences);
-  const [key] = references.map((each) => textOf(each['key']));
-  const [nearest] = sameStoreSpecs.filter((spec) => remoteReferences(spec).length > 0);
-  const suffixes = specs.flatMap(({ metadata, spec }) => secretNameSuffix(metadata, spec['target']) ?? []);
+  const all = neighbours.map(({ manifest }) => manifest);
+  const alike = all.filter((each) => usesStore(specOf(each), store) && remoteReferences(specOf(each)).length > 0);
+  const voters = (alike.length > 0 ? alike : all).slice(0, maxVoters);
+  const [model] = alike;
+  const target = majorityValue(voters.map((each) => specOf(each)['target'] ?? {}));
+  const wave = majorityOf(voters.map((each) => textOf(valueAt(each, 'metadata', 'annotations', syncWaveKey))));
   return {
-    ...(key !== undefined && { key: keyFormat(key, mount) }),
-    ...(nearest !== undefined && {
-      read: mapsIn(nearest['data']).length > 0 ? 'data' : 'extract',
-      writesDefaults: writesDefaults(nearest),
-      hasInterval: 'refreshInterval' in nearest,
-    }),
-    ...(suffixes[0] !== undefined && { secretSuffix: suffixes[0] }),
+    ...(model !== undefined && { model, ...formOf(specOf(model), mount) }),
+    hasNamespace: voters.filter((each) => valueAt(each, 'metadata', 'namespace')).length > voters.length / 2,
+    policies: Object.fromEntries(
+      Object.entries(defaultPolicies).filter(([key, value]) => valueAt(target, key) === value),
+    ),
+    syncWave: /^-?\d{1,4}$/.exec(wave ?? '')?.[0],
+    secretSuffix: mostCommon(voters.flatMap((each) => secretNameSuffix(each) ?? [])),
   };
+}
+
+export const defaultPolicies = { creationPolicy: 'Owner', deletionPolicy: 'Retain' };
+
+function specOf({ spec }: PlainMap): PlainMap {
+  return isRecord(spec) ? spec : {};
+}
+
+function formOf(spec: PlainMap, mount: VaultMount): Partial<Conventions> {
+  return {
+    key: keyFormat(textOf(remoteReferences(spec)[0]?.['key']), mount),
+    read: mapsIn(spec['data']).length > 0 ? 'data' : 'extract',
+    writesDefaults: writesDefaults(spec),
+    ...('refreshInterval' in spec && { interval: textOf(spec['refreshInterval']) }),
+  };
+}
+
+/** Gives a new ExternalSecret its neighbours' sync wave and order of fields. */
+export function likeNeighbours(manifest: PlainMap, { model, syncWave }: Conventions): PlainMap {
+  const { metadata } = manifest;
+  if (syncWave === undefined || !isRecord(metadata)) return inOrderOf(model, manifest);
+  return inOrderOf(model, { ...manifest, metadata: { ...metadata, annotations: { [syncWaveKey]: syncWave } } });
 }
 
 export function usesStore(
@@ -73,12 +105,10 @@ export function writesDefaults(spec: PlainMap): boolean {
   return references.length === 0 || references.some((each) => 'conversionStrategy' in each);
 }
 
-function secretNameSuffix(metadata: unknown, target: unknown): string | undefined {
-  const name = isRecord(metadata) ? metadata['name'] : undefined;
-  const secret = isRecord(target) ? target['name'] : undefined;
-  if (typeof name !== 'string' || typeof secret !== 'string') return undefined;
-  if (secret === name) return name.endsWith('-secret') ? undefined : '';
-  return secret === `${name}-secret` ? '-secret' : undefined;
+function secretNameSuffix(manifest: PlainMap): string | undefined {
+  const name = textOf(valueAt(manifest, 'metadata', 'name'));
+  const secret = textOf(valueAt(manifest, 'spec', 'target', 'name')) || name;
+  return /-(?:secrets?|env)$/.exec(secret)?.[0] ?? (secret === name ? '' : undefined);
 }
 
 function keyFormat(key: string, mount: VaultMount): KeyFormat {

@@ -2,7 +2,7 @@
 
 import { stringify } from 'yaml';
 import type { TextFile } from './kustomization.ts';
-import { detectEol } from './yaml.ts';
+import { detectEol, isRecord, type PlainMap } from './yaml.ts';
 
 /** How files of one kind are formatted. */
 export interface Formatting {
@@ -35,6 +35,16 @@ export function inferFormatting(neighbours: readonly TextFile[]): Formatting {
 
 function schemaComment(text: string): string | undefined {
   return /^# yaml-language-server: \$schema=\S+/m.exec(text)?.[0];
+}
+
+/** Sorts the keys of a manifest as in a model, at every depth. Keys that the model lacks keep their positions. */
+export function inOrderOf(model: unknown, manifest: PlainMap): PlainMap {
+  if (!isRecord(model)) return manifest;
+  const shared = Object.keys(model).filter((key) => Object.hasOwn(manifest, key));
+  const keys = Object.keys(manifest).map((key) => (Object.hasOwn(model, key) ? (shared.shift() ?? key) : key));
+  return Object.fromEntries(
+    keys.map((key) => [key, isRecord(manifest[key]) ? inOrderOf(model[key], manifest[key]) : manifest[key]]),
+  );
 }
 
 /** The text of a new file, formatted like its neighbours. */

@@ -123,6 +123,8 @@ export interface RepositorySnapshot {
   deployedElsewhere(folder: string): Promise<readonly string[]>;
   /** Every unit that builds a part of the branch for this cluster. */
   units(): Promise<readonly DeployUnit[]>;
+  /** Whether a unit with this name exists, even one that doesn't build the branch. */
+  hasUnit(unit: UnitName): Promise<boolean>;
   /** The unit that has applied an object; undefined if none has, or none is known. */
   appliedBy(object: AppliedObject): Promise<Applier | undefined>;
   /** The deploy units of this repository that build a directory, as their path or as one of their components. */
@@ -180,6 +182,14 @@ export interface PlannedObject extends ManifestName {
   readonly secret: ResourceName;
   /** The Flux Kustomization or Argo CD Application that builds the object's file. Absent if none is known. */
   readonly builtBy?: UnitName | undefined;
+  /** Set if the plan also adds the unit `builtBy`. */
+  readonly declaration?: Declaration | undefined;
+}
+
+/** The file that defines a new Flux Kustomization or Argo CD Application, and the existing one that applies that file. */
+export interface Declaration {
+  readonly path: string;
+  readonly builtBy: UnitName;
 }
 
 export interface FoundManifest extends PlannedObject {
@@ -189,6 +199,7 @@ export interface FoundManifest extends PlannedObject {
 
 export interface WrittenObject extends ManifestName {
   readonly path: string;
+  readonly declaration?: Declaration | undefined;
 }
 
 export interface ManifestName {

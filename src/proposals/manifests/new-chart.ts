@@ -27,11 +27,17 @@ export async function newChartFiles(
   const shared = valueFiles.filter((path) => !own.includes(path));
   const texts = await Promise.all(shared.map((path) => snapshot.repository.readFile(path)));
   if (texts.includes(undefined)) return [];
-  return [
-    {
-      path: join(root, 'Chart.yaml'),
-      text: `apiVersion: v2\nname: ${JSON.stringify(basename(root))}\nversion: 0.1.0\n`,
-    },
-    ...own.map((path) => ({ path, text: '{}\n' })),
-  ];
+  return [chartFile(root), ...own.map((path) => ({ path, text: '{}\n' }))];
+}
+
+export function chartFile(root: string): TextFile {
+  return {
+    path: join(root, 'Chart.yaml'),
+    text: `apiVersion: v2\nname: ${JSON.stringify(basename(root))}\nversion: 0.1.0\n`,
+  };
+}
+
+/** Returns the parent of a `templates` directory, and any other directory unchanged. */
+export function chartRootOf(folder: string): string {
+  return basename(folder) === 'templates' ? dirname(folder) : folder;
 }

@@ -3,7 +3,7 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
-import { type AppFolder, explainExternalApp, foldersOfApp } from './app-folder.ts';
+import { type AppFolder, explainExternalApp, foldersOfApp, isDeployed } from './app-folder.ts';
 import { toolOf } from './build-tool.ts';
 import { cleanPath } from './built-paths.ts';
 import { checkApplied } from './check-applied.ts';
@@ -12,10 +12,13 @@ import type { TextFile } from './kustomization.ts';
 import {
   bootstrapFolder,
   configuredPath,
+  type Declaration,
+  kindByCategory,
   type ManifestSettings,
   type NewObject,
   type RepositorySnapshot,
 } from './manifests.ts';
+import { planNewApp } from './new-app/new-app.ts';
 import { newChartFiles } from './new-chart.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import { withPlanned } from './plan/planned-snapshot.ts';
@@ -28,6 +31,7 @@ export interface Placement {
   readonly notes: readonly string[];
   /** Other files that the directory needs, such as the Chart.yaml of a new chart. */
   readonly files?: readonly TextFile[];
+  readonly declaration?: Declaration | undefined;
 }
 
 /**
@@ -48,17 +52,25 @@ export async function choosePlacement(
   let refusal: unknown;
   for await (const candidate of candidateFolders(settings, snapshot, { category, target })) {
     try {
-      const files = category === 'bootstrap' ? [] : await newChartFiles(snapshot, candidate.folder);
+      const files = await filesFor(snapshot, candidate, category);
       const planned = withPlanned(snapshot, files);
       const placement = await placeIn(planned, await inTemplates(planned, candidate), file, target);
       await checkApplied(planned, placement.survey, placement.path, target);
-      return { ...placement, files };
+      return { ...placement, files, declaration: candidate.declaration };
     } catch (error) {
       if (!isKnownError(error, 'manifest-refused')) throw error;
       refusal ??= error;
     }
   }
   throw (await externalAppError(snapshot, target)) ?? refusal;
+}
+
+async function filesFor(
+  snapshot: RepositorySnapshot,
+  { files, folder }: Candidate,
+  category: NewObject['category'],
+): Promise<readonly TextFile[]> {
+  return files ?? (category === 'bootstrap' ? [] : newChartFiles(snapshot, folder));
 }
 
 async function externalAppError(
@@ -90,7 +102,7 @@ async function inTemplates(snapshot: RepositorySnapshot, candidate: Candidate): 
 
 async function placeIn(
   snapshot: RepositorySnapshot,
-  { folder, builtBy, notes }: Candidate,
+  { folder, builtBy, notes, declaration }: Candidate,
   file: string,
   target: PlainObjectName,
 ): Promise<Placement> {
@@ -98,7 +110,8 @@ async function placeIn(
   const survey = await surveyAround(snapshot, preferred, target, builtBy);
   checkPlace(survey, target);
   const path = await freePath(survey, preferred, target);
-  return { survey, path, notes: [...notes, ...(await otherClusterNotes(snapshot, path, survey))] };
+  const shared = declaration === undefined ? await otherClusterNotes(snapshot, path, survey) : [];
+  return { survey, path, notes: [...notes, ...shared] };
 }
 
 const appliedByHandNote =
@@ -112,14 +125,12 @@ async function isNeededByFlux(snapshot: RepositorySnapshot, target: PlainObjectN
   return (await snapshot.neededBy(target)).length > 0;
 }
 
-interface Candidate extends AppFolder {
-  readonly notes: readonly string[];
-}
+type Candidate = AppFolder & Pick<Placement, 'notes' | 'files' | 'declaration'>;
 
 /**
  * Yields the configured directory if it exists, then the directories of the app that the name starts with:
  * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name comes first. The last
- * resort is to create the configured directory.
+ * resort is to create the configured directory, with its own deploy unit if other apps have one.
  */
 async function* candidateFolders(
   settings: ManifestSettings,
@@ -135,7 +146,18 @@ async function* candidateFolders(
     if ((await snapshot.repository.listFolder(folder)) !== undefined) yield withNote({ folder });
     for await (const found of foldersOfApp(snapshot, app)) yield withNote(found);
   }
-  yield { folder: dirname(configuredPath(settings, category, target)), notes: [] };
+  yield await newFolder(settings, snapshot, { category, target });
+}
+
+async function newFolder(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  { category, target }: NewObject,
+): Promise<Candidate> {
+  const folder = dirname(configuredPath(settings, category, target));
+  const isNewApp = kindByCategory[category] !== 'Secret' && !(await isDeployed(snapshot, namePrefixes(target)));
+  const app = isNewApp ? await planNewApp(snapshot, settings.paths[category], target) : undefined;
+  return { folder, notes: [], ...app, builtBy: app?.unit };
 }
 
 /** Returns a name's prefixes, longest first: `jellyfin-db-backup`, `jellyfin-db`, `jellyfin`. */

@@ -291,3 +291,8 @@ export function mapsIn(value: unknown): readonly PlainMap[] {
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
+
+/** Returns the value at a path of keys, or undefined if there is none. */
+export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
+  return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
+}

@@ -112,6 +112,9 @@ export function snapshotAt(
       const { deployments, base } = await read();
       return deployments.unitsFollowing(base);
     },
+    async hasUnit(unit) {
+      return (await read()).deployments.hasUnit(unit);
+    },
     async buildersOf(path) {
       const { deployments, base } = await read();
       return deployments.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id));

@@ -8,8 +8,9 @@ import { plural } from '../../core/text.ts';
 import type { Context, View } from '../../engine/operation.ts';
 import type { Deployments, RemoteDestination } from '../../ports/deployer.ts';
 import { viewOfMount } from '../../ports/fleet.ts';
-import type { Plan } from '../manifests/manifests.ts';
+import type { Plan, RepositorySnapshot } from '../manifests/manifests.ts';
 import { withPlanned } from '../manifests/plan/planned-snapshot.ts';
+import { unitsBuildingBase } from '../manifests/units-building.ts';
 import type { ProposedObject, ProposeState } from '../proposal.ts';
 import {
   type ProposalContext,
@@ -132,10 +133,11 @@ async function appliesFile(
   call: Call,
 ): Promise<boolean> {
   const deployer = { deployments: async () => deployments };
-  const { kind, namespace, name, path } = object;
+  const { kind, namespace, name, path, declaration } = object;
   const snapshot = withPlanned(snapshotAt(requireGitHost(context), deployer, commit, call), files);
   if ((await snapshot.covering(path)) !== undefined) return true;
   if (kind === 'File') return false;
+  if (declaration !== undefined && (await appliesDeclaration(snapshot, declaration.path))) return true;
   // An overlay can include a file from outside the directory that the deployer builds.
   const { manifests } = requireProposalServices(servicesInView(context.gitops, view));
   const wanted = { kind, target: { namespace, name }, path };
@@ -144,6 +146,11 @@ async function appliesFile(
     return undefined;
   });
   return found?.path === path && found.builtBy !== undefined;
+}
+
+/** Whether a cluster would get a new app's Kustomization or Application, and through that the app's files. */
+async function appliesDeclaration(snapshot: RepositorySnapshot, path: string): Promise<boolean> {
+  return (await snapshot.covering(path)) !== undefined || (await unitsBuildingBase(snapshot, path)).length > 0;
 }
 
 /**

@@ -69,7 +69,8 @@ export async function rebase(
  * after a move, the check that follows the merge would report the change as reverted.
  */
 function canReplace(plan: Plan, { object }: ProposalRecord): boolean {
-  return plan.files.length > 0 && plan.object.path === object.path;
+  const { path, declaration } = plan.object;
+  return plan.files.length > 0 && path === object.path && declaration?.path === object.declaration?.path;
 }
 
 /**
@@ -171,7 +172,7 @@ async function planAgain(
     if (progress.change === 'new') {
       const text = await gitHost.readFile(RepoPath.parse(file), pushed, call);
       if (text === undefined) return undefined;
-      return await manifests.writtenFile(snapshot, { kind, target, path: file }, text);
+      return await manifests.writtenFile(snapshot, { kind, target, path: file, declaration: object.declaration }, text);
     }
     if (progress.change === 'remove')
       return keys.length === 0 ? await manifests.remove(snapshot, { kind, target }) : undefined;

@@ -13,7 +13,7 @@ import type { Files } from './repository.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
-const groups = { Deployment: 'apps', ExternalSecret: 'external-secrets.io' };
+const groups = { Application: 'argoproj.io', Deployment: 'apps', ExternalSecret: 'external-secrets.io' };
 
 export interface App {
   readonly name: string;

@@ -84,6 +84,7 @@ export function snapshotOf(
     whyUncovered: async () => undefined,
     deployedElsewhere: async () => [],
     units: async () => [],
+    hasUnit: async () => false,
     buildersOf: async () => [],
     neededBy: async () => [],
   };

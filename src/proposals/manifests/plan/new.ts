@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path/posix';
 import { formatObjectName, type PlainObjectName, ResourceName } from '../../../core/names/names.ts';
+import { fillPath } from '../../../core/names/path-templates.ts';
 import type { FetchSchema } from '../../../ports/cluster.ts';
 import { buildCertificate, checkDnsNames } from '../build-certificate.ts';
 import {
@@ -16,7 +17,7 @@ import { checkApplied } from '../check-applied.ts';
 import { checkEncrypted } from '../check-encrypted.ts';
 import { checkAgainstCluster } from '../check-schema.ts';
 import { storeNotes, withStoreFor } from '../choose-store.ts';
-import { formatKey, inferConventions } from '../conventions.ts';
+import { formatKey, inferConventions, likeNeighbours, usesStore } from '../conventions.ts';
 import { emptyValueNotes } from '../edit/external-secret.ts';
 import { notEditable, planRefused } from '../errors.ts';
 import { checkNameIsFree, secretNameOf } from '../find-object.ts';
@@ -26,7 +27,6 @@ import type { TextFile } from '../kustomization.ts';
 import { listFile } from '../listing.ts';
 import {
   bootstrapFolder,
-  type Category,
   type ManifestKind,
   type ManifestSettings,
   type NewCertificate,
@@ -37,10 +37,11 @@ import {
   type WrittenObject,
 } from '../manifests.ts';
 import { findNeighbours } from '../neighbours.ts';
+import { type NewApp, planNewApp } from '../new-app/new-app.ts';
 import { newChartFiles } from '../new-chart.ts';
 import { choosePlacement, type Placement } from '../place.ts';
 import { checkPlace, objectsIn, type Survey, surveyAround } from '../survey.ts';
-import { parsesTo } from '../yaml.ts';
+import { isRecord, parsesTo } from '../yaml.ts';
 import { blockedKustomizationNotes } from './edit.ts';
 import { withPlanned } from './planned-snapshot.ts';
 
@@ -54,14 +55,16 @@ export async function planExternalSecret(
   checkRequestedKeys(request.properties);
   const placement = await choosePlacement(configured, snapshot, request);
   const settings = withStoreFor(configured, placement.survey, request.target);
-  const neighbours = await neighboursFor(settings, placement, 'ExternalSecret', request);
+  const neighbours = await findNeighbours(snapshot, placement.survey, {
+ kind: 'ExternalSecret', template: settings.paths[request.category], target: request.target, prefers: ({ spec }) => isRecord(spec) && usesStore(spec, settings.store) });
   const conventions = inferConventions(neighbours, settings);
   const { name } = request.target;
-  const suffix = name.endsWith('-secret') ? '' : (conventions.secretSuffix ?? '-secret');
+  const suffix = /-(?:secrets?|env)$/.test(name) ? '' : (conventions.secretSuffix ?? '-secret');
   const secret = `${name}${suffix}`;
   checkNameIsFree(placement.survey, 'ExternalSecret', request.target, secret);
   const parts = {
     ...metadataFor(placement.survey, request.target),
+    ...(conventions.hasNamespace && request.target),
     secret,
     key: formatKey(conventions.key ?? settings.key, settings.mount, request.path),
     how: request.how ?? conventions.read ?? settings.read,
@@ -70,9 +73,9 @@ export async function planExternalSecret(
   const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
   const manifest =
     conventions.writesDefaults === false
-      ? buildShortExternalSecret(parts, settings, conventions.hasInterval === true)
+      ? buildShortExternalSecret(parts, settings, conventions)
       : whole;
-  const plan = await planFile('ExternalSecret', placement, { manifest, neighbours, secret, request });
+  const plan = await planFile('ExternalSecret', placement, { manifest: likeNeighbours(manifest, conventions), neighbours, secret, request });
   return {
     ...plan,
     notes: [
@@ -94,20 +97,6 @@ function missingValueNotes({
   return properties.flatMap((each) => emptyValueNotes(each, each.property));
 }
 
-/**
- * Returns example files, nearest first: those of the same kind that are built with the new file, then those of
- * other apps.
- */
-async function neighboursFor(
-  { paths }: ManifestSettings,
-  { survey }: Placement,
-  kind: ManifestKind,
-  { category, target }: { readonly category: Category; readonly target: PlainObjectName },
-): Promise<readonly TextFile[]> {
-  const sameFolder = survey.files.filter(({ objects }) => objects.some((each) => each.kind === kind));
-  return [...sameFolder, ...(await findNeighbours(survey.repository, paths[category], target))];
-}
-
 function metadataFor(
   survey: Survey,
   { namespace, name }: PlainObjectName,
@@ -126,7 +115,7 @@ type Manifest = Readonly<Record<string, unknown>>;
 
 function planFile(
   kind: ManifestKind,
-  { survey, path, notes, files = [] }: Placement,
+  { survey, path, notes, files = [], declaration }: Placement,
   content: Content,
 ): Promise<Plan> {
   const { manifest, neighbours, secret, request } = content;
@@ -143,18 +132,21 @@ function planFile(
       path,
       secret: ResourceName.parse(secret),
       builtBy: survey.covering?.id,
+      declaration,
     },
   });
 }
 
 export async function planWrittenFile(
+  settings: ManifestSettings,
   base: RepositorySnapshot,
-  { kind, target, path }: WrittenObject,
+  written: WrittenObject,
   text: string,
 ): Promise<Plan> {
-  const chartFiles = await newChartFiles(base, dirname(path));
-  const snapshot = withPlanned(base, chartFiles);
-  const survey = await surveyAround(snapshot, path, target);
+  const { kind, target, path } = written;
+  const { files, unit, declaration } = await supportFor(settings, base, written);
+  const snapshot = withPlanned(base, files);
+  const survey = await surveyAround(snapshot, path, target, unit);
   checkPlace(survey, target);
   const [object] = objectsIn(text);
   const secret = object && ResourceName.safeParse(secretNameOf(survey, object)).data;
@@ -169,10 +161,23 @@ export async function planWrittenFile(
   if (dirname(path) !== bootstrapFolder) await checkApplied(snapshot, survey, path, target);
   const listing = listFile(survey, path);
   return withChartVersion(survey, survey.isInChart, {
-    files: [{ path, text }, ...chartFiles, ...listing.files],
+    files: [{ path, text }, ...files, ...listing.files],
     notes: listing.notes,
-    object: { kind, target, path, secret, builtBy: survey.covering?.id },
+    object: { kind, target, path, secret, builtBy: survey.covering?.id, declaration },
   });
+}
+
+/** Plans the files that a written file needs around it. A pull request that had no new unit never gains one. */
+async function supportFor(
+  { paths }: ManifestSettings,
+  base: RepositorySnapshot,
+  { target, path, declaration }: WrittenObject,
+): Promise<Partial<NewApp> & Pick<NewApp, 'files'>> {
+  if (declaration === undefined) return { files: await newChartFiles(base, dirname(path)) };
+  const template = Object.values(paths).find((each) => fillPath(each, target) === path);
+  const app = template && (await planNewApp(base, template, target));
+  if (app === undefined) throw notEditable(declaration.path, 'it has changed since the request was made');
+  return app;
 }
 
 function incompleteNote({ folder, covering }: Survey): string {
@@ -250,7 +255,8 @@ export async function planCertificate(
     issuer,
   };
   const manifest = await checkAgainstCluster(buildCertificate(parts), schemaOf);
-  const neighbours = await neighboursFor(settings, placement, 'Certificate', request);
+  const neighbours = await findNeighbours(snapshot, placement.survey, {
+ kind: 'Certificate', template: settings.paths[request.category], target: request.target });
   return planFile('Certificate', placement, { manifest, neighbours, secret, request });
 }
 

@@ -25,7 +25,7 @@ export function createManifests(settings: ManifestSettings, schemaOf: FetchSchem
     createsNamespace: (snapshot, object) => isNamespaceCreated(settings, snapshot, object),
     encryptionProblem,
     references: (repository, path) => findReferences(settings, repository, path),
-    writtenFile: planWrittenFile,
+    writtenFile: (snapshot, object, text) => planWrittenFile(settings, snapshot, object, text),
     remove: (snapshot, name) => planRemovedObject(settings, snapshot, name),
     describe: describeProposal,
   };

@@ -1,6 +1,5 @@
 /** Shows a repository as it will be once planned files are added. */
 
-import { basename, dirname } from 'node:path/posix';
 import type { Plan, RepositorySnapshot } from '../manifests.ts';
 
 /** Overlays planned files on a snapshot, so that another plan can build on them. */
@@ -13,9 +12,13 @@ export function withPlanned(snapshot: RepositorySnapshot, files: Plan['files']):
       readFile: async (path) => texts.get(path) ?? repository.readFile(path),
       async listFolder(folder) {
         const entries = await repository.listFolder(folder);
-        const added = [...texts.keys()]
-          .filter((path) => dirname(path) === folder)
-          .map((path) => ({ name: basename(path), kind: 'file' as const }))
+        const prefix = folder === '' ? '' : `${folder}/`;
+        const below = [...texts.keys()]
+          .filter((path) => path.startsWith(prefix))
+          .map((path) => path.slice(prefix.length).split('/'))
+          .map(([name = '', ...rest]) => [name, rest.length === 0 ? 'file' : 'folder'] as const);
+        const added = [...new Map(below)]
+          .map(([name, kind]) => ({ name, kind }))
           .filter(({ name }) => entries?.every((each) => each.name !== name) ?? true);
         return added.length === 0 ? entries : [...(entries ?? []), ...added];
       },

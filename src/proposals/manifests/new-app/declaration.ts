@@ -1,0 +1,110 @@
+/**
+ * Builds a new app's Flux Kustomization or Argo CD Application from those of its siblings.
+ *
+ * Threat: a sibling's patches, components, plugin or second source deploy more than the requester asked for. Only the
+ * fields named here are copied, and the directory and the namespace always come from the request.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import { majorityValue } from '../../../core/majority.ts';
+import type { Namespace } from '../../../core/names/names.ts';
+import type { DeployUnit, UnitName } from '../../../ports/deployer.ts';
+import { cleanPath } from '../built-paths.ts';
+import { inOrderOf } from '../formatting.ts';
+import { isRecord, mapsIn, type PlainMap, textOf, valueAt } from '../yaml.ts';
+import type { DeclaredSibling } from './siblings.ts';
+
+interface NewUnit {
+  readonly id: UnitName;
+  readonly folder: string;
+  readonly namespace: Namespace;
+}
+
+interface Declared {
+  readonly manifest: PlainMap;
+  readonly unit: DeployUnit;
+}
+
+/** Undefined if the siblings don't show with which permissions the app should be deployed. */
+export function buildDeclaration(siblings: readonly DeclaredSibling[], wanted: NewUnit): Declared | undefined {
+  const model = modelFor(siblings, wanted.namespace);
+  if (model === undefined) return undefined;
+  const common = majorityValue(siblings.map(({ manifest }) => manifest));
+  const build = wanted.id.kind === undefined ? fluxKustomization : argoApplication;
+  const { manifest, unit } = build(model, valueAt(common, 'spec'), wanted);
+  const metadata = {
+    name: wanted.id.name,
+    ...(valueAt(model.manifest, 'metadata', 'namespace') !== undefined && { namespace: wanted.id.namespace }),
+    ...pick(valueAt(common, 'metadata'), 'finalizers'),
+  };
+  const whole = { ...pick(model.manifest, 'apiVersion', 'kind'), metadata, ...manifest };
+  return { unit, manifest: inOrderOf(model.manifest, whole) };
+}
+
+/**
+ * Picks the sibling whose project, service account, source and cluster the new app gets. Threat: the app gets the
+ * permissions of another team. So the apps in its namespace must all agree. If there are none, the apps of several
+ * other namespaces must.
+ */
+function modelFor(siblings: readonly DeclaredSibling[], namespace: Namespace): DeclaredSibling | undefined {
+  const own = siblings.filter((each) => each.namespace === namespace);
+  const voters = own.length > 0 ? own : siblings;
+  const [model] = voters;
+  if (model === undefined || valueAt(model.manifest, 'spec', 'kubeConfig') !== undefined) return undefined;
+  const isOneTeam = own.length === 0 && new Set(voters.map((each) => each.namespace ?? each.app)).size < 2;
+  const isAgreed = voters.every((each) => isDeepStrictEqual(permissionsOf(each), permissionsOf(model)));
+  return isAgreed && !isOneTeam ? model : undefined;
+}
+
+function permissionsOf({ manifest: { spec } }: DeclaredSibling): PlainMap {
+  return {
+    ...pick(spec, 'project', 'serviceAccountName', 'kubeConfig'),
+    source: pick(valueAt(spec, 'sourceRef'), 'kind', 'name'),
+  };
+}
+
+function fluxKustomization(
+  { manifest: { spec: own } }: DeclaredSibling,
+  common: unknown,
+  { id, folder, namespace }: NewUnit,
+): Declared {
+  const target = valueAt(own, 'targetNamespace') === undefined ? {} : { targetNamespace: namespace };
+  const nameLabel = 'app.kubernetes.io/name';
+  const spec = {
+    ...pick(own, 'interval', 'prune', 'sourceRef', 'serviceAccountName'),
+    ...pick(common, 'interval', 'retryInterval', 'timeout', 'prune', 'wait'),
+    ...(valueAt(own, 'commonMetadata', 'labels', nameLabel) !== undefined && {
+      commonMetadata: { labels: { [nameLabel]: id.name } },
+    }),
+    ...target,
+    path: textOf(valueAt(own, 'path')).startsWith('./') ? `./${folder}` : folder,
+  };
+  return { manifest: { spec }, unit: { id, path: folder, ...target } };
+}
+
+function argoApplication(
+  { manifest: { spec: own }, unit }: DeclaredSibling,
+  common: unknown,
+  { id, folder, namespace }: NewUnit,
+): Declared {
+  const source = mapsIn(valueAt(own, 'sources') ?? [valueAt(own, 'source')]).find(
+    ({ path }) => cleanPath(textOf(path)) === unit.path,
+  );
+  // managedNamespaceMetadata is left out, because it would relabel a namespace that other apps use.
+  const syncPolicy = pick(valueAt(common, 'syncPolicy'), 'automated', 'syncOptions', 'retry');
+  const spec = {
+    ...pick(own, 'project'),
+    source: { ...pick(source, 'repoURL', 'targetRevision'), path: folder },
+    destination: { ...pick(valueAt(own, 'destination'), 'server', 'name'), namespace },
+    ...(Object.keys(syncPolicy).length > 0 && { syncPolicy }),
+  };
+  const createsNamespace = [syncPolicy['syncOptions']].flat().includes('CreateNamespace=true');
+  return {
+    manifest: { spec },
+    unit: { id, path: folder, tool: 'auto', defaultNamespace: namespace, createsNamespace },
+  };
+}
+
+function pick(map: unknown, ...keys: readonly string[]): PlainMap {
+  return Object.fromEntries(Object.entries(isRecord(map) ? map : {}).filter(([key]) => keys.includes(key)));
+}

@@ -16,7 +16,8 @@ export function majorityOf(texts: readonly string[]): string | undefined {
 /** Returns the majority value. Maps are compared key by key, and other values as a whole. */
 export function majorityValue(values: readonly unknown[]): unknown {
   const maps = values.filter(
-    (each): each is Readonly<Record<string, unknown>> => typeof each === 'object' && each !== null && !Array.isArray(each),
+    (each): each is Readonly<Record<string, unknown>> =>
+      typeof each === 'object' && each !== null && !Array.isArray(each),
   );
   if (maps.length <= values.length / 2) {
     const most = mostCommon(values.map((each) => JSON.stringify(each)));

@@ -53,6 +53,8 @@ export interface Facts {
   readonly appDirectory?: string | undefined;
   /** The usual name of a file with an ExternalSecret. It may contain `{app}`. */
   readonly secretFile: string;
+  /** The usual refresh interval of ExternalSecrets, unless that is the default. */
+  readonly refreshInterval?: string | undefined;
   /** The configuration that the repository already has. Absent for a new installation. */
   readonly existing?: Readonly<Record<string, unknown>> | undefined;
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
@@ -217,6 +219,7 @@ function gitopsSection(facts: Facts) {
         ? undefined
         : { kind: store.kind, name: store.name },
     key: unlessDefault(facts.store && inferKeyFormat(facts.store), 'mount/data/path'),
+    refreshInterval: facts.refreshInterval,
     issuer: issuer && { name: issuer },
   });
 }

@@ -23,6 +23,7 @@ import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
 import { secretFilePattern } from './site/path-patterns.ts';
 import type { Site, SiteContext, SitePlan } from './site/site.ts';
 import { findSiteProblem } from './site/verify.ts';
+import { inferRefreshInterval } from './stores/conventions.ts';
 import { describeOmittedStores } from './stores/mounts.ts';
 import {
   describeCluster,
@@ -85,7 +86,11 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const collected = await collectAnswers(options, context, chosen);
   const { answers, tokens, additions, storage, isRunning, secret } = collected;
   const existing = installation?.configuration;
-  const layout = { appDirectory: site.appDirectory, secretFile: secretFilePattern(checkout.files) };
+  const layout = {
+    appDirectory: site.appDirectory,
+    secretFile: secretFilePattern(checkout.files),
+    refreshInterval: inferRefreshInterval(checkout.files),
+  };
   const caFile = chart.vaultCa && vaultCaFile;
   const configuration = buildConfiguration({ survey, ...vault, caFile, ...answers, ...layout, existing });
   const complete = completeConfiguration({ ...configuration, ...existing });

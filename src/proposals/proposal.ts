@@ -140,7 +140,9 @@ export const ProposedObject = z.strictObject({
 
 export type ProposedObject = z.infer<typeof ProposedObject>;
 
-export function proposedObject({ object: { kind, target, path, builtBy, declaration } }: Plan): ProposedObject {
+export function proposedObject({
+  object: { kind, target, path, builtBy, declaration },
+}: Plan): ProposedObject {
   return { kind, ...target, path, builtBy, ...(declaration && { declaration }) };
 }
 

@@ -207,6 +207,17 @@ describe('a directory that both clusters apply', () => {
     expect(await shown(/has been added, but some clusters couldn’t be verified/)).toContain(advice);
   });
 
+  test('counts for both if it gets the Kustomization of a new app', async () => {
+    const [unit] = remoteObjects;
+    const spec = { ...unit.spec, path: './staging', suspend: true };
+    await open({ remoteObjects: [{ ...unit, spec }] });
+    await world.gitHost
+      .as('ada')
+      .push('main', { 'staging/kustomization.yaml': 'resources: [../kubernetes/apps/media]\n' });
+    await propose('/secret new production:media/ombi token');
+    expect(world.gitHost.pulls()[0]?.body).toContain('also affects cluster staging');
+  });
+
   test('needs the permission in both, and stops at a freeze in either', async () => {
     const [admins, ...others] = grants;
     await open({ remoteObjects, configuration: { grants: [{ ...admins, clusters: ['*'] }, ...others] } });

@@ -117,7 +117,10 @@ async function startBot({ cluster, slack, botNamespace: namespace }: Omit<Prepar
   return bot;
 }
 
-async function useBot(prepared: Prepared, { namespace, secretFolder }: MiniatureRepository): Promise<void> {
+async function useBot(
+  prepared: Prepared,
+  { namespace, secretFolder, newAppUnit }: MiniatureRepository,
+): Promise<void> {
   const { cluster, slack, repository } = prepared;
   const bot = await startBot(prepared);
   const doctor = await sayIn(slack, '/vault doctor');
@@ -142,6 +145,12 @@ async function useBot(prepared: Prepared, { namespace, secretFolder }: Miniature
     `kv/data/${namespace}/radarr`,
   );
   expect(Object.values<string>(data).map(atob)).toEqual([stored.body.data.data['api-key']]);
+  if (newAppUnit === undefined) return;
+  const newApp = await askIn(slack, bot.output).ask(`/secret new ${namespace}/lidarr api-key`);
+  await mergeProposal(prepared, await newApp(/ready to merge|^🔴/u));
+  expect(await newApp(/^(?:✅|🟠|🔴)/u)).toMatch(new RegExp(`^✅ ${namespace}/lidarr has been created`));
+  const { status } = await cluster.adminApi.need('GET', newAppUnit);
+  expect(JSON.stringify(status.resources ?? status.inventory)).toContain('ExternalSecret');
 }
 
 /** Hosts the chart as a Git repository, and returns the answers that select it. */

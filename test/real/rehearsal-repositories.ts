@@ -17,6 +17,8 @@ export interface MiniatureRepository {
   readonly location: string;
   /** Where the bot must put a new secret for radarr. */
   readonly secretFolder: string;
+  /** The API path of the Kustomization or Application that the bot proposes for the new app lidarr. */
+  readonly newAppUnit?: string;
   files(url: string): Changes;
 }
 
@@ -82,6 +84,7 @@ export const fluxRepositories: Readonly<Record<string, MiniatureRepository>> = {
     root: 'clusters/home',
     location: 'apps/chatelaine/overlays/home',
     secretFolder: 'apps/radarr/overlays/home',
+    newAppUnit: '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/lidarr',
     files: () =>
       forEachApp((app) => ({
         ...withOverlay(app, 'tv'),
@@ -121,6 +124,7 @@ export const argoRepositories: Readonly<Record<string, MiniatureRepository>> = {
     root: 'argocd',
     location: 'argocd/chatelaine.yaml',
     secretFolder: 'apps/radarr/overlays/home',
+    newAppUnit: '/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/tv-lidarr',
     files: (url) => ({
       ...forEachApp((app) => withOverlay(app, 'tv')),
       ...kustomized(

@@ -2,6 +2,7 @@
 
 import { basename, join } from 'node:path/posix';
 import { matchesSegments } from '../../core/directory-filter.ts';
+import { mostCommon } from '../../core/majority.ts';
 import type { Namespace, PlainObjectName } from '../../core/names/names.ts';
 import { type DeployUnit, deployerOf } from '../../ports/deployer.ts';
 import type { ArgoApplication, DirectoryGenerator } from '../../ports/survey.ts';
@@ -9,7 +10,6 @@ import { inferFormatting, writeManifest } from '../../proposals/manifests/format
 import { escapeForHelm } from '../../proposals/manifests/helm-chart.ts';
 import type { TextFile } from '../../proposals/manifests/kustomization.ts';
 import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
-import { mostCommon } from '../../core/majority.ts';
 import { listAbove, newKustomization } from '../flux/plan.ts';
 import { isSharedNamespace, releaseName } from '../release.ts';
 import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile } from '../site/applied.ts';

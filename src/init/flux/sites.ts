@@ -1,13 +1,13 @@
 /** Finds the places from which Flux would install the bot. */
 
-import { valueAt } from '../../proposals/manifests/yaml.ts';
 import { basename, dirname, join } from 'node:path/posix';
+import { mostCommon } from '../../core/majority.ts';
 import type { Namespace } from '../../core/names/names.ts';
 import { deployerOf } from '../../ports/deployer.ts';
 import { cleanPath } from '../../proposals/manifests/built-paths.ts';
-import { mostCommon } from '../../core/majority.ts';
 import { inferFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
 import { kustomizationNames, localEntries } from '../../proposals/manifests/kustomization.ts';
+import { valueAt } from '../../proposals/manifests/yaml.ts';
 import { isSharedNamespace, releaseName } from '../release.ts';
 import {
   type BuiltObject,

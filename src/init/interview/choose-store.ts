@@ -1,9 +1,9 @@
 /** Chooses the External Secrets store that determines the bot's Vault and its main mount. */
 
+import { mostCommon } from '../../core/majority.ts';
 import { quote } from '../../core/sanitize.ts';
 import { count, trimEndSlashes } from '../../core/text.ts';
 import type { VaultStore } from '../../ports/survey.ts';
-import { mostCommon } from '../../core/majority.ts';
 import { countPaths, sharesVault, storeName } from '../stores/mounts.ts';
 import type { Prompt } from './prompt.ts';
 

@@ -1,9 +1,9 @@
 /** Generalises the paths of existing apps, so that new files can follow them. */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { mostCommon } from '../../core/majority.ts';
 import type { Namespace } from '../../core/names/names.ts';
 import { objectsIn } from '../../proposals/manifests/survey.ts';
-import { mostCommon } from '../../core/majority.ts';
 import { releaseName } from '../release.ts';
 import { type BuiltObject, type Files, objectsOfKind } from './applied.ts';
 import { type ClassifiedUnit, isInfrastructure } from './unit-roles.ts';

@@ -1,9 +1,11 @@
-/** Infers how new secrets should be named in Vault, from what the existing ExternalSecrets read. */
+/** Infers how new secrets should be read from Vault, from the existing ExternalSecrets. */
 
 import type { Gitops } from '../../config/schema/gitops.ts';
+import { majorityOf, mostCommon } from '../../core/majority.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { StoreRead, VaultStore } from '../../ports/survey.ts';
-import { mostCommon } from '../../core/majority.ts';
+import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
+import { type Files, objectsOfKind } from '../site/applied.ts';
 import { isInfrastructure } from '../site/unit-roles.ts';
 
 export const defaultSecretPath = '{namespace}/{app}';
@@ -53,4 +55,14 @@ export function inferKeyFormat({ reads, mount, isOpenBao }: VaultStore): string 
     return key.startsWith(`${mount}/`) ? 'mount/path' : 'path';
   };
   return isOpenBao ? 'path' : mostCommon(reads.map(formatOf));
+}
+
+/** Returns the refresh interval that most ExternalSecrets have. Undefined if that is the default, or zero (never). */
+export function inferRefreshInterval(files: Files): string | undefined {
+  const usual = majorityOf(
+    objectsOfKind(files, 'ExternalSecret').map(({ plain }) =>
+      textOf(valueAt(plain, 'spec', 'refreshInterval')),
+    ),
+  );
+  return /^(?!1h(?:0m0s)?$)[1-9]\d{0,3}[hms](?:\d{1,2}[ms]){0,2}$/.exec(usual ?? '')?.[0];
 }

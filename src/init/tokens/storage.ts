@@ -1,6 +1,5 @@
 /** Decides where the bot's tokens are stored: encrypted in Git, or directly in the cluster. */
 
-import { valueAt } from '../../proposals/manifests/yaml.ts';
 import { dirname } from 'node:path/posix';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -10,6 +9,7 @@ import type { AppliedSecret } from '../../ports/deployer.ts';
 import type { Encrypter } from '../../ports/encrypter.ts';
 import type { SecretCreator } from '../../ports/survey.ts';
 import { objectsIn } from '../../proposals/manifests/survey.ts';
+import { valueAt } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { tokensSecretName } from '../release.ts';

@@ -58,7 +58,8 @@ export function argoDeployments(argo: ArgoObjects, local: LocalObjects = localOb
         .filter((each) => unitsOf(unitName(each), each, location).some(({ path }) => path === location.path))
         .map((each) => `Application ${formatObjectName(each)}`),
     remotes: () => remoteDestinations(argo, remote),
-    hasUnit: (unit) => unit.kind === 'Application' && argo.applications.map(formatObjectName).includes(formatObjectName(unit)),
+    hasUnit: (unit) =>
+      unit.kind === 'Application' && argo.applications.map(formatObjectName).includes(formatObjectName(unit)),
     followedBranch: (url) => mostFollowedBranch(applications, url),
     applierOf: (object, branch) => findApplier(applications, object, branch),
     // Argo CD finds its credentials by label, so no Application names a Secret.

@@ -37,7 +37,8 @@ export function fluxDeployments(status: FluxStatus): Deployments {
         .filter((each) => buildsDirectory(each, location.path))
         .map((each) => toUnit(flux, each)),
     unitsFollowing: (branch) => following(branch).map((each) => toUnit(flux, each)),
-    hasUnit: (unit) => unit.kind === undefined && flux.kustomizations.map(formatObjectName).includes(formatObjectName(unit)),
+    hasUnit: (unit) =>
+      unit.kind === undefined && flux.kustomizations.map(formatObjectName).includes(formatObjectName(unit)),
     followedBranch(url) {
       const found = flux.sources.find((each) => each.branch !== undefined && isSameRepository(each.url, url));
       return found?.branch === undefined ? undefined : { url: found.url, branch: found.branch };

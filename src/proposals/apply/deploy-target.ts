@@ -5,7 +5,14 @@ import type { Call } from '../../core/async/call.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { Namespace, ResourceName } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import { type AppliedObject, type DeployCoverage, type Deployments, type ObjectChange, type UnitName, unitObject } from '../../ports/deployer.ts';
+import {
+  type AppliedObject,
+  type DeployCoverage,
+  type Deployments,
+  type ObjectChange,
+  type UnitName,
+  unitObject,
+} from '../../ports/deployer.ts';
 import { appliedObject } from '../manifests/manifests.ts';
 import { baseBranch } from '../plan/repository.ts';
 import type { ApplyState } from '../proposal.ts';

@@ -61,9 +61,14 @@ export async function* foldersOfApp(
 }
 
 /** Whether a deployer has applied an app with one of these names. */
-export async function isDeployed(snapshot: RepositorySnapshot, apps: readonly PlainObjectName[]): Promise<boolean> {
+export async function isDeployed(
+  snapshot: RepositorySnapshot,
+  apps: readonly PlainObjectName[],
+): Promise<boolean> {
   const objects = apps.flatMap((app) => appKinds.map((kind) => ({ ...kind, ...app })));
-  return (await Promise.all(objects.map((each) => snapshot.appliedBy(each)))).some((each) => each !== undefined);
+  return (await Promise.all(objects.map((each) => snapshot.appliedBy(each)))).some(
+    (each) => each !== undefined,
+  );
 }
 
 /** Explains why a deployed app has no directory in this repository. Undefined if there is no such app. */

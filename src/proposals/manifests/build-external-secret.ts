@@ -30,7 +30,11 @@ export function buildShortExternalSecret(
     spec: {
       ...((theirs !== undefined || canonical !== '1h0m0s') && { refreshInterval: interval }),
       secretStoreRef: { kind: store.kind, name: store.name },
-      target: { name: secret, ...policies, ...(how === 'extract' && { template: { data: templateData(properties) } }) },
+      target: {
+        name: secret,
+        ...policies,
+        ...(how === 'extract' && { template: { data: templateData(properties) } }),
+      },
       ...(how === 'data'
         ? { data: properties.map((each) => dataEntry(key, each, false)) }
         : { dataFrom: [{ extract: { key } }] }),

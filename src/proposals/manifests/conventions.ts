@@ -43,11 +43,15 @@ export function inferConventions(
   { mount, store }: ManifestSettings,
 ): Conventions {
   const all = neighbours.map(({ manifest }) => manifest);
-  const alike = all.filter((each) => usesStore(specOf(each), store) && remoteReferences(specOf(each)).length > 0);
+  const alike = all.filter(
+    (each) => usesStore(specOf(each), store) && remoteReferences(specOf(each)).length > 0,
+  );
   const voters = (alike.length > 0 ? alike : all).slice(0, maxVoters);
   const [model] = alike;
   const target = majorityValue(voters.map((each) => specOf(each)['target'] ?? {}));
-  const wave = majorityOf(voters.map((each) => textOf(valueAt(each, 'metadata', 'annotations', syncWaveKey))));
+  const wave = majorityOf(
+    voters.map((each) => textOf(valueAt(each, 'metadata', 'annotations', syncWaveKey))),
+  );
   return {
     ...(model !== undefined && { model, ...formOf(specOf(model), mount) }),
     hasNamespace: voters.filter((each) => valueAt(each, 'metadata', 'namespace')).length > voters.length / 2,
@@ -78,7 +82,10 @@ function formOf(spec: PlainMap, mount: VaultMount): Partial<Conventions> {
 export function likeNeighbours(manifest: PlainMap, { model, syncWave }: Conventions): PlainMap {
   const { metadata } = manifest;
   if (syncWave === undefined || !isRecord(metadata)) return inOrderOf(model, manifest);
-  return inOrderOf(model, { ...manifest, metadata: { ...metadata, annotations: { [syncWaveKey]: syncWave } } });
+  return inOrderOf(model, {
+    ...manifest,
+    metadata: { ...metadata, annotations: { [syncWaveKey]: syncWave } },
+  });
 }
 
 export function usesStore(

@@ -41,7 +41,9 @@ function schemaComment(text: string): string | undefined {
 export function inOrderOf(model: unknown, manifest: PlainMap): PlainMap {
   if (!isRecord(model)) return manifest;
   const shared = Object.keys(model).filter((key) => Object.hasOwn(manifest, key));
-  const keys = Object.keys(manifest).map((key) => (Object.hasOwn(model, key) ? (shared.shift() ?? key) : key));
+  const keys = Object.keys(manifest).map((key) =>
+    Object.hasOwn(model, key) ? (shared.shift() ?? key) : key,
+  );
   return Object.fromEntries(
     keys.map((key) => [key, isRecord(manifest[key]) ? inOrderOf(model[key], manifest[key]) : manifest[key]]),
   );

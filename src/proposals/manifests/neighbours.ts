@@ -44,9 +44,12 @@ export async function findNeighbours(
   { kind, template, target, prefers = () => true }: Wanted,
 ): Promise<readonly Neighbour[]> {
   const { repository } = snapshot;
-  const found = survey.files.filter(({ component }) => component === undefined).flatMap((file) => examplesIn(file, kind));
+  const found = survey.files
+    .filter(({ component }) => component === undefined)
+    .flatMap((file) => examplesIn(file, kind));
   const seen = new Set(survey.files.map(({ path }) => path));
-  const isEnough = (): boolean => found.filter(({ manifest }) => prefers(manifest)).length >= enoughNeighbours;
+  const isEnough = (): boolean =>
+    found.filter(({ manifest }) => prefers(manifest)).length >= enoughNeighbours;
   for (const search of [
     () => matchingPaths(repository, fillNamespace(template, target.namespace)),
     () => matchingPaths(repository, template),
@@ -69,18 +72,30 @@ function examplesIn(
 ): readonly Neighbour[] {
   // In a file with several kinds, a schema comment may be meant for another one.
   const own = objects[0]?.kind === kind ? text : text.replace(/^# yaml-language-server:.*\r?\n/gm, '');
-  return objects.filter((each) => each.kind === kind).map(({ plain }) => ({ path, text: own, manifest: plain }));
+  return objects
+    .filter((each) => each.kind === kind)
+    .map(({ plain }) => ({ path, text: own, manifest: plain }));
 }
 
-async function readExamples(repository: RepositoryReader, path: string, kind: ManifestKind): Promise<readonly Neighbour[]> {
+async function readExamples(
+  repository: RepositoryReader,
+  path: string,
+  kind: ManifestKind,
+): Promise<readonly Neighbour[]> {
   const text = await readText(repository, path);
   if (text?.includes(kind) !== true) return [];
   const isInChart = await isChartTemplate(repository, path);
-  return examplesIn({ path, text, objects: objectsIn(isInChart ? renderForReading(text, undefined) : text) }, kind);
+  return examplesIn(
+    { path, text, objects: objectsIn(isInChart ? renderForReading(text, undefined) : text) },
+    kind,
+  );
 }
 
 /** Lists the files of the nearest units. Those whose names suggest a secret come first. */
-async function deployedPaths(snapshot: RepositorySnapshot, { folder, built }: Survey): Promise<readonly string[]> {
+async function deployedPaths(
+  snapshot: RepositorySnapshot,
+  { folder, built }: Survey,
+): Promise<readonly string[]> {
   const own = folder.split('/');
   const nearness = ({ path }: { readonly path: string }): number =>
     [...path.split('/'), '/'].findIndex((each, at) => each !== own[at]);

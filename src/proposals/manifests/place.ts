@@ -155,7 +155,8 @@ async function newFolder(
   { category, target }: NewObject,
 ): Promise<Candidate> {
   const folder = dirname(configuredPath(settings, category, target));
-  const isNewApp = kindByCategory[category] !== 'Secret' && !(await isDeployed(snapshot, namePrefixes(target)));
+  const isNewApp =
+    kindByCategory[category] !== 'Secret' && !(await isDeployed(snapshot, namePrefixes(target)));
   const app = isNewApp ? await planNewApp(snapshot, settings.paths[category], target) : undefined;
   return { folder, notes: [], ...app, builtBy: app?.unit };
 }

@@ -150,7 +150,9 @@ async function appliesFile(
 
 /** Whether a cluster would get a new app's Kustomization or Application, and through that the app's files. */
 async function appliesDeclaration(snapshot: RepositorySnapshot, path: string): Promise<boolean> {
-  return (await snapshot.covering(path)) !== undefined || (await unitsBuildingBase(snapshot, path)).length > 0;
+  return (
+    (await snapshot.covering(path)) !== undefined || (await unitsBuildingBase(snapshot, path)).length > 0
+  );
 }
 
 /**

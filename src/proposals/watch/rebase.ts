@@ -172,7 +172,11 @@ async function planAgain(
     if (progress.change === 'new') {
       const text = await gitHost.readFile(RepoPath.parse(file), pushed, call);
       if (text === undefined) return undefined;
-      return await manifests.writtenFile(snapshot, { kind, target, path: file, declaration: object.declaration }, text);
+      return await manifests.writtenFile(
+        snapshot,
+        { kind, target, path: file, declaration: object.declaration },
+        text,
+      );
     }
     if (progress.change === 'remove')
       return keys.length === 0 ? await manifests.remove(snapshot, { kind, target }) : undefined;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inferSecretPath } from '../../../src/init/stores/conventions.ts';
+import { inferRefreshInterval, inferSecretPath } from '../../../src/init/stores/conventions.ts';
 
 test.each([
   ['{namespace}/{app}', []],
@@ -22,4 +22,18 @@ test.each([
     return { reader: { namespace, name }, path, key: path };
   });
   expect(inferSecretPath(reads)).toBe(template);
+});
+
+test.each([
+  ['5m 5m 1h', '5m'],
+  ['5m 10m 15m', undefined],
+  ['1h0m0s', undefined],
+  ['0s 0s', undefined],
+  ['soon', undefined],
+])('the refresh intervals %s give the setting %s', (intervals, expected) => {
+  const head = 'apiVersion: external-secrets.io/v1\nkind: ExternalSecret\nmetadata: { name: app }\n';
+  const files = intervals
+    .split(' ')
+    .map((each, at) => [`${at}.yaml`, `${head}spec: { refreshInterval: ${each} }\n`] as const);
+  expect(inferRefreshInterval(new Map(files))).toBe(expected);
 });

@@ -25,7 +25,10 @@ async function textNextTo(neighbour: (name: string) => string, settings = {}): P
     'apps/album/all.yaml': neighbour('album'),
   };
   const apps = ['jellyfin', 'shelf', 'album'].map((name) => ({ name, source: { path: `apps/${name}` } }));
-  const plan = await manifests(settings).newExternalSecret(await argoSnapshot(files, apps), requestFor('token'));
+  const plan = await manifests(settings).newExternalSecret(
+    await argoSnapshot(files, apps),
+    requestFor('token'),
+  );
   return textIn(plan, plan.object.path);
 }
 

@@ -26,7 +26,10 @@ interface Declared {
 }
 
 /** Undefined if the siblings don't show with which permissions the app should be deployed. */
-export function buildDeclaration(siblings: readonly DeclaredSibling[], wanted: NewUnit): Declared | undefined {
+export function buildDeclaration(
+  siblings: readonly DeclaredSibling[],
+  wanted: NewUnit,
+): Declared | undefined {
   const model = modelFor(siblings, wanted.namespace);
   if (model === undefined) return undefined;
   const common = majorityValue(siblings.map(({ manifest }) => manifest));

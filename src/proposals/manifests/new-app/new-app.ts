@@ -115,7 +115,11 @@ function generalise(path: string, { app, namespace }: Sibling): string {
 }
 
 /** Threat: the new unit replaces one with the same name, which then deletes everything that it had deployed. */
-async function isTaken(snapshot: RepositorySnapshot, { files }: Survey, { path, id }: Site): Promise<boolean> {
+async function isTaken(
+  snapshot: RepositorySnapshot,
+  { files }: Survey,
+  { path, id }: Site,
+): Promise<boolean> {
   const { kind, name } = unitObject(id);
   return (
     files.some(({ objects }) => objects.some((each) => each.kind === kind && each.name === name)) ||
@@ -172,7 +176,8 @@ async function buildsOnlyDeclaration(
   file: string,
 ): Promise<boolean> {
   const { files } = await pathsBuilt(planned.repository, parent);
-  const written = valueAt(manifest, 'metadata', 'namespace') === undefined ? parent.defaultNamespace : id.namespace;
+  const written =
+    valueAt(manifest, 'metadata', 'namespace') === undefined ? parent.defaultNamespace : id.namespace;
   const namespaces = files.filter((each) => each.path === path).map(({ namespace = written }) => namespace);
   const above = await pathsBuilt(planned.repository, (await planned.covering(file)) ?? parent);
   return (
@@ -188,7 +193,9 @@ function describeNewUnit(unit: DeployUnit, { path, model }: Site, project: strin
   return [
     `This is a new app, so ${path} adds the ${describeUnit(unit)} for ${unit.path}.`,
     // Argo CD would create a misspelled namespace too.
-    ...(createsNamespace === true ? [`It will create the namespace ${defaultNamespace} if it doesn’t exist.`] : []),
+    ...(createsNamespace === true
+      ? [`It will create the namespace ${defaultNamespace} if it doesn’t exist.`]
+      : []),
     ...(isUntried ? [`Check that its AppProject allows the namespace ${defaultNamespace}.`] : []),
   ].join(' ');
 }

@@ -100,7 +100,11 @@ async function locateToEdit(
   const name = { kind: 'ExternalSecret' as const, target: change.target, path: change.file };
   const located = await locateUnshared(settings, snapshot, name);
   const { file, object } = located.found;
-  const format = inferConventions(file.objects.map(({ plain }) => ({ manifest: plain })), settings).key ?? settings.key;
+  const format =
+    inferConventions(
+      file.objects.map(({ plain }) => ({ manifest: plain })),
+      settings,
+    ).key ?? settings.key;
   const target = {
     file: file.path,
     documentIndex: object.documentIndex,

@@ -56,7 +56,11 @@ export async function planExternalSecret(
   const placement = await choosePlacement(configured, snapshot, request);
   const settings = withStoreFor(configured, placement.survey, request.target);
   const neighbours = await findNeighbours(snapshot, placement.survey, {
- kind: 'ExternalSecret', template: settings.paths[request.category], target: request.target, prefers: ({ spec }) => isRecord(spec) && usesStore(spec, settings.store) });
+    kind: 'ExternalSecret',
+    template: settings.paths[request.category],
+    target: request.target,
+    prefers: ({ spec }) => isRecord(spec) && usesStore(spec, settings.store),
+  });
   const conventions = inferConventions(neighbours, settings);
   const { name } = request.target;
   const suffix = /-(?:secrets?|env)$/.test(name) ? '' : (conventions.secretSuffix ?? '-secret');
@@ -72,10 +76,13 @@ export async function planExternalSecret(
   };
   const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
   const manifest =
-    conventions.writesDefaults === false
-      ? buildShortExternalSecret(parts, settings, conventions)
-      : whole;
-  const plan = await planFile('ExternalSecret', placement, { manifest: likeNeighbours(manifest, conventions), neighbours, secret, request });
+    conventions.writesDefaults === false ? buildShortExternalSecret(parts, settings, conventions) : whole;
+  const plan = await planFile('ExternalSecret', placement, {
+    manifest: likeNeighbours(manifest, conventions),
+    neighbours,
+    secret,
+    request,
+  });
   return {
     ...plan,
     notes: [
@@ -256,7 +263,10 @@ export async function planCertificate(
   };
   const manifest = await checkAgainstCluster(buildCertificate(parts), schemaOf);
   const neighbours = await findNeighbours(snapshot, placement.survey, {
- kind: 'Certificate', template: settings.paths[request.category], target: request.target });
+    kind: 'Certificate',
+    template: settings.paths[request.category],
+    target: request.target,
+  });
   return planFile('Certificate', placement, { manifest, neighbours, secret, request });
 }
 

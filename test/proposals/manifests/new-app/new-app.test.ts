@@ -15,7 +15,13 @@ describe('with an Argo CD Application for each app', () => {
     apiVersion: 'argoproj.io/v1alpha1',
     kind: 'Application',
     metadata: { name, namespace: 'argocd' },
-    spec: { project, source: { ...source, path: `apps/${name}` }, destination: { server, namespace }, syncPolicy, ...more },
+    spec: {
+      project,
+      source: { ...source, path: `apps/${name}` },
+      destination: { server, namespace },
+      syncPolicy,
+      ...more,
+    },
   });
 
   interface Setup {
@@ -27,7 +33,13 @@ describe('with an Argo CD Application for each app', () => {
     readonly others?: readonly App[];
   }
 
-  function snapshotFor({ apps = ['shelf media tv', 'album media tv'], spec, files, root, others = [] }: Setup) {
+  function snapshotFor({
+    apps = ['shelf media tv', 'album media tv'],
+    spec,
+    files,
+    root,
+    others = [],
+  }: Setup) {
     const all = apps.map((each) => each.split(' '));
     const own = all.flatMap(([name, namespace, project]) => [
       [`argocd/${name}-app.yaml`, stringify(application(name, namespace, project, spec?.(name)))],
@@ -46,7 +58,10 @@ describe('with an Argo CD Application for each app', () => {
   const declared = 'argocd/jellyfin-app.yaml';
 
   test.each<[string, Setup]>([
-    ['the project of its own namespace', { apps: ['a ops admin', 'b ops admin', 'shelf media tv'].map((each) => `x${each}`) }],
+    [
+      'the project of its own namespace',
+      { apps: ['a ops admin', 'b ops admin', 'shelf media tv'].map((each) => `x${each}`) },
+    ],
     ['the project that all other namespaces use', { apps: ['shelf books tv', 'album photos tv'] }],
     [
       'nothing that would deploy or change more',
@@ -74,12 +89,18 @@ describe('with an Argo CD Application for each app', () => {
   test('a new app becomes a chart if the others are', async () => {
     const snapshot = await snapshotFor({ files: { 'apps/shelf/Chart.yaml': chart('shelf') } });
     const { files } = await at('apps/{app}/templates/secret.yaml').newExternalSecret(snapshot, request);
-    expect(files.map(({ path }) => path)).toEqual(['apps/jellyfin/templates/secret.yaml', declared, 'apps/jellyfin/Chart.yaml']);
+    expect(files.map(({ path }) => path)).toEqual([
+      'apps/jellyfin/templates/secret.yaml',
+      declared,
+      'apps/jellyfin/Chart.yaml',
+    ]);
   });
 
   test('the namespace may be new only if the Application creates it', async () => {
     expect(await planner.createsNamespace(await snapshotFor({}), request)).toBe(true);
-    expect(await planner.createsNamespace(await snapshotFor({ spec: () => ({ syncPolicy: {} }) }), request)).toBe(false);
+    expect(
+      await planner.createsNamespace(await snapshotFor({ spec: () => ({ syncPolicy: {} }) }), request),
+    ).toBe(false);
   });
 
   test.each<[string, Setup]>([
@@ -87,15 +108,26 @@ describe('with an Argo CD Application for each app', () => {
     ['the projects differ', { apps: ['shelf books admin', 'album photos admin', 'pad notes tv'] }],
     ['all apps belong to one other namespace', { apps: ['shelf ops admin', 'album ops admin'] }],
     ['the Applications aren’t applied from Git', { root: { applied: [] } }],
-    ['the parent would skip the file', { root: { source: { path: 'argocd', directory: { exclude: 'j*' } } } }],
+    [
+      'the parent would skip the file',
+      { root: { source: { path: 'argocd', directory: { exclude: 'j*' } } } },
+    ],
     ['the directory holds a disabled app', { files: { 'apps/jellyfin/web.yaml': deployment('jellyfin') } }],
     ['the file exists', { files: { [declared]: '# Disabled\n' } }],
-    ['another file has the name', { files: { 'argocd/x.yaml': stringify(application('jellyfin', 'ops', 'tv')) } }],
-    ['the cluster has the name', { others: [{ name: 'jellyfin', namespace: 'ops', source: { chart: 'x' } }] }],
+    [
+      'another file has the name',
+      { files: { 'argocd/x.yaml': stringify(application('jellyfin', 'ops', 'tv')) } },
+    ],
+    [
+      'the cluster has the name',
+      { others: [{ name: 'jellyfin', namespace: 'ops', source: { chart: 'x' } }] },
+    ],
   ])('says what to create first if %s', async (_, setup) => {
     await expect(plan(setup)).rejects.toMatchObject({
       code: 'manifest-refused',
-      next: expect.stringContaining('add an Argo CD Application first that deploys apps/jellyfin to the namespace media'),
+      next: expect.stringContaining(
+        'add an Argo CD Application first that deploys apps/jellyfin to the namespace media',
+      ),
     });
   });
 });
@@ -128,14 +160,23 @@ describe('with a Flux Kustomization for each app', () => {
     ),
   });
   const planner = at('apps/{namespace}/{app}/app/secret.yaml');
-  const plan = async (files: Files, asked = request) => planner.newExternalSecret(await fluxSnapshot(files, 'apps'), asked);
+  const plan = async (files: Files, asked = request) =>
+    planner.newExternalSecret(await fluxSnapshot(files, 'apps'), asked);
 
   test('a new app gets one with the same service account, and only that one applies the secret', async () => {
-    const files = filesWith(() => ({ dependsOn: [{ name: 'storage' }], patches: [{ patch: '[]' }], force: true }));
+    const files = filesWith(() => ({
+      dependsOn: [{ name: 'storage' }],
+      patches: [{ patch: '[]' }],
+      force: true,
+    }));
     const planned = await plan(files);
     expect(textIn(planned, declared)).toBe(stringify(unit('jellyfin')));
     const merged = await fluxSnapshot(apply(files, planned), 'apps');
-    const applier = await merged.appliedBy({ kind: 'ExternalSecret', group: 'external-secrets.io', ...request.target });
+    const applier = await merged.appliedBy({
+      kind: 'ExternalSecret',
+      group: 'external-secrets.io',
+      ...request.target,
+    });
     expect([applier?.name, applier?.otherAppliers]).toEqual(['app-jellyfin', undefined]);
   });
 

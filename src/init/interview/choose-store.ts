@@ -40,7 +40,14 @@ function groupKey({ kind, name, server, vaultNamespace, mount }: VaultStore): st
 }
 
 function toGroup(members: readonly VaultStore[]): StoreGroup {
-  const name = mostCommon(members.map((each) => each.name));
+  // A store that shares its namespace with others probably belongs to one app, so it loses a tie.
+  const byNamespace = [...Map.groupBy(members, ({ namespace }) => namespace).values()];
+  const name = mostCommon(
+    byNamespace
+      .toSorted((a, b) => a.length - b.length)
+      .flat()
+      .map((each) => each.name),
+  );
   const typical = members.find((each) => each.name === name) as VaultStore;
   const reads = members.flatMap((each) => each.reads);
   const login = members.find((each) => each.login !== undefined)?.login;

@@ -44,10 +44,18 @@ export function appDirectoryPattern(units: readonly ClassifiedUnit[]): string | 
 export function secretFilePattern(files: Files): string {
   const names = [...new Map(objectsOfKind(files, 'ExternalSecret').map(({ path, name }) => [path, name]))]
     .filter(([path]) => objectsIn(files.get(path) ?? '').every(({ kind }) => kind === 'ExternalSecret'))
-    .map(([path, name]) => basename(path).replace(name, '{app}'))
+    .map(([path, name]) => fileTemplate(path, name))
     // An app's other manifests could have that name too.
     .filter((name) => !/^\{app\}\.ya?ml$/.test(name));
   const isUsual = (name: string): boolean =>
     names.indexOf(name) !== names.lastIndexOf(name) || /^(?:es|(?:external-?)?secrets?)\.ya?ml$/i.test(name);
   return mostCommon(names.filter(isUsual)) ?? 'externalsecret.yaml';
+}
+
+/** A file can be named after its object, or start with the name of its app's directory. */
+function fileTemplate(path: string, name: string): string {
+  const [file, app] = [basename(path), basename(dirname(path))];
+  return file.includes(name) || !file.startsWith(`${app}-`)
+    ? file.replace(name, '{app}')
+    : file.replace(app, '{app}');
 }

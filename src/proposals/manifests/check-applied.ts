@@ -70,9 +70,10 @@ async function uncoveredProblem(
   const builders = await sharedWith(snapshot, survey, { path });
   if (builders !== undefined) return `that directory is shared, because ${builders}`;
   // With Flux, accept a directory that looks like it is meant to be deployed. Flux may get it from an artifact that
-  // `git.artifacts` doesn't list, or it may be a new app whose Kustomization will be added later.
+  // `git.artifacts` doesn't list, or it may be an app whose Kustomization will be added later.
+  const exists = (await snapshot.repository.listFolder(survey.folder)) !== undefined;
   const isPlausible =
-    survey.kustomization !== undefined || units.some((unit) => isAlike(unit.path, survey.folder));
+    survey.kustomization !== undefined || (exists && units.some((unit) => isAlike(unit.path, survey.folder)));
   if (units.every(isFluxUnit) && isPlausible) return undefined;
   return (await snapshot.whyUncovered(path)) ?? 'nothing deploys that directory';
 }

@@ -75,9 +75,17 @@ function replaceExcluded(
 function pickStore(usable: readonly StoreName[], survey: Survey, target: PlainObjectName): StoreReference {
   const own = usable.filter(({ kind }) => kind === 'SecretStore');
   const choices = own.length > 0 ? own : usable;
-  const store = choices.length === 1 ? choices[0] : storeOfNeighbours(survey, choices);
+  const store =
+    choices.length === 1 ? choices[0] : (storeOfNeighbours(survey, choices) ?? storeOfApp(own, target));
   if (store === undefined) throw noStoreError(target, choices);
   return { kind: store.kind, name: store.name };
+}
+
+/** Returns the SecretStore that is named after the app: `sonarr` for `sonarr-db`. The longest name wins. */
+function storeOfApp(own: readonly StoreName[], target: PlainObjectName): StoreReference | undefined {
+  return own
+    .filter(({ name }) => `${target.name}-`.startsWith(`${name}-`))
+    .toSorted((a, b) => b.name.length - a.name.length)[0];
 }
 
 /**
@@ -107,7 +115,7 @@ function noStoreError(target: PlainObjectName, choices: readonly StoreName[]): E
         ]
       : [
           `more than one secret store could be used in namespace ${target.namespace}: ${listSome(names, 5)}`,
-          'Set gitops.store in the configuration to one of them, or write the manifest yourself.',
+          `Set gitops.store in the configuration to one of them, add a SecretStore named ${target.name} first, or write the manifest yourself.`,
         ];
   return planRefused({
     code: 'manifest-refused',

@@ -49,6 +49,7 @@ export async function findNeighbours(
     .flatMap((file) => examplesIn(file, kind));
   const seen = new Set(survey.files.map(({ path }) => path));
   const isEnough = (): boolean =>
+    found.length >= maxCandidates ||
     found.filter(({ manifest }) => prefers(manifest)).length >= enoughNeighbours;
   for (const search of [
     () => matchingPaths(repository, fillNamespace(template, target.namespace)),

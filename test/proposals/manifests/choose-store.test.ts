@@ -44,6 +44,12 @@ test.each([
     ['home/vault', 'all'],
     'ClusterSecretStore all',
   ],
+  [
+    'the app’s own store',
+    'home/vault',
+    ['media/jelly', 'media/jellyfin', 'media/plex'],
+    'SecretStore jellyfin',
+  ],
 ])('uses %s', async (_what, configured, existing, expected) => {
   expect(await chosen(configured, existing)).toBe(expected);
 });

@@ -147,6 +147,7 @@ describe('a new secret that something else already creates', () => {
     ],
   ])('refuses %s', async (_, line, exists, wrong) => {
     const harness = openGitHarness();
+    harness.gitHost.put('kubernetes/apps/media/pg-app/app/kustomization.yaml', 'resources: []\n');
     exists(harness);
     expect(await refusal(harness, line)).toContain(wrong);
   });
@@ -203,6 +204,7 @@ test('opens one pull request if two people make the same request concurrently', 
         ? heldBack(target, () => ((journals += 1) === 2 ? first.promise : undefined))
         : target,
   });
+  harness.gitHost.put('kubernetes/apps/media/newcomer/app/kustomization.yaml', 'resources: []\n');
   const ask = 'secret new media/newcomer token --category application';
   const asked = [harness.ask(ask), harness.ask(ask)];
   await Promise.race(asked);

@@ -125,7 +125,7 @@ describe('planning a new secret in a repository of a hundred apps', () => {
     const { forge, rounds } = connect();
     expect(await plan(forge)).toEqual(whole);
     standIn.faults.mostEntries = 100_000;
-    expect(countOf(rounds)).toEqual({ requests: 380, repeated: 0, folders: 111, rounds: 55, widest: 8 });
+    expect(countOf(rounds)).toEqual({ requests: 375, repeated: 0, folders: 111, rounds: 53, widest: 8 });
   });
 
   test('caches the tree of a commit, but not its files', async () => {

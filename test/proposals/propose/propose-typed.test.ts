@@ -101,6 +101,7 @@ describe('a value that a person enters for a file in Git', () => {
 
   test('is only requested if the rest of the plan is possible', async () => {
     const harness = openGitHarness({ page: true });
+    harness.gitHost.put('kubernetes/apps/home/vikunja/app/kustomization.yaml', 'resources: []\n');
     const refused = await harness.ask(ask.replace('media/jellyseerr', 'home/vikunja'));
     expect(refused.state).toBe('failure');
     expect(JSON.stringify(refused)).toMatch(/rule/);

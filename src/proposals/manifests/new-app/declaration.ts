@@ -75,7 +75,7 @@ function fluxKustomization(
   const nameLabel = 'app.kubernetes.io/name';
   const spec = {
     ...pick(own, 'interval', 'prune', 'sourceRef', 'serviceAccountName'),
-    ...pick(common, 'interval', 'retryInterval', 'timeout', 'prune', 'wait'),
+    ...pick(common, 'interval', 'retryInterval', 'timeout', 'prune', 'wait', 'dependsOn'),
     ...(valueAt(own, 'commonMetadata', 'labels', nameLabel) !== undefined && {
       commonMetadata: { labels: { [nameLabel]: id.name } },
     }),

@@ -164,8 +164,8 @@ describe('with a Flux Kustomization for each app', () => {
     planner.newExternalSecret(await fluxSnapshot(files, 'apps'), asked);
 
   test('a new app gets one with the same service account, and only that one applies the secret', async () => {
-    const files = filesWith(() => ({
-      dependsOn: [{ name: 'storage' }],
+    const files = filesWith((name) => ({
+      dependsOn: [{ name: `${name}-db` }],
       patches: [{ patch: '[]' }],
       force: true,
     }));
@@ -186,6 +186,18 @@ describe('with a Flux Kustomization for each app', () => {
   ])('none is added if %s', async (_, more) => {
     const { files } = await plan(filesWith(more));
     expect(files.map(({ path }) => path)).toEqual(['apps/media/jellyfin/app/secret.yaml', listing]);
+  });
+
+  test('says what to create first if nothing else would deploy the directory', async () => {
+    const files = {
+      'cluster/all.yaml': stringify(unit('album')),
+      'apps/media/album/app/web.yaml': deployment('album'),
+    };
+    await expect(
+      planner.newExternalSecret(await fluxSnapshot(files, 'cluster'), request),
+    ).rejects.toMatchObject({
+      next: expect.stringContaining('add a Flux Kustomization first that deploys apps/media/jellyfin/app'),
+    });
   });
 
   test('after a conflict, a pull request keeps its Kustomization, and an older one gains none', async () => {

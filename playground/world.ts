@@ -9,6 +9,7 @@ import { type GitHostSeed, gitHostSeed, issuer } from './git-host/seed.ts';
 import { type GitHostStandIn, startGitHost } from './git-host/stand-in.ts';
 import { allReady, type HomelabDeployer, homelabs } from './homelabs.ts';
 import type { Received, StandInOptions } from './http-stand-in.ts';
+import type { SimulatedIssuer } from './issuers/install.ts';
 import type { Timing } from './kubernetes/controller.ts';
 import type { ReadTree } from './kubernetes/flux/build.ts';
 import { type KubernetesSeed, type KubernetesStandIn, startKubernetes } from './kubernetes/stand-in.ts';
@@ -39,6 +40,8 @@ export interface WorldOptions {
   readonly rateLimits?: boolean;
   /** Whether to install the worker, like the chart value `worker.enabled`. Default: false. */
   readonly worker?: boolean;
+  /** Installs the worker with these issuers, and adds their apps. */
+  readonly issuers?: readonly SimulatedIssuer[];
   /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
   /** Additional top-level configuration sections, such as limits. */
@@ -122,9 +125,13 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     }),
     git: { ...gitSection(gitHost, gitTokenFile), ...options.git },
     gitops: { issuer: { name: issuer }, paths },
-    ...(options.worker && { worker: {} }),
+    ...workerSection(options),
     ...options.configuration,
   };
+  if (options.issuers !== undefined) {
+    const { prepareIssuers } = await import('./issuers/install.ts');
+    await prepareIssuers({ kubernetes, vault }, options.issuers, configuration);
+  }
   installWorker(kubernetes, configuration);
   const config = join(folder, 'chatelaine.yaml');
   await writeFile(config, stringify(configuration));
@@ -159,6 +166,11 @@ export function treesOf(gitHost: GitHostStandIn): ReadTree {
     const { revision, files } = await gitHost.tree(branch);
     return { commit: revision, files };
   };
+}
+
+function workerSection({ worker, issuers }: WorldOptions): object {
+  if (issuers !== undefined) return { worker: { issuers: issuers.map(({ settings }) => settings) } };
+  return worker === true ? { worker: {} } : {};
 }
 
 function gitSection({ url, repository }: GitHostStandIn, tokenFile: string): object {

@@ -115,7 +115,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
       const find = (kind: string, name: string, within?: string): KubeObject | undefined =>
         store.get(kind, within, name);
       if (isPolicyEnforced(find, policyName)) admitAnnotationsOnly(request);
-      admitJobCopies(request, find);
+      admitJobCopies(request, find, () => store.list('ValidatingAdmissionPolicyBinding'));
     },
   });
   const put = (manifest: Manifest): KubeObject => putObject(api, manifest);

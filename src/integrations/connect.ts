@@ -84,6 +84,8 @@ export interface KubernetesOptions {
   readonly snapshots?: ObjectName;
   /** The CronJob that is the template of the worker's Jobs, if the worker is enabled. */
   readonly worker?: ObjectName;
+  /** The names of the worker's issuers. */
+  readonly issuers?: readonly string[] | undefined;
   /** The name and cache limit of a cluster in which the bot doesn't run. Absent for the bot's own cluster. */
   readonly remote?: RemoteCluster | undefined;
   /** Lets the caller disable the cluster later. */
@@ -267,6 +269,7 @@ function createAdapter(
         namespace,
         namespaces: (call) => objects.namespaces(call),
         ...jobs,
+        issuers: options.issuers,
         remote: options.remote?.name,
       }),
       createExternalSecretsCheck({

@@ -30,6 +30,8 @@ export interface ClusterCheckOptions extends GuardOptions {
   readonly snapshots?: JobContext;
   /** Absent if the worker isn't enabled. */
   readonly worker?: JobContext;
+  /** The names of the worker's issuers. */
+  readonly issuers?: readonly string[] | undefined;
   /** The cluster's name, unless it is the bot's own. A remote cluster stores no Leases. */
   readonly remote?: string | undefined;
 }
@@ -76,7 +78,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
     inspectExcessPermissions(api, permissions, { botNamespaces, namespaces }, call),
     inspectPolicy(options, options.stores(), fix, call),
     snapshots === undefined ? [] : inspectSnapshots(snapshots, fix, call),
-    worker === undefined ? [] : inspectWorker(worker, fix, call),
+    worker === undefined ? [] : inspectWorker(worker, fix, call, options.issuers),
     remote === undefined ? inspectLeases(options, namespace, call) : [],
   ]);
   return [checkAccount(username, accountNamespace), ...parts.flat()];

@@ -110,6 +110,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   playground: ['src/core', 'src/permissions'],
   // The simulated Job runs the real worker.
   'playground/kubernetes/worker/pod.ts': ['playground', 'src/worker'],
+  // The simulated issuers get the Vault policies that `init vault` writes.
+  'playground/issuers/install.ts': ['playground', 'src/core', 'src/config', 'src/init/vault'],
   'playground/main.ts': ['src', 'playground'],
   // Test code builds and starts the real servers, and the product must not ship that code. The only exception is the
   // playground with --real, which loads it on demand from this one file.

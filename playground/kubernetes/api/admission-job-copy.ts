@@ -15,6 +15,7 @@ import { StatusError } from './status-errors.ts';
 export const jobPolicies = {
   snapshot: 'chatelaine-snapshot-job-only',
   worker: 'chatelaine-restore-job-only',
+  issuer: 'chatelaine-issuer-job-only',
 } as const;
 
 type Find = (kind: string, name: string, namespace?: string) => KubeObject | undefined;
@@ -49,15 +50,15 @@ export function jobMessages(purpose: string) {
 export const parametersMessage = 'the pod annotations must be valid parameters';
 
 /** Throws Invalid (422) with a policy's message if the bot's account creates a Job that isn't a copy of a template. */
-export function admitJobCopies(request: AdmissionRequest, find: Find): void {
+export function admitJobCopies(request: AdmissionRequest, find: Find, bindings: () => readonly KubeObject[]): void {
   if (request.type.group !== 'batch') return;
   for (const [purpose, name] of Object.entries(jobPolicies)) {
     const spec = find('ValidatingAdmissionPolicy', name)?.spec;
     const variable = objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters');
     const patterns = textAt(variable, 'expression');
     const parameters = patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']);
-    for (const binding of [name, `${name}-strict`]) {
-      const bound = find('ValidatingAdmissionPolicyBinding', binding)?.spec;
+    for (const { metadata, spec: bound } of bindings().filter((each) => each.spec?.['policyName'] === name)) {
+      const binding = metadata.name;
       if (!isPolicyEnforced(find, name, binding) || !isMatched(request, bound)) continue;
       const reference = objectAt(bound, 'paramRef');
       const cronJob = find('CronJob', textAt(reference, 'name') ?? '', textAt(reference, 'namespace'));
@@ -70,11 +71,13 @@ export function admitJobCopies(request: AdmissionRequest, find: Find): void {
 /** Evaluates the parts of a binding's `matchResources` that the chart uses. */
 function isMatched({ object, operation, type }: AdmissionRequest, binding: object | undefined): boolean {
   const match = valueAt(binding, 'matchResources');
+  const selects = (selector: string, labels: object | undefined): boolean =>
+    objectsAt(match, selector, 'matchExpressions').every(
+      (each) => listAt(each, 'values').includes(textAt(labels, textAt(each, 'key') ?? '') ?? '') === (each['operator'] === 'In'),
+    );
   return (
-    objectsAt(match, 'namespaceSelector', 'matchExpressions').every(
-      (each) =>
-        listAt(each, 'values').includes(object.metadata.namespace ?? '') === (each['operator'] === 'In'),
-    ) &&
+    selects('namespaceSelector', { 'kubernetes.io/metadata.name': object.metadata.namespace }) &&
+    selects('objectSelector', object.metadata.labels) &&
     objectsAt(match, 'resourceRules').every(
       (rule) =>
         listAt(rule, 'operations').includes(operation) && listAt(rule, 'resources').includes(type.resource),

@@ -14,7 +14,13 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     login: 'kubernetes',
     mounts: [textAt(vault, 'mount') ?? 'kv', ...listAt(vault, 'otherMounts')],
   }));
-  for (const manifest of readManifests(join(manifestsDirectory, 'worker.yaml'))) {
+  const issuers = objectsAt(configuration, 'worker', 'issuers');
+  const names = issuers.map((each) => textAt(each, 'name'));
+  const manifests = [
+    ...readManifests(join(manifestsDirectory, 'worker.yaml')),
+    ...issuers.flatMap((each) => issuerManifests(each, names, vaults[0]?.name)),
+  ];
+  for (const manifest of manifests) {
     const installed = kubernetes.put(withVaults(manifest, vaults));
     if (installed.kind !== 'CronJob') continue;
     const { name, namespace, uid } = installed.metadata;
@@ -30,6 +36,20 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
       spec: valueAt(installed, 'spec', 'jobTemplate', 'spec'),
     });
   }
+}
+
+/** Adapts the example, which the chart rendered for an issuer named garage. */
+function issuerManifests(issuer: object, names: readonly unknown[], vault: string | undefined): readonly Manifest[] {
+  const entries = objectsAt(issuer, 'entries').map((entry) => ({ vault, mount: 'kv', ...entry }));
+  const example = JSON.stringify(readManifests(join(manifestsDirectory, 'issuer.yaml')));
+  return JSON.parse(example.replaceAll('garage', textAt(issuer, 'name') ?? ''), (_key, value: unknown) => {
+    if (textAt(value, 'name') === 'ISSUER_SETTINGS')
+      return { name: 'ISSUER_SETTINGS', value: JSON.stringify({ ...issuer, entries }) };
+    if (textAt(value, 'name') === 'admin' && valueAt(value, 'secret') !== undefined)
+      return { name: 'admin', secret: { secretName: textAt(issuer, 'secretName'), optional: true } };
+    const isExemption = textAt(value, 'key') === 'chatelaine.dev/issuer' && textAt(value, 'operator') === 'NotIn';
+    return isExemption ? { ...(value as object), values: names } : value;
+  }) as readonly Manifest[];
 }
 
 function withVaults(manifest: Manifest, vaults: readonly object[]): Manifest {

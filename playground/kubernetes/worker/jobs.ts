@@ -45,7 +45,7 @@ export function startWorkerJobs(context: ControllerContext, tokens: Tokens, outp
 
   async function runPod(pod: KubeObject): Promise<number> {
     const kill = faults.workerKills.shift();
-    const result = kill === 'before-write' ? undefined : await runWorkerPod(pod, tokens, output);
+    const result = kill === 'before-write' ? undefined : await runWorkerPod(pod, api.store, tokens, output);
     const exitCode = kill === undefined ? (result ?? 1) : killedExitCode;
     const at = wholeSeconds(now());
     setStatus(pod, {

@@ -1,33 +1,45 @@
-/** Runs the real worker in this process, with the environment and the token that its pod would have. */
+/** Runs the real worker in this process, with the environment and the files that its pod would have. */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runWorker } from '../../../src/worker/run.ts';
 import { type KubeObject, listAt, objectsAt, textAt } from '../api/kube-object.ts';
+import type { ObjectStore } from '../api/object-store.ts';
 import type { Tokens } from '../api/tokens.ts';
 
 /** Returns the exit code. */
-export async function runWorkerPod(pod: KubeObject, tokens: Tokens, output: string[]): Promise<number> {
+export async function runWorkerPod(pod: KubeObject, store: ObjectStore, tokens: Tokens, output: string[]): Promise<number> {
   const [container] = objectsAt(pod, 'spec', 'containers');
   const env = Object.fromEntries(
     objectsAt(container, 'env').map((each) => [textAt(each, 'name') ?? '', valueOf(each, pod)]),
   );
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-worker-'));
   try {
-    const tokenFile = join(folder, 'token');
+    const tokenFile = join(folder, 'vault-token');
     const account = textAt(pod, 'spec', 'serviceAccountName') ?? 'default';
     await writeFile(tokenFile, tokens.issue(pod.metadata.namespace ?? '', account, ['vault']).token, {
       mode: 0o600,
     });
-    const settings = JSON.stringify({ ...(JSON.parse(env['WORKER_SETTINGS'] ?? '{}') as object), tokenFile });
+    await mountSecrets(pod, store, folder);
+    const amend = (name: string, paths: object) => ({
+      [name]: JSON.stringify({ ...(JSON.parse(env[name] ?? '{}') as object), ...paths }),
+    });
     return await runWorker({
       args: listAt(container, 'command').slice(2) as readonly string[],
-      env: { ...env, WORKER_SETTINGS: settings },
+      env: { ...env, ...amend('WORKER_SETTINGS', { tokenFile }), ...amend('ISSUER_SETTINGS', { credentialDirectory: folder }) },
       print: (line) => void output.push(line),
     });
   } finally {
     await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function mountSecrets(pod: KubeObject, store: ObjectStore, folder: string): Promise<void> {
+  for (const volume of objectsAt(pod, 'spec', 'volumes')) {
+    const secret = store.get('Secret', pod.metadata.namespace, textAt(volume, 'secret', 'secretName') ?? '');
+    for (const [key, value] of Object.entries(secret?.data ?? {}))
+      await writeFile(join(folder, key), Buffer.from(value, 'base64'), { mode: 0o600 });
   }
 }
 

@@ -129,10 +129,11 @@ export function clusterOptions(
 }
 
 /** The CronJobs that the bot may copy, which only exist in its own cluster. */
-function cronJobsOf({ recovery, worker }: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker'> {
+function cronJobsOf({ recovery, worker }: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker' | 'issuers'> {
   return {
     snapshots: recovery && { namespace: recovery.snapshots.namespace, name: recovery.snapshots.cronJob },
     worker: worker && { namespace: worker.namespace, name: restoreCronJob },
+    issuers: worker?.issuers?.map(({ name }) => name),
   };
 }
 

@@ -26,6 +26,7 @@ import type { StartOptions } from '../connect/adapters.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
 import { proxyFor, slackProxyOptions } from '../connect/proxy.ts';
 import { type AwaitingValues, fleetChecks, namespacesOfFleet, vaultLookups } from './fleet.ts';
+import { issuerChecks } from './issuers.ts';
 import { recordChecks } from './record-checks.ts';
 import { unmanagedSecretsCheck } from './unmanaged.ts';
 
@@ -74,6 +75,7 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
     ...(fleet === undefined
       ? singleClusterChecks(configuration.vault, parts, awaitingValues)
       : fleetChecks(configuration, fleet, awaitingValues)),
+    ...issuerChecks(configuration, parts.fleet),
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []

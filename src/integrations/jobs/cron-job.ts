@@ -15,6 +15,8 @@ export interface JobContext {
   readonly cronJob: ObjectName;
   /** What the Jobs are for, as a noun for messages: "the snapshot Job". */
   readonly purpose: 'snapshot' | 'worker';
+  /** Tells Jobs with the same purpose apart in the doctor's findings. */
+  readonly title?: string;
   /** No Job is created unless this ValidatingAdmissionPolicy is enforced. Without its release name prefix. */
   readonly policy: string;
   /** Selects the CronJob's Jobs, if it shares its namespace with other CronJobs. */

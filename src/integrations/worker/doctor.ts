@@ -6,7 +6,7 @@ import type { Text } from '../../core/cards/card.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { type Finding, findingsFor } from '../../ports/doctor.ts';
-import { describeWorkerFailure } from '../../ports/worker.ts';
+import { describeWorkerFailure, type WorkerFailure } from '../../ports/worker.ts';
 import { jobName } from '../jobs/copy.ts';
 import {
   type CronJob,
@@ -17,18 +17,49 @@ import {
   listJobs,
 } from '../jobs/cron-job.ts';
 import { checkJobPolicy } from '../jobs/doctor.ts';
+import { issuerJobContext } from './issuers.ts';
 import { readAttempts } from './pods.ts';
+import { type InstallHint, installHint } from './task.ts';
 
 const findings = findingsFor('Kubernetes');
 
-/** Checks that the worker is installed and works, and that the bot can only start copies of its Job. */
-export async function inspectWorker(context: JobContext, fix: Text, call: Call): Promise<readonly Finding[]> {
+/** How the findings describe one of the worker's tasks. */
+interface TaskWords extends InstallHint {
+  /** What the scheduled run shows. */
+  readonly ability: string;
+  readonly consequence: string;
+}
+
+const restoreWords: TaskWords = {
+  ...installHint(),
+  ability: 'the worker can log in to Vault',
+  consequence: 'roll back',
+};
+
+function issuerWords(issuer: string): TaskWords {
+  return {
+    ...installHint(issuer),
+    ability: `the admin credential and the entries of the issuer ${issuer} work`,
+    consequence: 'rotate its credentials',
+  };
+}
+
+/** Checks that the worker and its issuers are installed and work, and that the bot can only start copies of their Jobs. */
+export async function inspectWorker(context: JobContext, fix: Text, call: Call, issuers: readonly string[] = []): Promise<readonly Finding[]> {
+  const found = await Promise.all([
+    inspectTask(context, restoreWords, fix, call),
+    ...issuers.map((name) => inspectTask(issuerJobContext(context, name), issuerWords(name), fix, call)),
+  ]);
+  return found.flat();
+}
+
+async function inspectTask(context: JobContext, words: TaskWords, fix: Text, call: Call): Promise<readonly Finding[]> {
   try {
     const cronJob = await findCronJob(context, call);
     if (cronJob !== undefined)
-      return await Promise.all([checkJobPolicy(context, fix, call), checkLastLogin(context, cronJob, call)]);
+      return await Promise.all([checkJobPolicy(context, fix, call), checkLastLogin(context, cronJob, words, call)]);
     const why = `there is no CronJob ${formatObjectName(context.cronJob)}`;
-    return [findings.error('the worker is not installed', why, 'Set worker.enabled in the chart values.')];
+    return [findings.error(`${words.subject} is not installed`, why, words.next)];
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return [findings.fromError('unknown', error)];
@@ -39,7 +70,7 @@ export async function inspectWorker(context: JobContext, fix: Text, call: Call):
  * The bot can't use or read the worker's Vault role. So the CronJob tests the login every hour, and this reports the
  * latest result.
  */
-async function checkLastLogin(context: JobContext, { metadata }: CronJob, call: Call): Promise<Finding> {
+async function checkLastLogin(context: JobContext, { metadata }: CronJob, words: TaskWords, call: Call): Promise<Finding> {
   const { namespace, name } = context.cronJob;
   const last = (await listJobs(context, call))
     .filter((job) => isOwnedBy(job, metadata.uid) && !job.metadata.name.startsWith(jobName(name, '')))
@@ -49,21 +80,26 @@ async function checkLastLogin(context: JobContext, { metadata }: CronJob, call: 
   const testNow = shell`kubectl create job -n ${namespace} --from=cronjob/${name} login-test-$(date +%s)`;
   if (last === undefined) {
     const why = 'its hourly login test hasn’t run yet';
-    return findings.unknown('whether the worker can log in to Vault', why, ['Run it now: ', testNow]);
+    return findings.unknown(`whether ${words.ability}`, why, ['Run it now: ', testNow]);
   }
   const job = last.metadata.name;
   if (findCondition(last, 'Complete'))
-    return findings.ok('the worker can log in to Vault', `the Job ${job} succeeded`);
+    return findings.ok(words.ability, `the Job ${job} succeeded`);
   const { reported } = await readAttempts(context, job, call);
-  const advice: Text =
-    reported === 'vault-login'
-      ? ['Create its role with ', shell`chatelaine init vault`]
-      : ['Check ', shell`kubectl describe jobs -n ${namespace}`];
   return findings.error(
-    'the worker failed its login test, so the bot may be unable to roll back',
+    `${words.subject} failed its login test, so the bot may be unable to ${words.consequence}`,
     reported === undefined
       ? `the pod of the Job ${job} didn’t run to its end`
       : describeWorkerFailure(reported),
-    [...advice, ', then test again: ', testNow],
+    [...adviceFor(reported, namespace, job), ', then test again: ', testNow],
   );
+}
+
+function adviceFor(reason: WorkerFailure | undefined, namespace: string, job: string): Exclude<Text, string> {
+  if (reason === undefined) return ['Check ', shell`kubectl describe jobs -n ${namespace}`];
+  if (reason === 'vault-login') return ['Create its role with ', shell`chatelaine init vault`];
+  if (reason === 'vault-denied') return ['Update its policy with ', shell`chatelaine init vault`];
+  if (reason === 'admin-missing') return [`Create the Secret that its secretName refers to in the namespace ${namespace}`];
+  // The log names the Vault or the entry that failed.
+  return ['Check ', shell`kubectl logs -n ${namespace} job/${job}`];
 }

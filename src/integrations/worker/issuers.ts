@@ -12,6 +12,7 @@ export function issuerJobContext(worker: JobContext, issuer: string): JobContext
   return {
     ...worker,
     cronJob: { namespace: worker.cronJob.namespace, name: issuerCronJob(issuer) },
+    title: issuerCronJob(issuer),
     policy: 'issuer-job-only',
     labelSelector: `${issuerLabel}=${issuer}`,
   };
@@ -25,10 +26,7 @@ export function createIssuers(worker: JobContext, target: WorkerTarget): Issuers
   const taskOf = ({ issuer }: IssuerRequest['entry']): WorkerTask => {
     const task =
       tasks.get(issuer) ??
-      new WorkerTask(issuerJobContext(worker, issuer), {
-        subject: `the issuer ${issuer}`,
-        next: 'Add it to worker.issuers in the chart values.',
-      });
+      new WorkerTask(issuerJobContext(worker, issuer), issuer);
     tasks.set(issuer, task);
     return task;
   };

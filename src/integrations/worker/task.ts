@@ -23,9 +23,15 @@ export interface WorkerTarget {
 }
 
 /** The words for a task whose CronJob is missing. */
-interface InstallHint {
+export interface InstallHint {
   readonly subject: string;
   readonly next: string;
+}
+
+export function installHint(issuer?: string): InstallHint {
+  return issuer === undefined
+    ? { subject: 'the worker', next: 'Set worker.enabled in the chart values.' }
+    : { subject: `the issuer ${issuer}`, next: 'Add it to worker.issuers in the chart values.' };
 }
 
 export class WorkerTask {
@@ -33,10 +39,10 @@ export class WorkerTask {
   readonly #context: JobContext;
   readonly #hint: InstallHint;
 
-  constructor(context: JobContext, hint: InstallHint) {
+  constructor(context: JobContext, issuer?: string) {
     this.guard = new JobGuard(context);
     this.#context = context;
-    this.#hint = hint;
+    this.#hint = installHint(issuer);
   }
 
   async start(job: JobRequest, activity: string, call: Call): Promise<void> {

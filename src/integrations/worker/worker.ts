@@ -10,10 +10,7 @@ import { isUnwritten, jobRequestOf, type WorkerTarget, WorkerTask } from './task
 
 export function createWorker(context: JobContext, target: WorkerTarget): WorkerWithIssuers {
   const { mount } = target.vault;
-  const task = new WorkerTask(context, {
-    subject: 'the worker',
-    next: 'Set worker.enabled in the chart values.',
-  });
+  const task = new WorkerTask(context);
   const jobOf = ({ id, path, version, current }: RestoreRequest): JobRequest =>
     jobRequestOf(id, parameterPrefix, { vault: target.name, mount, path, version, current });
   return {

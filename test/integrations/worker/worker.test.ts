@@ -1,37 +1,15 @@
-import { readFileSync } from 'node:fs';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { stringify } from 'yaml';
+import { describe, expect, test } from 'vitest';
 import { type ClustersOptions, startClustersWorld } from '../../../playground/clusters/world.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { startWorld, type World, type WorldOptions } from '../../../playground/world.ts';
-import { connectFleet } from '../../../src/app/connect/fleet.ts';
-import { openFleet } from '../../../src/app/connect/views.ts';
-import { readConfiguration } from '../../../src/config/load.ts';
-import { silentLog } from '../../../src/core/log.ts';
 import { VaultPath } from '../../../src/core/names/names.ts';
-import { viewOfMount } from '../../../src/ports/fleet.ts';
 import type { RestoreOutcome, RestoreRequest, Worker } from '../../../src/ports/worker.ts';
-import { fastClock } from '../../support/fast-clock.ts';
 import { call, codeOf, until } from '../cluster.ts';
+import { connect } from './connect.ts';
 
 const namespace = 'chatelaine-worker';
 const path = VaultPath.parse('media/jellyfin');
 const request: RestoreRequest = { id: 'op-1', path, version: 6, current: 7 };
-
-async function connect(world: World) {
-  const readFile = (file: string): string => readFileSync(file, 'utf8');
-  const loaded = readConfiguration(stringify(world.configuration), world.config, {
-    env: world.env,
-    readFile,
-  });
-  const connections = await connectFleet({ loaded, clock: fastClock(10), log: silentLog, version: 'test' });
-  onTestFinished(async () => {
-    await connections.close();
-    await world.close();
-  });
-  const fleet = openFleet({ loaded, connections, gitHost: undefined });
-  return { connections, views: fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) };
-}
 
 async function open(options: WorldOptions = {}) {
   const world = await startWorld({ worker: true, timing: { reconcileMs: 10, rolloutMs: 10 }, ...options });

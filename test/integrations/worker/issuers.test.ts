@@ -1,0 +1,113 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { backupsIssuer } from '../../../playground/issuers/backups.ts';
+import { startGarageStandIn } from '../../../playground/issuers/garage.ts';
+import { startWorld } from '../../../playground/world.ts';
+import { issuerChecks } from '../../../src/app/doctor/issuers.ts';
+import { readOnlyPorts } from '../../../src/freeze/gate.ts';
+import type { IssuerAction, IssuerEntry } from '../../../src/ports/issuers.ts';
+import { startSimulatedPostgresql } from '../../support/simulated-postgresql.ts';
+import { call, codeOf, until } from '../cluster.ts';
+import { connect } from './connect.ts';
+
+const namespace = 'chatelaine-worker';
+
+async function open() {
+  const [garage, database] = [await startGarageStandIn(), await startSimulatedPostgresql()];
+  onTestFinished(() => garage.close());
+  const world = await startWorld({
+    issuers: [backupsIssuer(garage, { initialId: undefined }), database.issuer],
+    timing: { reconcileMs: 10, rolloutMs: 10 },
+  });
+  const { loaded, connections, views } = await connect(world);
+  const [view] = views;
+  const issuers = view?.worker?.issuers;
+  const [key, login] = issuers?.entries ?? [];
+  if (!view || !issuers || !key || !login) throw new Error('no issuers');
+  const jobs = () => world.kubernetes.objects('Job', namespace);
+  await until(() => jobs().every(({ status }) => status?.['conditions'] !== undefined), 'the scheduled checks');
+  async function run(entry: IssuerEntry, action: IssuerAction, current: number, id = 'op-1') {
+    await issuers?.start({ ...action, id, entry, current }, call());
+    return issuers?.awaitOutcome({ ...action, id, entry, current }, call(30_000));
+  }
+  async function inspect(): Promise<readonly string[]> {
+    const checks = [
+      ...connections.home.inspectors({ role: 'chatelaine', replicas: async () => [] }).slice(0, 1),
+      ...issuerChecks(loaded.configuration, connections),
+    ];
+    const found = await Promise.all(checks.map((check) => check.inspect(call())));
+    return found.flat().map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`).filter((line) => /issuer|admin Secret/.test(line));
+  }
+  return { ...world, garage, database, view, key, login, jobs, run, inspect };
+}
+
+const done = { state: 'done' };
+
+test('each parameter reaches the worker, and a repeated request starts no second Job', async () => {
+  const { run, key, garage, jobs } = await open();
+  const before = jobs().length;
+  expect([await run(key, { action: 'issue' }, 1), await run(key, { action: 'issue' }, 1)]).toEqual([done, done]);
+  expect(jobs()).toHaveLength(before + 1);
+  const disable = (isConfirmed: boolean) => run(key, { action: 'disable', version: 1, isConfirmed }, 2);
+  expect(await disable(false)).toEqual({ state: 'failed', reason: 'confirmation-required' });
+  expect(await disable(true)).toEqual(done);
+  expect(garage.keys().map(({ expired }) => expired)).toEqual([true, false]);
+});
+
+test('a killed `issue` has failed only if Vault is unchanged', async () => {
+  const { run, key, kubernetes } = await open();
+  kubernetes.faults.workerKills.push('before-write', 'before-write', 'after-write', 'before-write');
+  expect(await run(key, { action: 'issue' }, 1)).toEqual({ state: 'failed', reason: 'killed' });
+  expect(await run(key, { action: 'issue' }, 1, 'op-2')).toEqual({ state: 'unconfirmed', reason: 'killed' });
+});
+
+test('`apply` has failed only if the only pod reports that the password is unchanged', async () => {
+  const { run, login, database, vault, kubernetes } = await open();
+  const current = vault.write(login.path, { password: 'the-second-password' }, 'test');
+  const apply = (id: string) => run(login, { action: 'apply' }, current, id);
+  database.fault = 'admin-denied';
+  expect(await apply('denied')).toEqual({ state: 'failed', reason: 'issuer-denied' });
+  database.fault = 'commit-lost';
+  expect(await apply('lost')).toEqual({ state: 'unconfirmed', reason: 'apply-unconfirmed' });
+  database.fault = undefined;
+  kubernetes.faults.workerKills.push('after-write', 'before-write');
+  expect(await apply('killed')).toEqual({ state: 'unconfirmed', reason: 'killed' });
+  expect(database.accepts('the-second-password')).toBe(true);
+});
+
+test('no Job starts behind a closed gate, or without its own admission policy', async () => {
+  const { view, run, key, kubernetes, jobs } = await open();
+  const before = jobs().length;
+  const gated = readOnlyPorts(view).worker?.issuers;
+  await expect(gated?.start({ action: 'issue', id: 'op-1', entry: key, current: 1 }, call())).rejects.toThrow();
+  for (const suffix of ['', '-strict'])
+    kubernetes.remove('ValidatingAdmissionPolicyBinding', undefined, `chatelaine-issuer-garage-job-only${suffix}`);
+  expect(await gated?.policyStatus(key, call())).toMatchObject({ state: 'not-enforced' });
+  expect(await codeOf(run(key, { action: 'issue' }, 1))).toBe('policy-not-enforced');
+  expect(jobs()).toHaveLength(before);
+});
+
+test('the doctor checks each issuer’s Job, entries and admin Secret', async () => {
+  const { inspect, kubernetes, vault, key } = await open();
+  await expect.poll(inspect, { timeout: 20_000 }).toEqual(Array(8).fill(expect.stringMatching(/^ok/)));
+  const check = kubernetes.object('Job', namespace, 'issuer-garage-29000000');
+  const reader = kubernetes.object('ExternalSecret', 'home', 'wiki');
+  if (!check || !reader) throw new Error('not installed');
+  kubernetes.remove('Secret', namespace, 'garage-admin');
+  kubernetes.remove('Job', namespace, check.metadata.name);
+  kubernetes.put({ ...check, status: {} });
+  kubernetes.remove('CronJob', namespace, 'issuer-postgres');
+  kubernetes.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-issuer-job-only');
+  kubernetes.put({ ...reader, metadata: { namespace, name: 'admin' }, spec: { ...reader.spec, target: { name: 'postgres-admin' } } });
+  vault.write(key.path, { [key.secretKey]: 'only-the-secret' }, 'test');
+  await expect
+    .poll(async () => (await inspect()).filter((line) => line.startsWith('error')), { timeout: 20_000 })
+    .toEqual(
+      [
+        /not enforced.*issuer-job-only/,
+        /garage failed its login test.*admin Secret doesn’t exist/,
+        /postgres is not installed/,
+        /kv\/storage\/backups \(the path has no key access-key-id\)/,
+        /postgres-admin is synced from a mount that the bot can write/,
+      ].map((each) => expect.stringMatching(each)),
+    );
+});

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll } from 'vitest';
 import { startWorld, type World } from '../../../playground/world.ts';
-import { runJobCopies } from './job-copies.ts';
+import { contractIssuers, runJobCopies } from './job-copies.ts';
 import type { ContractServer } from './run-contract.ts';
 
 let world: World | undefined;
 
 beforeAll(async () => {
-  world = await startWorld({ worker: true, timing: { rolloutMs: 10 } });
+  world = await startWorld({ configuration: { worker: { issuers: contractIssuers } }, timing: { rolloutMs: 10 } });
 });
 afterAll(() => world?.close());
 

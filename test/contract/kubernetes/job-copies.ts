@@ -33,7 +33,12 @@ const annotate =
     metadata.annotations = { ...metadata.annotations, [key]: value };
   };
 
-const changes: readonly (readonly [what: string, change: Change])[] = [
+const labelAs =
+  (issuer: string | undefined): Change =>
+  (job) =>
+    void (job.metadata.labels['chatelaine.dev/issuer'] = issuer);
+
+const changes: readonly (readonly [what: string, change: Change, deniedBy?: string])[] = [
   ['another image', (job) => void (container(job).image = 'mine:1')],
   [
     'another command',
@@ -206,11 +211,41 @@ const templates: readonly Template[] = [
       ['an empty mount', parameter('mount', '')],
       ['version 0', parameter('version', '0')],
       ['a current version that isn’t a number', parameter('current', '1e3')],
+      ['an issuer’s label', labelAs('garage'), 'chatelaine-issuer-job-only'],
+    ],
+  },
+  {
+    namespace: 'chatelaine-worker',
+    cronJob: 'issuer-garage',
+    policy: 'chatelaine-issuer-job-only',
+    parameters: Object.fromEntries(
+      Object.entries({ action: 'disable', vault: 'vault', mount: 'kv', path: 'storage/backups', key: 'secret', version: '0', current: '2', confirmed: 'true' }).map(
+        ([name, value]) => [`issuer.chatelaine.dev/${name}`, value],
+      ),
+    ),
+    changes: [
+      ['another issuer’s account', (job) => void (pod(job).serviceAccountName = 'issuer-postgres')],
+      ['the account for restores', (job) => void (pod(job).serviceAccountName = 'restore')],
+      ['another issuer’s Secret', (job) => void (pod(job).volumes.at(-1).secret.secretName = 'postgres-admin')],
+      ['another issuer’s network access', (job) => labelAs('postgres')(job.spec.template, undefined)],
+      ['another issuer’s label', labelAs('postgres')],
+      ['an unknown issuer’s label', labelAs('mine'), 'chatelaine-restore-job-only'],
+      ['no issuer’s label', labelAs(undefined), 'chatelaine-restore-job-only'],
+      ['other settings', (job) => void (container(job).env.find((each: Job) => each.name === 'ISSUER_SETTINGS').value = '{}')],
+      ['the admin credential as its termination message', (job) => void (container(job).terminationMessagePath = '/var/run/secrets/issuer/token')],
+      ['an unknown action', annotate('issuer.chatelaine.dev/action', 'read')],
+      ['a URL as a parameter', annotate('issuer.chatelaine.dev/url', 'mine')],
     ],
   },
 ];
 
-/** Runs the table of Jobs against a server that has manifests/chatelaine.yaml and manifests/worker.yaml. */
+/** Neither issuer has its admin Secret, so nothing connects to these URLs. */
+export const contractIssuers = [
+  { name: 'garage', type: 'garage', url: 'http://garage.invalid:3903', secretName: 'garage-admin', entries: [{ path: 'storage/backups', idKey: 'id', secretKey: 'secret', identity: 'backups' }] },
+  { name: 'postgres', type: 'postgresql', url: 'postgresql://postgres.invalid', secretName: 'postgres-admin', entries: [{ path: 'home/wiki', secretKey: 'password', identity: 'wiki' }] },
+];
+
+/** Runs the table of Jobs against a server that has manifests/chatelaine.yaml, and the worker with `contractIssuers`. */
 export function runJobCopies(server: string, getServer: () => ContractServer): void {
   for (const template of templates) runTemplate(`${template.cronJob} on ${server}`, getServer, template);
 }
@@ -220,7 +255,6 @@ function runTemplate(name: string, getServer: () => ContractServer, template: Te
   const jobs = `/apis/batch/v1${namespace}/jobs`;
   const cronJobs = `/apis/batch/v1${namespace}/cronjobs`;
   const own = `${cronJobs}/${template.cronJob}`;
-  const denied = `ValidatingAdmissionPolicy '${template.policy}'`;
   describe(name, () => {
     let agent: Agent;
     let number = 0;
@@ -261,11 +295,11 @@ function runTemplate(name: string, getServer: () => ContractServer, template: Te
       return job;
     };
 
-    const refused = async (job: Job, path = jobs): Promise<void> => {
+    const refused = async (job: Job, policy = template.policy): Promise<void> => {
       for (const query of ['?dryRun=All', '']) {
-        const answer = await send('bot', `POST ${path}${query}`, job);
+        const answer = await send('bot', `POST ${jobs}${query}`, job);
         expect(answer.status, JSON.stringify(answer.body)).toBe(422);
-        expect(answer.body.message).toContain(denied);
+        expect(answer.body.message).toContain(`ValidatingAdmissionPolicy '${policy}'`);
         expect(answer.body.details.causes[0].message).toMatch(/^ValidatingAdmissionPolicy /);
       }
     };
@@ -304,11 +338,11 @@ function runTemplate(name: string, getServer: () => ContractServer, template: Te
 
     test.each([...changes, ...template.changes])(
       'the bot can’t create a Job with %s',
-      async (_what, change) => {
+      async (_what, change, deniedBy = template.policy) => {
         const cronJob = await readCronJob();
         const job = copyOf(cronJob);
         change(job, cronJob);
-        await refused(job);
+        await refused(job, deniedBy);
       },
     );
 
@@ -336,6 +370,9 @@ function runTemplate(name: string, getServer: () => ContractServer, template: Te
         { metadata: { name: 'mine' } },
       ],
       ['change the script', `PATCH /api/v1${namespace}/configmaps/vault-snapshots`, { data: {} }],
+      ['read a Secret', `GET /api/v1${namespace}/secrets/garage-admin`, undefined],
+      ['list Secrets', `GET /api/v1${namespace}/secrets`, undefined],
+      ['make a Secret', `POST /api/v1${namespace}/secrets`, { metadata: { name: 'garage-admin' } }],
       ['read a pod’s logs', `GET /api/v1${namespace}/pods/any/log`, undefined],
       ['enter a pod', `POST /api/v1${namespace}/pods/any/exec`, {}],
       ['make a pod', `POST /api/v1${namespace}/pods`, { metadata: { name: 'mine' } }],

@@ -119,6 +119,23 @@ test('creates the worker’s role for every mount, but only if the worker is ena
   expect((await own.init({}, asRoot())).text).toContain('✓ Vault is already set up');
 });
 
+test('gives an issuer from the chart’s values only its entries in the selected Vault', async () => {
+  const entries = [{ path: 'dns/a' }, { path: 'dns/b', mount: 'team' }, { path: 'dns/c', vault: 'staging' }].map((each) => ({ ...each, secretKey: 'token', identity: 'dns' }));
+  const values = {
+    worker: { enabled: true, issuers: [{ name: 'dns', type: 'cloudflare', secretName: 'admin', entries }] },
+    config: {
+      worker: { role: 'worker' },
+      vault: { address: world.vault.url, otherMounts: ['team'] },
+      vaults: [{ name: 'staging', address: 'https://staging.example.org', auth: { kubernetes: {} } }],
+    },
+  };
+  const own = await openLaptop(world, { files: { 'chatelaine-values.yaml': stringify(values) } });
+  onTestFinished(() => own.remove());
+  const { text } = await own.init({}, { words });
+  expect(text.match(/\w+\/data\/dns\/\w/g)).toEqual(['kv/data/dns/a', 'team/data/dns/b']);
+  expect(text).toContain('role/worker-dns bound_service_account_names=issuer-dns ');
+});
+
 test('the policy has the same rules for every configured mount', () => {
   const byPath = (policy: string) => Object.fromEntries(parsePolicy(policy).map((rule) => [rule.path, rule]));
   const separately = { ...byPath(policyFor('kv')), ...byPath(policyFor('team')) };

@@ -76,6 +76,7 @@ test.each([
   [policyName, policyMessages, 'chatelaine.yaml'],
   [jobPolicies.snapshot, jobMessages('snapshot'), 'chatelaine.yaml'],
   [jobPolicies.worker, { ...jobMessages('worker'), parametersMessage }, 'worker.yaml'],
+  [jobPolicies.issuer, { ...jobMessages('issuer'), parametersMessage }, 'issuer.yaml'],
 ])('uses the same messages as the policy %s', async (policy, messages, file) => {
   const manifests = await readManifests(join(import.meta.dirname, '../../../manifests', file));
   const manifest = manifests.find(

@@ -10,7 +10,7 @@ import { undoPanel } from './page/undo-panel.ts';
 import type { World } from './world.ts';
 
 /** Returns the panels that the page shows next to the conversation. They never contain secret values. */
-export function panelsOf(world: World, remotes: readonly RemoteCluster[] = []): readonly PagePanel[] {
+export function panelsOf(world: World, remotes: readonly RemoteCluster[] = [], issuers: readonly PagePanel[] = []): readonly PagePanel[] {
   const { kubernetes, vault } = world;
   const where = remotes.length === 0 ? '' : ' in production';
   return [
@@ -22,6 +22,7 @@ export function panelsOf(world: World, remotes: readonly RemoteCluster[] = []): 
     ...argoCdPanels(kubernetes),
     { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
     { id: 'access', title: 'Temporary access (/secret lease)', rows: () => accessRows(world) },
+    ...issuers,
     { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },
     ...remotes.flatMap(remotePanels),
     {

@@ -2,8 +2,11 @@
 
 import { remoteSwitches } from './clusters/page.ts';
 import { type ClustersOptions, type ClustersWorld, startClustersWorld } from './clusters/world.ts';
-import { argoCdConfiguration, pageOnLoopback, playgroundLimits } from './configuration.ts';
+import { argoCdConfiguration, grants, pageOnLoopback, playgroundLimits } from './configuration.ts';
 import { standInHost } from './git-host/stand-in-website.ts';
+import { backupsIssuer } from './issuers/backups.ts';
+import { startGarageStandIn } from './issuers/garage.ts';
+import { garagePanel, garageSwitches } from './issuers/page.ts';
 import { type JsonObject, type Manifest, valueAt } from './kubernetes/api/kube-object.ts';
 import { argoCdSwitches } from './kubernetes/argo-cd/page.ts';
 import type { Scene } from './scene.ts';
@@ -11,17 +14,21 @@ import { panelsOf } from './stand-in-panels.ts';
 import { switchesOf } from './stand-in-switches.ts';
 import { startWorld, type World } from './world.ts';
 
+const backupsGrant = { to: ['media-team'], may: ['read', 'rotate', 'set', 'sync', 'policy'], namespaces: ['storage'], paths: ['storage/**'] };
+
 /** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
-  const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
+  const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : { grants };
+  const garage = await startGarageStandIn();
   const world: World & Partial<ClustersWorld> = await start({
-    worker: true,
+    issuers: [backupsIssuer(garage, { lifetime: '90d' })],
     ...options,
     configuration: {
       limits: playgroundLimits,
       ...(await pageOnLoopback()),
       ...forDeployer,
+      grants: [...forDeployer.grants, backupsGrant].map((grant) => start === startWorld ? grant : { ...grant, clusters: ['*'] }),
       ...options.configuration,
     },
   });
@@ -37,13 +44,16 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
     git: standInHost(gitHost),
     config,
     env,
-    panels: panelsOf(world, remotes),
+    panels: panelsOf(world, remotes, [garagePanel(garage)]),
     switches: [
       ...remotes.flatMap(remoteSwitches),
       ...argoCdSwitches(world.kubernetes),
       ...switchesOf(world, remotes.length === 0 ? undefined : 'production'),
+      ...garageSwitches(garage),
     ],
-    close: () => world.close(),
+    async close() {
+ await Promise.all([world.close(), garage.close()]);
+ },
   };
 }
 

@@ -63,11 +63,7 @@ function isSecretSource({ anyOf = [] }: Schema): boolean {
 
 function describeType(schema: Schema): string {
   if (isSecretSource(schema)) return '`file: /path` or `env: NAME`';
-  if (schema.anyOf?.some(({ type }) => type === 'integer') === true) return 'numeric ID';
-  if (schema.anyOf?.[0]?.type === 'string') return 'string';
-  if (schema.anyOf !== undefined) {
-    return schema.anyOf.map(({ required = [] }) => `\`${required.join(', ')}\``).join(' or ');
-  }
+  if (schema.anyOf !== undefined) return describeAlternatives(schema.anyOf);
   if (schema.enum !== undefined)
     return schema.enum
       .filter((each) => !Object.hasOwn(renamedPermissions, each))
@@ -76,6 +72,12 @@ function describeType(schema: Schema): string {
   if (schema.items !== undefined) return `list of ${describeType(schema.items)}`;
   if (schema.additionalProperties) return `map of name to ${describeType(schema.additionalProperties)}`;
   return describeScalar(schema);
+}
+
+function describeAlternatives(alternatives: readonly Schema[]): string {
+  if (alternatives.some(({ type }) => type === 'integer')) return 'numeric ID';
+  if (alternatives[0]?.type === 'string') return 'string';
+  return alternatives.map(({ required = [] }) => `\`${required.join(', ')}\``).join(' or ');
 }
 
 function describeScalar({ type, format, minimum, maximum }: Schema): string {

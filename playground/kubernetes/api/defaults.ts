@@ -118,6 +118,8 @@ export function withGeneratedJobLabels(job: KubeObject): KubeObject {
   const selector = { matchLabels: { 'batch.kubernetes.io/controller-uid': uid } };
   return {
     ...job,
+    // A Job without labels gets those of its pods.
+    metadata: { ...job.metadata, labels: job.metadata.labels ?? (labels as Record<string, string>) },
     spec: { selector, ...job.spec, template: { ...template, metadata: { ...metadata, labels } } },
   };
 }

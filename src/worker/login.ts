@@ -1,6 +1,7 @@
 /** Logs in to Vault for the duration of one action of the worker. */
 
 import { Transport } from '../clients/http.ts';
+import type { HttpProxy } from '../clients/proxy.ts';
 import { logIn, type VaultAuth } from '../clients/vault/auth.ts';
 import { openClient, type VaultConnection } from '../clients/vault/request.ts';
 import { type Clock, systemClock } from '../core/clock.ts';
@@ -14,6 +15,7 @@ export interface VaultAccess {
   readonly namespace?: string | undefined;
   /** The CA certificates (PEM) to trust instead of the default ones. */
   readonly ca?: string | undefined;
+  readonly proxy?: HttpProxy | undefined;
   /** The worker's ServiceAccount, or a function that returns a user's own token. */
   readonly auth: VaultAuth | (() => string);
   readonly clock?: Clock;
@@ -27,11 +29,11 @@ export interface LoggedIn {
 
 /** Threat: an error may contain a value, so every error becomes a code, and nothing else about it is kept. */
 export async function withLogin<Result>(
-  { address, namespace, ca, auth, clock = systemClock }: VaultAccess,
+  { address, namespace, ca, proxy, auth, clock = systemClock }: VaultAccess,
   signal: AbortSignal,
   action: (vault: LoggedIn) => Promise<Result>,
 ): Promise<Result | ReportedFailure> {
-  const transport = new Transport(ca);
+  const transport = new Transport(ca, proxy);
   const send = openClient(trimEndSlashes(address), namespace, transport);
   const connection = { send, transport, clock, random: Math.random };
   try {

@@ -1,6 +1,8 @@
 /** The settings and parameters that all of the worker's commands share. */
 
+import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import type { HttpProxy } from '../clients/proxy.ts';
 import { withoutVaultUiPath } from '../config/problems/pasted-values.ts';
 import type { ReportedFailure } from '../ports/worker-job.ts';
 import type { VaultAccess } from './login.ts';
@@ -11,6 +13,7 @@ export type WorkerEnvironment = Readonly<Record<string, string | undefined>>;
 export const WorkerSettings = z.object({
   role: z.string().min(1),
   tokenFile: z.string().min(1),
+  proxy: z.object({ url: z.url(), for: z.array(z.string()), credentialsFile: z.string().optional() }).optional(),
   vaults: z
     .array(
       z.object({
@@ -49,8 +52,16 @@ export const VersionParameter = z
 
 export function accessTo(
   vault: WorkerSettings['vaults'][number],
-  { role, tokenFile }: WorkerSettings,
+  settings: WorkerSettings,
 ): VaultAccess {
   const { address, namespace, ca, login } = vault;
-  return { address, namespace, ca, auth: { kind: 'kubernetes', mount: login, role, tokenFile } };
+  const { role, tokenFile } = settings;
+  const proxy = workerProxyFor(settings, 'vault');
+  return { address, namespace, ca, proxy, auth: { kind: 'kubernetes', mount: login, role, tokenFile } };
+}
+
+export function workerProxyFor({ proxy }: WorkerSettings, use: 'vault' | 'issuers'): HttpProxy | undefined {
+  if (proxy?.for.includes(use) !== true) return undefined;
+  const { url, credentialsFile: file } = proxy;
+  return { url, credentials: file === undefined ? undefined : () => readFileSync(file, 'utf8').trim() };
 }

@@ -53,9 +53,10 @@ const database = {
 };
 
 const severalClusters = {
-  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n', issuers: [garage, database] },
+  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n', issuers: [garage, database], proxySecret: 'proxy' },
   config: {
     worker: { namespace: 'restores', role: 'restore' },
+    proxy: { url: 'http://proxy.example.org:3128', for: ['issuers'], credentials: { env: 'PROXY_LOGIN' } },
     vaults: [
       { name: 'staging', address: 'https://vault.staging.example.org:8243', auth: { kubernetes: {} } },
     ],
@@ -371,6 +372,20 @@ test('the bot gets the credentials of each remote cluster, and can reach every c
   });
   const { egress } = objects.find(({ kind }) => kind === 'NetworkPolicy').spec;
   expect(egress).toContainEqual({ ports: [8243, 16443].map((port) => ({ port, protocol: 'TCP' })) });
+});
+
+test('an issuer gets its own settings and egress, and only Jobs that use the proxy get its login', async () => {
+  const objects = objectsIn(await renderChart({ name: 'bot', namespace: 'bot', values: severalClusters }));
+  const specOf = (kind: string, name = `issuer-${database.name}`) =>
+    objects.find((each) => each.kind === kind && each.metadata.name === name).spec;
+  const { containers, volumes } = specOf('CronJob').jobTemplate.spec.template.spec;
+  const [worker, issuer] = [0, -1].map((at) => containers[0].env.at(at).value);
+  expect(JSON.parse(worker)).toMatchObject({ role: `restore-${database.name}`, proxy: { for: ['issuers'] } });
+  expect(issuer).not.toContain('$(');
+  expect(JSON.parse(issuer).entries).toEqual([{ ...database.entries[0], vault: 'vault', mount: 'kv' }]);
+  expect(volumes).toMatchObject([{}, { secret: { secretName: 'proxy' } }, { secret: { secretName: 'db-admin' } }]);
+  expect(specOf('NetworkPolicy').egress[0].ports).toMatchObject([{ port: 5432 }, { port: 3128 }]);
+  expect(JSON.stringify(specOf('CronJob', 'restore'))).not.toContain('proxy');
 });
 
 test('Prometheus can find and reach the metrics port', async () => {

@@ -104,6 +104,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/core',
     'src/ports',
     'src/clients/http.ts',
+    'src/clients/proxy.ts',
     'src/clients/vault',
     'src/config/problems/pasted-values.ts',
   ],

@@ -44,6 +44,15 @@ The ServiceAccount and the CronJob for one of the worker's tasks. It takes:
 {{- $pod := .pod | default dict -}}
 {{- $vaults := include "chatelaine.workerVaults" $root | fromJsonArray -}}
 {{- $settings := dict "role" .role "tokenFile" "/var/run/secrets/vault/token" "vaults" $vaults -}}
+{{- $proxy := $root.Values.config.proxy | default dict -}}
+{{- $proxySecret := "" -}}
+{{- if or (has "vault" $proxy.for) (and .issuer (has "issuers" $proxy.for)) -}}
+{{- $_ := set $settings "proxy" (pick $proxy "url" "for") -}}
+{{- if $proxy.credentials -}}
+{{- $proxySecret = required "the worker uses a proxy that has credentials, so set worker.proxySecret" $root.Values.worker.proxySecret -}}
+{{- $_ := set $settings.proxy "credentialsFile" "/var/run/secrets/proxy/credentials" -}}
+{{- end -}}
+{{- end -}}
 # The worker's Vault role is bound to this name. The account has no Kubernetes role, and its only token is for Vault.
 apiVersion: v1
 kind: ServiceAccount
@@ -138,6 +147,9 @@ spec:
                 {{- include "chatelaine.securityContext" $root | nindent 16 }}
               volumeMounts:
                 - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
+                {{- if $proxySecret }}
+                - { name: proxy, mountPath: /var/run/secrets/proxy, readOnly: true }
+                {{- end }}
                 {{- with $pod.volumeMounts }}
                 {{- toYaml . | nindent 16 }}
                 {{- end }}
@@ -150,6 +162,9 @@ spec:
                       path: token
                       audience: {{ $root.Values.vaultAudience }}
                       expirationSeconds: 600
+            {{- with $proxySecret }}
+            - { name: proxy, secret: { secretName: {{ quote . }} } }
+            {{- end }}
             {{- with $pod.volumes }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -21,7 +21,7 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     ...issuers.flatMap((each) => issuerManifests(each, names, vaults[0]?.name)),
   ];
   for (const manifest of manifests) {
-    const installed = kubernetes.put(withVaults(manifest, vaults));
+    const installed = kubernetes.put(withSettings(manifest, { vaults, proxy: valueAt(configuration, 'proxy') }));
     if (installed.kind !== 'CronJob') continue;
     const { name, namespace, uid } = installed.metadata;
     // The first scheduled run, which tests the worker's login.
@@ -52,10 +52,10 @@ function issuerManifests(issuer: object, names: readonly unknown[], vault: strin
   }) as readonly Manifest[];
 }
 
-function withVaults(manifest: Manifest, vaults: readonly object[]): Manifest {
+function withSettings(manifest: Manifest, changes: object): Manifest {
   return JSON.parse(JSON.stringify(manifest), (_key, value: unknown) => {
     if (textAt(value, 'name') !== 'WORKER_SETTINGS') return value;
     const settings = JSON.parse(textAt(value, 'value') ?? '') as object;
-    return { name: 'WORKER_SETTINGS', value: JSON.stringify({ ...settings, vaults }) };
+    return { name: 'WORKER_SETTINGS', value: JSON.stringify({ ...settings, ...changes }) };
   }) as Manifest;
 }

@@ -7,6 +7,7 @@ import { type Clock, systemClock } from '../../core/clock.ts';
 import { amendError, ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { Transport } from '../http.ts';
+import type { HttpProxy } from '../proxy.ts';
 import { type RequestInfo, responseError } from './errors.ts';
 import { ProductDetector } from './product.ts';
 import { type ApiRequest, apiPath, openClient, sendRequest } from './request.ts';
@@ -18,6 +19,7 @@ export interface SettingsOptions {
   readonly token: () => string;
   /** The CA certificates (PEM) to trust instead of the system's. */
   readonly ca?: string | undefined;
+  readonly proxy?: HttpProxy | undefined;
   readonly clock?: Clock;
 }
 
@@ -27,8 +29,8 @@ const SettingResponse = z.object({ data: z.record(z.string(), z.unknown()) });
  * Opens a client for policies, roles and other settings, using the user's own token. The caller chooses the paths,
  * and must not use it for secrets.
  */
-export function openSettings({ address, namespace, token, ca, clock = systemClock }: SettingsOptions) {
-  const transport = new Transport(ca);
+export function openSettings({ address, namespace, token, ca, proxy, clock = systemClock }: SettingsOptions) {
+  const transport = new Transport(ca, proxy);
   const connection = {
     send: openClient(trimEndSlashes(address), namespace, transport),
     transport,

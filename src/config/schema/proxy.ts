@@ -11,12 +11,12 @@ export const ProxySection = z.strictObject({
     description: 'Location of `USERNAME:PASSWORD` for the proxy: `file: /path` or `env: NAME`.',
   }),
   for: z
-    .array(z.enum(['slack', 'git', 'vault']))
+    .array(z.enum(['slack', 'git', 'vault', 'issuers']))
     .min(1)
     .default(['slack', 'git'])
     .meta({
       description:
-        'The connections that use the proxy. Addresses of Kubernetes Services (`.svc`) never do. If you add `vault`, a proxy that inspects TLS can see new secret values, and so can any proxy if the Vault URL starts with `http://`.',
+        'The connections that use the proxy. Addresses of Kubernetes Services (`.svc`) never do. If you add `vault` or `issuers`, a proxy that inspects TLS can see secret values, and so can any proxy if the server’s URL starts with `http://`.',
     }),
 });
 

@@ -16,6 +16,7 @@ import {
   type WorkerEnvironment,
   type WorkerResult,
   type WorkerSettings,
+  workerProxyFor,
 } from '../settings.ts';
 import { patchCustomMetadata, readVersion } from '../versions.ts';
 import { applyPassword, checkApply } from './apply.ts';
@@ -91,7 +92,7 @@ async function runOnEntry(
   const subject = `The action "${parameters.action}" for ${entry.secretKey} in ${entry.mount}/${entry.path}`;
   const server = worker.vaults.find(({ name }) => name === entry.vault);
   if (server === undefined) return { subject, failure: 'invalid-request' };
-  const transport = new Transport(job.settings.caCertificates);
+  const transport = new Transport(job.settings.caCertificates, workerProxyFor(worker, 'issuers'));
   const failure = await withLogin(
     { ...accessTo(server, worker), clock: job.clock },
     job.signal,

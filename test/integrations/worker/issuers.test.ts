@@ -5,17 +5,19 @@ import { startWorld } from '../../../playground/world.ts';
 import { issuerChecks } from '../../../src/app/doctor/issuers.ts';
 import { readOnlyPorts } from '../../../src/freeze/gate.ts';
 import type { IssuerAction, IssuerEntry } from '../../../src/ports/issuers.ts';
+import { startConnectProxy } from '../../support/connect-proxy.ts';
 import { startSimulatedPostgresql } from '../../support/simulated-postgresql.ts';
 import { call, codeOf, until } from '../cluster.ts';
 import { connect } from './connect.ts';
 
 const namespace = 'chatelaine-worker';
 
-async function open() {
+async function open(configuration: object = {}) {
   const [garage, database] = [await startGarageStandIn(), await startSimulatedPostgresql()];
   onTestFinished(() => garage.close());
   const world = await startWorld({
     issuers: [backupsIssuer(garage, { initialId: undefined }), database.issuer],
+    configuration,
     timing: { reconcileMs: 10, rolloutMs: 10 },
   });
   const { loaded, connections, views } = await connect(world);
@@ -110,4 +112,11 @@ test('the doctor checks each issuer’s Job, entries and admin Secret', async ()
         /postgres-admin is synced from a mount that the bot can write/,
       ].map((each) => expect.stringMatching(each)),
     );
+});
+
+test.each(['issuers', 'vault'])('the worker can use a proxy for only its connections to %s', async (use) => {
+  const { url, traffic } = await startConnectProxy();
+  await open({ proxy: { url, for: [use] } });
+  expect(traffic().includes('/v2/ListKeys')).toBe(use === 'issuers');
+  expect(traffic().includes('GET /v1/kv/data/storage/backups')).toBe(use === 'vault');
 });

@@ -9,6 +9,7 @@
 {{- with $pod.Error }}{{ fail . }}{{ end }}
 {{- $urls := list (.url | default "https://default") }}
 {{- range .options }}{{ if regexMatch "^https?://" . }}{{ $urls = append $urls . }}{{ end }}{{ end }}
+{{- with $.Values.config.proxy }}{{ if has "issuers" .for }}{{ $urls = append $urls .url }}{{ end }}{{ end }}
 ---
 {{ include "chatelaine.workerTask" (dict "root" $ "task" "issuer" "namespace" $worker.namespace "name" $name "role" $role "issuer" .name "pod" $pod) }}
 ---

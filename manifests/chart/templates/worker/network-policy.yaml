@@ -1,6 +1,7 @@
 {{- with include "chatelaine.worker" . | fromYaml -}}
 {{- $urls := list $.Values.config.vault.address -}}
 {{- range $.Values.config.vaults }}{{ $urls = append $urls .address }}{{ end -}}
+{{- with $.Values.config.proxy }}{{ if has "vault" .for }}{{ $urls = append $urls .url }}{{ end }}{{ end -}}
 # No ingress. Egress only to DNS and Vault. For a Vault outside the cluster, that means its port on any host.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

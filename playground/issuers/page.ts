@@ -7,7 +7,7 @@ import type { GarageStandIn } from './garage.ts';
 export function garagePanel(garage: GarageStandIn): PagePanel {
   return {
     id: 'garage',
-    title: 'S3 keys in Garage',
+    title: 'Garage keys (/secret rotate storage/backups)',
     // A key's ID is a value in Vault, so the rows don't use it.
     rows: () =>
       garage.keys().map(({ name, expired }, at) => ({

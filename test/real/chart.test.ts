@@ -371,7 +371,7 @@ test('the bot gets the credentials of each remote cluster, and can reach every c
     '/var/run/secrets/clusters/staging': { secretName: 'chatelaine-cluster-staging', optional: true },
   });
   const { egress } = objects.find(({ kind }) => kind === 'NetworkPolicy').spec;
-  expect(egress).toContainEqual({ ports: [8243, 16443].map((port) => ({ port, protocol: 'TCP' })) });
+  expect(egress).toContainEqual({ ports: [8243, 16443, 3128].map((port) => ({ port, protocol: 'TCP' })) });
 });
 
 test('an issuer gets its own settings and egress, and only Jobs that use the proxy get its login', async () => {

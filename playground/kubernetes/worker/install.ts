@@ -28,7 +28,7 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     const run = `${name}-29000000`;
     if (kubernetes.object('Job', namespace, run) !== undefined) continue;
     const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'CronJob', name, uid, controller: true }];
-    const metadata = { name: run, namespace, labels: installed.metadata.labels, ownerReferences };
+    const metadata = { ...(valueAt(installed, 'spec', 'jobTemplate', 'metadata') as object), name: run, namespace, ownerReferences };
     kubernetes.put({
       apiVersion: 'batch/v1',
       kind: 'Job',

@@ -10,7 +10,11 @@ import { undoPanel } from './page/undo-panel.ts';
 import type { World } from './world.ts';
 
 /** Returns the panels that the page shows next to the conversation. They never contain secret values. */
-export function panelsOf(world: World, remotes: readonly RemoteCluster[] = [], issuers: readonly PagePanel[] = []): readonly PagePanel[] {
+export function panelsOf(
+  world: World,
+  remotes: readonly RemoteCluster[] = [],
+  issuers: readonly PagePanel[] = [],
+): readonly PagePanel[] {
   const { kubernetes, vault } = world;
   const where = remotes.length === 0 ? '' : ' in production';
   return [

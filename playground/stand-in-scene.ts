@@ -14,7 +14,12 @@ import { panelsOf } from './stand-in-panels.ts';
 import { switchesOf } from './stand-in-switches.ts';
 import { startWorld, type World } from './world.ts';
 
-const backupsGrant = { to: ['media-team'], may: ['read', 'rotate', 'set', 'sync', 'policy'], namespaces: ['storage'], paths: ['storage/**'] };
+const backupsGrant = {
+  to: ['media-team'],
+  may: ['read', 'rotate', 'set', 'sync', 'policy'],
+  namespaces: ['storage'],
+  paths: ['storage/**'],
+};
 
 /** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
@@ -28,7 +33,9 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
       limits: playgroundLimits,
       ...(await pageOnLoopback()),
       ...forDeployer,
-      grants: [...forDeployer.grants, backupsGrant].map((grant) => start === startWorld ? grant : { ...grant, clusters: ['*'] }),
+      grants: [...forDeployer.grants, backupsGrant].map((grant) =>
+        start === startWorld ? grant : { ...grant, clusters: ['*'] },
+      ),
       ...options.configuration,
     },
   });
@@ -52,8 +59,8 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
       ...garageSwitches(garage),
     ],
     async close() {
- await Promise.all([world.close(), garage.close()]);
- },
+      await Promise.all([world.close(), garage.close()]);
+    },
   };
 }
 

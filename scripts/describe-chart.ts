@@ -57,7 +57,8 @@ export const ChartValues = z.strictObject({
   worker: z
     .strictObject({
       enabled: z.boolean(),
-      caCertificates: text.optional(), proxySecret: text.optional(),
+      caCertificates: text.optional(),
+      proxySecret: text.optional(),
       issuers: IssuersSection.optional(),
     })
     .optional(),

@@ -5,8 +5,17 @@ import type { GarageStandIn } from './garage.ts';
 import type { SimulatedIssuer } from './install.ts';
 
 /** Creates the app's first key by hand. `entry` and `settings` override the defaults. */
-export function backupsIssuer(garage: GarageStandIn, entry: JsonObject = {}, settings: JsonObject = {}): SimulatedIssuer {
-  const [path, idKey, secretKey, identity] = ['storage/backups', 'access-key-id', 'secret-access-key', 'backups'];
+export function backupsIssuer(
+  garage: GarageStandIn,
+  entry: JsonObject = {},
+  settings: JsonObject = {},
+): SimulatedIssuer {
+  const [path, idKey, secretKey, identity] = [
+    'storage/backups',
+    'access-key-id',
+    'secret-access-key',
+    'backups',
+  ];
   const { id, secret } = garage.createKey(identity);
   return {
     settings: {

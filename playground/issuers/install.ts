@@ -30,7 +30,12 @@ export async function prepareIssuers(
   addNamespace(kubernetes, namespace);
   for (const { settings, admin } of issuers) {
     const data = Object.fromEntries(Object.entries(admin).map(([key, value]) => [key, btoa(value)]));
-    kubernetes.put({ apiVersion: 'v1', kind: 'Secret', metadata: { name: settings.secretName, namespace }, data });
+    kubernetes.put({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: settings.secretName, namespace },
+      data,
+    });
   }
   for (const [path, data] of issuers.flatMap(({ secrets }) => Object.entries(secrets))) {
     vault.write(path, data, 'admin');
@@ -68,7 +73,8 @@ async function addApp(kubernetes: KubernetesStandIn, path: string): Promise<void
   });
   await waitFor(() => kubernetes.object('Secret', namespace, name) !== undefined, `${path} to sync`, 20_000);
   kubernetes.put(deploymentOf(namespace, name));
-  const isReady = (): boolean => kubernetes.object('Deployment', namespace, name)?.status?.['readyReplicas'] === 1;
+  const isReady = (): boolean =>
+    kubernetes.object('Deployment', namespace, name)?.status?.['readyReplicas'] === 1;
   await waitFor(isReady, `${path} to start`, 20_000);
 }
 
@@ -84,6 +90,10 @@ function deploymentOf(namespace: string, name: string): Manifest {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata: { name, namespace },
-    spec: { replicas: 1, selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [container] } } },
+    spec: {
+      replicas: 1,
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [container] } },
+    },
   };
 }

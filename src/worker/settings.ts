@@ -13,7 +13,9 @@ export type WorkerEnvironment = Readonly<Record<string, string | undefined>>;
 export const WorkerSettings = z.object({
   role: z.string().min(1),
   tokenFile: z.string().min(1),
-  proxy: z.object({ url: z.url(), for: z.array(z.string()), credentialsFile: z.string().optional() }).optional(),
+  proxy: z
+    .object({ url: z.url(), for: z.array(z.string()), credentialsFile: z.string().optional() })
+    .optional(),
   vaults: z
     .array(
       z.object({
@@ -50,10 +52,7 @@ export const VersionParameter = z
   .regex(/^[1-9]\d{0,8}$/)
   .transform(Number);
 
-export function accessTo(
-  vault: WorkerSettings['vaults'][number],
-  settings: WorkerSettings,
-): VaultAccess {
+export function accessTo(vault: WorkerSettings['vaults'][number], settings: WorkerSettings): VaultAccess {
   const { address, namespace, ca, login } = vault;
   const { role, tokenFile } = settings;
   const proxy = workerProxyFor(settings, 'vault');

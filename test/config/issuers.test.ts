@@ -5,12 +5,32 @@ import { readConfiguration } from '../../src/config/load.ts';
 
 const entry = { path: 'storage/backups', idKey: 'id', secretKey: 'secret', identity: 'backups' };
 const login = { path: 'home/wiki', secretKey: 'password', identity: 'wiki' };
-const garage = { name: 'garage', type: 'garage', url: 'http://garage.example:3903', secretName: 'admin', entries: [entry] };
-const database = { ...garage, name: 'db', type: 'postgresql', url: 'postgresql://db.example/wiki', entries: [login] };
+const garage = {
+  name: 'garage',
+  type: 'garage',
+  url: 'http://garage.example:3903',
+  secretName: 'admin',
+  entries: [entry],
+};
+const database = {
+  ...garage,
+  name: 'db',
+  type: 'postgresql',
+  url: 'postgresql://db.example/wiki',
+  entries: [login],
+};
 
 function load(issuers: readonly object[]) {
-  const vault = { address: 'https://vault.example', auth: { kubernetes: {} }, mount: 'apps', otherMounts: ['team'] };
-  return readConfiguration(stringify({ vault, worker: { issuers } }, { aliasDuplicateObjects: false }), 'chatelaine.yaml').configuration;
+  const vault = {
+    address: 'https://vault.example',
+    auth: { kubernetes: {} },
+    mount: 'apps',
+    otherMounts: ['team'],
+  };
+  return readConfiguration(
+    stringify({ vault, worker: { issuers } }, { aliasDuplicateObjects: false }),
+    'chatelaine.yaml',
+  ).configuration;
 }
 
 function garageWith(...entries: readonly object[]): object {
@@ -18,20 +38,33 @@ function garageWith(...entries: readonly object[]): object {
 }
 
 test('each mount gets its own entries, with the defaults of their type', () => {
-  const configuration = load([garageWith({ lifetime: '1h' }), database, { ...garageWith({ mount: 'team' }), name: 'team', deleteAfter: 0 }]);
+  const configuration = load([
+    garageWith({ lifetime: '1h' }),
+    database,
+    { ...garageWith({ mount: 'team' }), name: 'team', deleteAfter: 0 },
+  ]);
   expect(issuerEntriesIn(configuration, { vault: 'vault', mount: 'apps' })).toEqual([
     { ...entry, issuer: 'garage', method: 'issue', lifetimeMs: 3_600_000, deleteAfterMs: 604_800_000 },
     { ...login, issuer: 'db', method: 'apply' },
   ]);
-  expect(issuerEntriesIn(configuration, { vault: 'vault', mount: 'team' })).toEqual([{ ...entry, issuer: 'team', method: 'issue' }]);
+  expect(issuerEntriesIn(configuration, { vault: 'vault', mount: 'team' })).toEqual([
+    { ...entry, issuer: 'team', method: 'issue' },
+  ]);
   expect(issuerEntriesIn(configuration, { vault: 'other', mount: 'apps' })).toEqual([]);
 });
 
 test.each<[said: string, ...issuers: object[]]>([
   ['[1].name is already the name', garage, { ...database, name: 'garage' }],
-  ['[1].entries[0].secretKey names a key that is already managed', garage, { ...garageWith({ mount: 'apps' }), name: 'other' }],
+  [
+    '[1].entries[0].secretKey names a key that is already managed',
+    garage,
+    { ...garageWith({ mount: 'apps' }), name: 'other' },
+  ],
   ['idKey names a key that is already managed', garageWith({ idKey: 'secret' })],
-  ['entries[1].initialId is also in another entry', garageWith({ initialId: 'GK1' }, { initialId: 'GK1', path: 'other' })],
+  [
+    'entries[1].initialId is also in another entry',
+    garageWith({ initialId: 'GK1' }, { initialId: 'GK1', path: 'other' }),
+  ],
   ['entries[1].identity is already used', { ...database, entries: [login, { ...login, path: 'other' }] }],
   ['mount must be a configured mount of its Vault: apps, team', garageWith({ mount: 'kv' })],
   ['vault must be a configured Vault: vault', garageWith({ vault: 'staging' })],

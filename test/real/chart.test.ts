@@ -53,7 +53,12 @@ const database = {
 };
 
 const severalClusters = {
-  worker: { enabled: true, caCertificates: '-----BEGIN CERTIFICATE-----\n', issuers: [garage, database], proxySecret: 'proxy' },
+  worker: {
+    enabled: true,
+    caCertificates: '-----BEGIN CERTIFICATE-----\n',
+    issuers: [garage, database],
+    proxySecret: 'proxy',
+  },
   config: {
     worker: { namespace: 'restores', role: 'restore' },
     proxy: { url: 'http://proxy.example.org:3128', for: ['issuers'], credentials: { env: 'PROXY_LOGIN' } },
@@ -119,6 +124,7 @@ const cases: Readonly<Record<string, object>> = {
       alerts: { channel: 'C0000000001' },
     },
     existingSecret: 'bot',
+    vaultCa: '-----BEGIN CERTIFICATE-----\n',
     image: { repository: 'registry.example.org/bot', tag: '1.2.3', pullPolicy: 'Always' },
     imagePullSecrets: [{ name: 'registry' }],
     replicas: 1,
@@ -383,7 +389,11 @@ test('an issuer gets its own settings and egress, and only Jobs that use the pro
   expect(JSON.parse(worker)).toMatchObject({ role: `restore-${database.name}`, proxy: { for: ['issuers'] } });
   expect(issuer).not.toContain('$(');
   expect(JSON.parse(issuer).entries).toEqual([{ ...database.entries[0], vault: 'vault', mount: 'kv' }]);
-  expect(volumes).toMatchObject([{}, { secret: { secretName: 'proxy' } }, { secret: { secretName: 'db-admin' } }]);
+  expect(volumes).toMatchObject([
+    {},
+    { secret: { secretName: 'proxy' } },
+    { secret: { secretName: 'db-admin' } },
+  ]);
   expect(specOf('NetworkPolicy').egress[0].ports).toMatchObject([{ port: 5432 }, { port: 3128 }]);
   expect(JSON.stringify(specOf('CronJob', 'restore'))).not.toContain('proxy');
 });

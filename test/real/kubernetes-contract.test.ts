@@ -1,15 +1,15 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { describe, expect, test } from 'vitest';
 import { Namespace } from '../../src/core/names/names.ts';
 import { completeConfiguration } from '../../src/init/configuration.ts';
 import { vaultTargetOf } from '../../src/init/vault/target.ts';
 import { issuerVaultSettings } from '../../src/init/vault/vault.ts';
-import { renderChart, sampleValues } from '../servers/chart.ts';
-import { describe, expect, test } from 'vitest';
 import { contractIssuers, runJobCopies } from '../contract/kubernetes/job-copies.ts';
 import { at, externalSecret, mark, restart } from '../contract/kubernetes/objects.ts';
 import { type ContractServer, runKubernetesContract } from '../contract/kubernetes/run-contract.ts';
+import { renderChart, sampleValues } from '../servers/chart.ts';
 import { bot } from '../servers/cluster.ts';
 import { applyManifests, parseManifests } from '../servers/manifests.ts';
 import { compact } from './etcd.ts';
@@ -20,11 +20,18 @@ const cluster = useCluster(async (made) => {
   const { vault } = made;
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', 'kv/data/contract/app', { options: { cas: 0 }, data: { 'api-key': 'first' } });
-  const values = { ...((await sampleValues()) as object), worker: { enabled: true, issuers: contractIssuers } };
+  const values = {
+    ...((await sampleValues()) as object),
+    worker: { enabled: true, issuers: contractIssuers },
+  };
   const worker = parseManifests(await renderChart({ name: 'chatelaine', namespace: bot.namespace, values }));
   await applyManifests(
     made.adminApi,
-    worker.filter(({ kind, metadata }) => (metadata.namespace ?? metadata.name) === 'chatelaine-worker' || kind.startsWith('ValidatingAdmission')),
+    worker.filter(
+      ({ kind, metadata }) =>
+        (metadata.namespace ?? metadata.name) === 'chatelaine-worker' ||
+        kind.startsWith('ValidatingAdmission'),
+    ),
   );
   token = await made.tokenOf(bot);
   await policyInForce(await made.apiOf(bot));
@@ -86,43 +93,64 @@ describe('a repeated apply by Flux', () => {
 test.each([
   ['garage', 'write', 'storage/backups', 'postgres', 'home/wiki'],
   ['postgres', 'read', 'home/wiki', 'garage', 'storage/backups'],
-])('only the issuer %s can use its Vault role, which can only %s %s', async (name, access, path, other, otherPath) => {
-  const { vault, tokenOf } = cluster();
-  const asRoot = vaultCall(vault.address, vault.rootToken);
-  const env = { PATH: process.env['PATH'], BAO: vault.program, BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken };
-  const script = join(import.meta.dirname, '../../manifests/vault/add-issuer.sh');
-  await promisify(execFile)('sh', [script, name, access, `kv:${path}`], { env });
-  // `init vault` writes the same policy and role as the script.
-  const configuration = completeConfiguration({ worker: { issuers: contractIssuers.filter((each) => each.name === name) } });
-  const settings = issuerVaultSettings(vaultTargetOf(configuration, Namespace.parse(bot.namespace)));
-  const differences = settings.map(async (each) => each.differences((await asRoot('GET', each.path)).body.data));
-  expect(await Promise.all(differences)).toEqual([[], []]);
+])(
+  'only the issuer %s can use its Vault role, which can only %s %s',
+  async (name, access, path, other, otherPath) => {
+    const { vault, tokenOf } = cluster();
+    const asRoot = vaultCall(vault.address, vault.rootToken);
+    const env = {
+      PATH: process.env['PATH'],
+      BAO: vault.program,
+      BAO_ADDR: vault.address,
+      BAO_TOKEN: vault.rootToken,
+    };
+    const script = join(import.meta.dirname, '../../manifests/vault/add-issuer.sh');
+    await promisify(execFile)('sh', [script, name, access, `kv:${path}`], { env });
+    // `init vault` writes the same policy and role as the script.
+    const configuration = completeConfiguration({
+      worker: { issuers: contractIssuers.filter((each) => each.name === name) },
+    });
+    const settings = issuerVaultSettings(vaultTargetOf(configuration, Namespace.parse(bot.namespace)));
+    const differences = settings.map(async (each) =>
+      each.differences((await asRoot('GET', each.path)).body.data),
+    );
+    expect(await Promise.all(differences)).toEqual([[], []]);
 
-  const accountOf = (account: string) => ({ namespace: 'chatelaine-worker', name: account });
-  const logIn = async (account: ReturnType<typeof accountOf>, role = `chatelaine-restore-${name}`) =>
-    vaultCall(vault.address)('POST', 'auth/kubernetes/login', { role, jwt: await tokenOf(account, 'vault') });
-  for (const account of [bot, accountOf('restore'), accountOf(`issuer-${other}`)]) expect((await logIn(account)).status).toBe(403);
-  expect((await logIn(accountOf(`issuer-${name}`), 'chatelaine-restore')).status).toBe(403);
+    const accountOf = (account: string) => ({ namespace: 'chatelaine-worker', name: account });
+    const logIn = async (account: ReturnType<typeof accountOf>, role = `chatelaine-restore-${name}`) =>
+      vaultCall(vault.address)('POST', 'auth/kubernetes/login', {
+        role,
+        jwt: await tokenOf(account, 'vault'),
+      });
+    for (const account of [bot, accountOf('restore'), accountOf(`issuer-${other}`)])
+      expect((await logIn(account)).status).toBe(403);
+    expect((await logIn(accountOf(`issuer-${name}`), 'chatelaine-restore')).status).toBe(403);
 
-  const asIssuer = vaultCall(vault.address, (await logIn(accountOf(`issuer-${name}`))).body.auth.client_token);
-  const write = (cas: number) => ({ options: { cas }, data: { key: 'value' } });
-  await asRoot('POST', `kv/data/${path}`, write(0));
-  const mayWrite = access === 'write';
-  for (const [isAllowed, method, target, body] of [
-    [true, 'GET', `data/${path}`],
-    [mayWrite, 'POST', `data/${path}`, write(1)],
-    [mayWrite, 'PATCH', `metadata/${path}`, { custom_metadata: { note: 'a' } }],
-    [false, 'PATCH', `metadata/${path}`, { max_versions: 1 }],
-    [false, 'DELETE', `data/${path}`],
-    [false, 'POST', `destroy/${path}`, { versions: [1] }],
-    [false, 'GET', `data/${path}/below`],
-    [false, 'GET', `data/${otherPath}`],
-    [false, 'POST', 'data/contract/app', write(1)],
-    [false, 'GET', 'metadata/?list=true'],
-  ] as const)
-    expect(isAllowed ? [200, 204] : [403], `${method} ${target}`).toContain((await asIssuer(method, `kv/${target}`, body)).status);
-  expect((await (await vaultAsBot(cluster()))('GET', `kv/data/${path}`)).status).toBe(403);
-});
+    const asIssuer = vaultCall(
+      vault.address,
+      (await logIn(accountOf(`issuer-${name}`))).body.auth.client_token,
+    );
+    const write = (cas: number) => ({ options: { cas }, data: { key: 'value' } });
+    await asRoot('POST', `kv/data/${path}`, write(0));
+    const mayWrite = access === 'write';
+    for (const [isAllowed, method, target, body] of [
+      [true, 'GET', `data/${path}`],
+      [mayWrite, 'POST', `data/${path}`, write(1)],
+      [mayWrite, 'PATCH', `metadata/${path}`, { custom_metadata: { note: 'a' } }],
+      [false, 'PATCH', `metadata/${path}`, { max_versions: 1 }],
+      [false, 'DELETE', `data/${path}`],
+      [false, 'POST', `destroy/${path}`, { versions: [1] }],
+      [false, 'GET', `data/${path}/below`],
+      [false, 'GET', `data/${otherPath}`],
+      [false, 'POST', 'data/contract/app', write(1)],
+      [false, 'GET', 'metadata/?list=true'],
+    ] as const)
+      expect(isAllowed ? [200, 204] : [403], `${method} ${target}`).toContain(
+        (await asIssuer(method, `kv/${target}`, body)).status,
+      );
+    expect((await (await vaultAsBot(cluster()))('GET', `kv/data/${path}`)).status).toBe(403);
+  },
+);
 
 // This runs last, because it gives the bot another role.
 runJobCopies('a real API server', server);

@@ -48,14 +48,17 @@ function message(type: string, body: string): Buffer {
 function serve(socket: Socket, database: SimulatedPostgresql): void {
   let isAdmin = false;
   let pending = database.accepts;
-  const succeed = (type: string, body: string) => socket.write(Buffer.concat([message(type, body), message('Z', 'I')]));
+  const succeed = (type: string, body: string) =>
+    socket.write(Buffer.concat([message(type, body), message('Z', 'I')]));
   const handlers: Record<string, (text: string) => unknown> = {
     '\0'(startup) {
       isAdmin = startup.includes(`user\0${admin.username}\0`);
       socket.write(message('R', '\0\0\0\x03'));
     },
     p(password) {
-      const isRight = isAdmin ? password === admin.password && database.fault !== 'admin-denied' : database.accepts(password);
+      const isRight = isAdmin
+        ? password === admin.password && database.fault !== 'admin-denied'
+        : database.accepts(password);
       return isRight ? succeed('R', '\0\0\0\0') : socket.end(message('E', 'SFATAL\0C28P01\0Mdenied\0\0'));
     },
     Q(statement) {
@@ -68,7 +71,9 @@ function serve(socket: Socket, database: SimulatedPostgresql): void {
   };
   socket.on('error', () => undefined);
   if (database.fault === 'down') socket.destroy();
-  socket.on('data', (chunk: Buffer) => handlers[chunk.toString('latin1', 0, 1)]?.(chunk.subarray(5, -1).toString()));
+  socket.on('data', (chunk: Buffer) =>
+    handlers[chunk.toString('latin1', 0, 1)]?.(chunk.subarray(5, -1).toString()),
+  );
 }
 
 function verifierIn(statement: string): Accepts | undefined {

@@ -50,7 +50,11 @@ export function jobMessages(purpose: string) {
 export const parametersMessage = 'the pod annotations must be valid parameters';
 
 /** Throws Invalid (422) with a policy's message if the bot's account creates a Job that isn't a copy of a template. */
-export function admitJobCopies(request: AdmissionRequest, find: Find, bindings: () => readonly KubeObject[]): void {
+export function admitJobCopies(
+  request: AdmissionRequest,
+  find: Find,
+  bindings: () => readonly KubeObject[],
+): void {
   if (request.type.group !== 'batch') return;
   for (const [purpose, name] of Object.entries(jobPolicies)) {
     const spec = find('ValidatingAdmissionPolicy', name)?.spec;
@@ -73,7 +77,9 @@ function isMatched({ object, operation, type }: AdmissionRequest, binding: objec
   const match = valueAt(binding, 'matchResources');
   const selects = (selector: string, labels: object | undefined): boolean =>
     objectsAt(match, selector, 'matchExpressions').every(
-      (each) => listAt(each, 'values').includes(textAt(labels, textAt(each, 'key') ?? '') ?? '') === (each['operator'] === 'In'),
+      (each) =>
+        listAt(each, 'values').includes(textAt(labels, textAt(each, 'key') ?? '') ?? '') ===
+        (each['operator'] === 'In'),
     );
   return (
     selects('namespaceSelector', { 'kubernetes.io/metadata.name': object.metadata.namespace }) &&

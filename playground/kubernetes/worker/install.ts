@@ -21,14 +21,21 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     ...issuers.flatMap((each) => issuerManifests(each, names, vaults[0]?.name)),
   ];
   for (const manifest of manifests) {
-    const installed = kubernetes.put(withSettings(manifest, { vaults, proxy: valueAt(configuration, 'proxy') }));
+    const installed = kubernetes.put(
+      withSettings(manifest, { vaults, proxy: valueAt(configuration, 'proxy') }),
+    );
     if (installed.kind !== 'CronJob') continue;
     const { name, namespace, uid } = installed.metadata;
     // The first scheduled run, which tests the worker's login.
     const run = `${name}-29000000`;
     if (kubernetes.object('Job', namespace, run) !== undefined) continue;
     const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'CronJob', name, uid, controller: true }];
-    const metadata = { ...(valueAt(installed, 'spec', 'jobTemplate', 'metadata') as object), name: run, namespace, ownerReferences };
+    const metadata = {
+      ...(valueAt(installed, 'spec', 'jobTemplate', 'metadata') as object),
+      name: run,
+      namespace,
+      ownerReferences,
+    };
     kubernetes.put({
       apiVersion: 'batch/v1',
       kind: 'Job',
@@ -39,7 +46,11 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
 }
 
 /** Adapts the example, which the chart rendered for an issuer named garage. */
-function issuerManifests(issuer: object, names: readonly unknown[], vault: string | undefined): readonly Manifest[] {
+function issuerManifests(
+  issuer: object,
+  names: readonly unknown[],
+  vault: string | undefined,
+): readonly Manifest[] {
   const entries = objectsAt(issuer, 'entries').map((entry) => ({ vault, mount: 'kv', ...entry }));
   const example = JSON.stringify(readManifests(join(manifestsDirectory, 'issuer.yaml')));
   return JSON.parse(example.replaceAll('garage', textAt(issuer, 'name') ?? ''), (_key, value: unknown) => {
@@ -47,7 +58,8 @@ function issuerManifests(issuer: object, names: readonly unknown[], vault: strin
       return { name: 'ISSUER_SETTINGS', value: JSON.stringify({ ...issuer, entries }) };
     if (textAt(value, 'name') === 'admin' && valueAt(value, 'secret') !== undefined)
       return { name: 'admin', secret: { secretName: textAt(issuer, 'secretName'), optional: true } };
-    const isExemption = textAt(value, 'key') === 'chatelaine.dev/issuer' && textAt(value, 'operator') === 'NotIn';
+    const isExemption =
+      textAt(value, 'key') === 'chatelaine.dev/issuer' && textAt(value, 'operator') === 'NotIn';
     return isExemption ? { ...(value as object), values: names } : value;
   }) as readonly Manifest[];
 }

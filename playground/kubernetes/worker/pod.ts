@@ -9,7 +9,12 @@ import type { ObjectStore } from '../api/object-store.ts';
 import type { Tokens } from '../api/tokens.ts';
 
 /** Returns the exit code. */
-export async function runWorkerPod(pod: KubeObject, store: ObjectStore, tokens: Tokens, output: string[]): Promise<number> {
+export async function runWorkerPod(
+  pod: KubeObject,
+  store: ObjectStore,
+  tokens: Tokens,
+  output: string[],
+): Promise<number> {
   const [container] = objectsAt(pod, 'spec', 'containers');
   const env = Object.fromEntries(
     objectsAt(container, 'env').map((each) => [textAt(each, 'name') ?? '', valueOf(each, pod)]),
@@ -27,7 +32,11 @@ export async function runWorkerPod(pod: KubeObject, store: ObjectStore, tokens: 
     });
     return await runWorker({
       args: listAt(container, 'command').slice(2) as readonly string[],
-      env: { ...env, ...amend('WORKER_SETTINGS', { tokenFile }), ...amend('ISSUER_SETTINGS', { credentialDirectory: folder }) },
+      env: {
+        ...env,
+        ...amend('WORKER_SETTINGS', { tokenFile }),
+        ...amend('ISSUER_SETTINGS', { credentialDirectory: folder }),
+      },
       print: (line) => void output.push(line),
     });
   } finally {

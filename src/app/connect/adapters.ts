@@ -129,7 +129,10 @@ export function clusterOptions(
 }
 
 /** The CronJobs that the bot may copy, which only exist in its own cluster. */
-function cronJobsOf({ recovery, worker }: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker' | 'issuers'> {
+function cronJobsOf({
+  recovery,
+  worker,
+}: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker' | 'issuers'> {
   return {
     snapshots: recovery && { namespace: recovery.snapshots.namespace, name: recovery.snapshots.cronJob },
     worker: worker && { namespace: worker.namespace, name: restoreCronJob },

@@ -14,26 +14,40 @@ import { type FleetConnections, mountsOfVaults } from '../connect/fleet.ts';
 
 const findings = findingsFor('Vault');
 
-export function issuerChecks(configuration: Configuration, fleet: FleetConnections | undefined): readonly DoctorCheck[] {
+export function issuerChecks(
+  configuration: Configuration,
+  fleet: FleetConnections | undefined,
+): readonly DoctorCheck[] {
   const { worker } = configuration;
   if (worker?.issuers === undefined || fleet === undefined) return [];
   const { namespace, issuers } = worker;
   const layout = layoutOf(configuration);
-  const mounts = mountsOfVaults(configuration, layout, layout.home).map(({ mount }) => fleet.clusterOf(layout.home, mount));
+  const mounts = mountsOfVaults(configuration, layout, layout.home).map(({ mount }) =>
+    fleet.clusterOf(layout.home, mount),
+  );
   const inspect = async (call: Call): Promise<readonly Finding[]> => {
     const entries = await Promise.all(
       layout.mounts.flatMap((mount) =>
-        issuerEntriesIn(configuration, mount).map((entry) => checkEntry(fleet.vaultOf(mount).vault, entry, call)),
+        issuerEntriesIn(configuration, mount).map((entry) =>
+          checkEntry(fleet.vaultOf(mount).vault, entry, call),
+        ),
       ),
     );
     await Promise.all(mounts.map(({ objects }) => objects.waitForCaches(call)));
     const seesAllMounts = mounts.length === layout.mounts.length;
-    return [...entries, ...issuers.map(({ secretName: name }) => checkAdminSecret({ namespace, name }, mounts, seesAllMounts))];
-  }
+    return [
+      ...entries,
+      ...issuers.map(({ secretName: name }) => checkAdminSecret({ namespace, name }, mounts, seesAllMounts)),
+    ];
+  };
   return [{ area: 'Vault', inspect }];
 }
 
-async function checkEntry(vault: Vault, { issuer, path, idKey, secretKey }: IssuerEntry, call: Call): Promise<Finding> {
+async function checkEntry(
+  vault: Vault,
+  { issuer, path, idKey, secretKey }: IssuerEntry,
+  call: Call,
+): Promise<Finding> {
   const where = `${vault.mount}/${path}`;
   const wanted = idKey === undefined ? [secretKey] : [idKey, secretKey];
   const problem = (evidence: string): Finding =>
@@ -49,7 +63,9 @@ async function checkEntry(vault: Vault, { issuer, path, idKey, secretKey }: Issu
     return findings.ok(`${where} has the keys that the issuer ${issuer} manages`, wanted.join(', '));
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return ['vault-missing', 'vault-deleted'].includes(error.code) ? problem(error.problem) : findings.fromError('unknown', error);
+    return ['vault-missing', 'vault-deleted'].includes(error.code)
+      ? problem(error.problem)
+      : findings.fromError('unknown', error);
   }
 }
 
@@ -57,7 +73,11 @@ async function checkEntry(vault: Vault, { issuer, path, idKey, secretKey }: Issu
  * Threat: the bot replaces the admin credential, and so points the worker at an attacker's account. `mounts` has the
  * adapter of the bot's own cluster for each mount whose stores it recognises there.
  */
-function checkAdminSecret(secret: ObjectName, mounts: readonly KubernetesAdapter[], seesAllMounts: boolean): Finding {
+function checkAdminSecret(
+  secret: ObjectName,
+  mounts: readonly KubernetesAdapter[],
+  seesAllMounts: boolean,
+): Finding {
   const subject = `the admin Secret ${formatObjectName(secret)}`;
   const question = `whether the bot can overwrite ${subject}`;
   if (!mounts.every(({ cluster }) => cluster.health().ready))
@@ -65,11 +85,23 @@ function checkAdminSecret(secret: ObjectName, mounts: readonly KubernetesAdapter
   const fix = 'Keep the admin credential in a mount that the bot doesn’t manage, or in a SOPS file.';
   const reader = mounts
     .flatMap(({ secretSync }) => secretSync.externalSecrets())
-    .find(({ namespace, targetSecret, reads }) => namespace === secret.namespace && targetSecret === secret.name && reads.length > 0);
+    .find(
+      ({ namespace, targetSecret, reads }) =>
+        namespace === secret.namespace && targetSecret === secret.name && reads.length > 0,
+    );
   if (reader !== undefined)
-    return findings.error(`${subject} is synced from a mount that the bot can write`, `the ExternalSecret ${formatObjectName(reader)} reads it`, fix);
-  const isSynced = mounts[0]?.secretSync.secretOwners(secret.namespace).some((each) => each.secret === secret.name);
+    return findings.error(
+      `${subject} is synced from a mount that the bot can write`,
+      `the ExternalSecret ${formatObjectName(reader)} reads it`,
+      fix,
+    );
+  const isSynced = mounts[0]?.secretSync
+    .secretOwners(secret.namespace)
+    .some((each) => each.secret === secret.name);
   return isSynced === true && !seesAllMounts
     ? findings.unknown(question, 'its ExternalSecret may read the Vault of another cluster', fix)
-    : findings.ok(`${subject} isn’t synced from the bot’s mounts`, 'based on the ExternalSecrets in its namespace');
+    : findings.ok(
+        `${subject} isn’t synced from the bot’s mounts`,
+        'based on the ExternalSecrets in its namespace',
+      );
 }

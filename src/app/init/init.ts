@@ -7,8 +7,8 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { openSecretCreator } from '../../clients/kubernetes/create-secret.ts';
-import { createEncrypter } from '../../clients/sops/write-secret.ts';
 import { proxyFromVariables } from '../../clients/proxy-variables.ts';
+import { createEncrypter } from '../../clients/sops/write-secret.ts';
 import { openSettings } from '../../clients/vault/settings.ts';
 import { type SecretSource, url } from '../../config/schema/fields.ts';
 import type { Call } from '../../core/async/call.ts';
@@ -178,7 +178,14 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
   const address = readOwnAddress(env);
   const token = readOwnToken(env);
   if (address === undefined || token === undefined) return undefined;
-  return openSettings({ address, namespace, token: () => token, ca: readOwnCa(env), proxy: proxyFromVariables(address, env), clock });
+  return openSettings({
+    address,
+    namespace,
+    token: () => token,
+    ca: readOwnCa(env),
+    proxy: proxyFromVariables(address, env),
+    clock,
+  });
 }
 
 interface InitArguments {

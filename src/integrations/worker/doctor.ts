@@ -45,7 +45,12 @@ function issuerWords(issuer: string): TaskWords {
 }
 
 /** Checks that the worker and its issuers are installed and work, and that the bot can only start copies of their Jobs. */
-export async function inspectWorker(context: JobContext, fix: Text, call: Call, issuers: readonly string[] = []): Promise<readonly Finding[]> {
+export async function inspectWorker(
+  context: JobContext,
+  fix: Text,
+  call: Call,
+  issuers: readonly string[] = [],
+): Promise<readonly Finding[]> {
   const found = await Promise.all([
     inspectTask(context, restoreWords, fix, call),
     ...issuers.map((name) => inspectTask(issuerJobContext(context, name), issuerWords(name), fix, call)),
@@ -53,11 +58,19 @@ export async function inspectWorker(context: JobContext, fix: Text, call: Call, 
   return found.flat();
 }
 
-async function inspectTask(context: JobContext, words: TaskWords, fix: Text, call: Call): Promise<readonly Finding[]> {
+async function inspectTask(
+  context: JobContext,
+  words: TaskWords,
+  fix: Text,
+  call: Call,
+): Promise<readonly Finding[]> {
   try {
     const cronJob = await findCronJob(context, call);
     if (cronJob !== undefined)
-      return await Promise.all([checkJobPolicy(context, fix, call), checkLastLogin(context, cronJob, words, call)]);
+      return await Promise.all([
+        checkJobPolicy(context, fix, call),
+        checkLastLogin(context, cronJob, words, call),
+      ]);
     const why = `there is no CronJob ${formatObjectName(context.cronJob)}`;
     return [findings.error(`${words.subject} is not installed`, why, words.next)];
   } catch (error) {
@@ -70,7 +83,12 @@ async function inspectTask(context: JobContext, words: TaskWords, fix: Text, cal
  * The bot can't use or read the worker's Vault role. So the CronJob tests the login every hour, and this reports the
  * latest result.
  */
-async function checkLastLogin(context: JobContext, { metadata }: CronJob, words: TaskWords, call: Call): Promise<Finding> {
+async function checkLastLogin(
+  context: JobContext,
+  { metadata }: CronJob,
+  words: TaskWords,
+  call: Call,
+): Promise<Finding> {
   const { namespace, name } = context.cronJob;
   const last = (await listJobs(context, call))
     .filter((job) => isOwnedBy(job, metadata.uid) && !job.metadata.name.startsWith(jobName(name, '')))
@@ -83,8 +101,7 @@ async function checkLastLogin(context: JobContext, { metadata }: CronJob, words:
     return findings.unknown(`whether ${words.ability}`, why, ['Run it now: ', testNow]);
   }
   const job = last.metadata.name;
-  if (findCondition(last, 'Complete'))
-    return findings.ok(words.ability, `the Job ${job} succeeded`);
+  if (findCondition(last, 'Complete')) return findings.ok(words.ability, `the Job ${job} succeeded`);
   const { reported } = await readAttempts(context, job, call);
   return findings.error(
     `${words.subject} failed its login test, so the bot may be unable to ${words.consequence}`,
@@ -99,7 +116,8 @@ function adviceFor(reason: WorkerFailure | undefined, namespace: string, job: st
   if (reason === undefined) return ['Check ', shell`kubectl describe jobs -n ${namespace}`];
   if (reason === 'vault-login') return ['Create its role with ', shell`chatelaine init vault`];
   if (reason === 'vault-denied') return ['Update its policy with ', shell`chatelaine init vault`];
-  if (reason === 'admin-missing') return [`Create the Secret that its secretName refers to in the namespace ${namespace}`];
+  if (reason === 'admin-missing')
+    return [`Create the Secret that its secretName refers to in the namespace ${namespace}`];
   // The log names the Vault or the entry that failed.
   return ['Check ', shell`kubectl logs -n ${namespace} job/${job}`];
 }

@@ -24,9 +24,7 @@ export function createIssuers(worker: JobContext, target: WorkerTarget): Issuers
   const tasks = new Map<string, WorkerTask>();
   // A resumed operation may name an issuer that is no longer configured.
   const taskOf = ({ issuer }: IssuerRequest['entry']): WorkerTask => {
-    const task =
-      tasks.get(issuer) ??
-      new WorkerTask(issuerJobContext(worker, issuer), issuer);
+    const task = tasks.get(issuer) ?? new WorkerTask(issuerJobContext(worker, issuer), issuer);
     tasks.set(issuer, task);
     return task;
   };

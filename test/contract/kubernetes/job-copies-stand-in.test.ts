@@ -6,7 +6,10 @@ import type { ContractServer } from './run-contract.ts';
 let world: World | undefined;
 
 beforeAll(async () => {
-  world = await startWorld({ configuration: { worker: { issuers: contractIssuers } }, timing: { rolloutMs: 10 } });
+  world = await startWorld({
+    configuration: { worker: { issuers: contractIssuers } },
+    timing: { rolloutMs: 10 },
+  });
 });
 afterAll(() => world?.close());
 

@@ -219,20 +219,36 @@ const templates: readonly Template[] = [
     cronJob: 'issuer-garage',
     policy: 'chatelaine-issuer-job-only',
     parameters: Object.fromEntries(
-      Object.entries({ action: 'disable', vault: 'vault', mount: 'kv', path: 'storage/backups', key: 'secret', version: '0', current: '2', confirmed: 'true' }).map(
-        ([name, value]) => [`issuer.chatelaine.dev/${name}`, value],
-      ),
+      Object.entries({
+        action: 'disable',
+        vault: 'vault',
+        mount: 'kv',
+        path: 'storage/backups',
+        key: 'secret',
+        version: '0',
+        current: '2',
+        confirmed: 'true',
+      }).map(([name, value]) => [`issuer.chatelaine.dev/${name}`, value]),
     ),
     changes: [
       ['another issuer’s account', (job) => void (pod(job).serviceAccountName = 'issuer-postgres')],
       ['the account for restores', (job) => void (pod(job).serviceAccountName = 'restore')],
-      ['another issuer’s Secret', (job) => void (pod(job).volumes.at(-1).secret.secretName = 'postgres-admin')],
+      [
+        'another issuer’s Secret',
+        (job) => void (pod(job).volumes.at(-1).secret.secretName = 'postgres-admin'),
+      ],
       ['another issuer’s network access', (job) => labelAs('postgres')(job.spec.template, undefined)],
       ['another issuer’s label', labelAs('postgres')],
       ['an unknown issuer’s label', labelAs('mine'), 'chatelaine-restore-job-only'],
       ['no issuer’s label', labelAs(undefined), 'chatelaine-restore-job-only'],
-      ['other settings', (job) => void (container(job).env.find((each: Job) => each.name === 'ISSUER_SETTINGS').value = '{}')],
-      ['the admin credential as its termination message', (job) => void (container(job).terminationMessagePath = '/var/run/secrets/issuer/token')],
+      [
+        'other settings',
+        (job) => void (container(job).env.find((each: Job) => each.name === 'ISSUER_SETTINGS').value = '{}'),
+      ],
+      [
+        'the admin credential as its termination message',
+        (job) => void (container(job).terminationMessagePath = '/var/run/secrets/issuer/token'),
+      ],
       ['an unknown action', annotate('issuer.chatelaine.dev/action', 'read')],
       ['a URL as a parameter', annotate('issuer.chatelaine.dev/url', 'mine')],
     ],
@@ -241,8 +257,20 @@ const templates: readonly Template[] = [
 
 /** Neither issuer has its admin Secret, so nothing connects to these URLs. */
 export const contractIssuers = [
-  { name: 'garage', type: 'garage', url: 'http://garage.invalid:3903', secretName: 'garage-admin', entries: [{ path: 'storage/backups', idKey: 'id', secretKey: 'secret', identity: 'backups' }] },
-  { name: 'postgres', type: 'postgresql', url: 'postgresql://postgres.invalid', secretName: 'postgres-admin', entries: [{ path: 'home/wiki', secretKey: 'password', identity: 'wiki' }] },
+  {
+    name: 'garage',
+    type: 'garage',
+    url: 'http://garage.invalid:3903',
+    secretName: 'garage-admin',
+    entries: [{ path: 'storage/backups', idKey: 'id', secretKey: 'secret', identity: 'backups' }],
+  },
+  {
+    name: 'postgres',
+    type: 'postgresql',
+    url: 'postgresql://postgres.invalid',
+    secretName: 'postgres-admin',
+    entries: [{ path: 'home/wiki', secretKey: 'password', identity: 'wiki' }],
+  },
 ];
 
 /** Runs the table of Jobs against a server that has manifests/chatelaine.yaml, and the worker with `contractIssuers`. */

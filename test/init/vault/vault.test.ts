@@ -120,7 +120,11 @@ test('creates the worker’s role for every mount, but only if the worker is ena
 });
 
 test('gives an issuer from the chart’s values only its entries in the selected Vault', async () => {
-  const entries = [{ path: 'dns/a' }, { path: 'dns/b', mount: 'team' }, { path: 'dns/c', vault: 'staging' }].map((each) => ({ ...each, secretKey: 'token', identity: 'dns' }));
+  const entries = [
+    { path: 'dns/a' },
+    { path: 'dns/b', mount: 'team' },
+    { path: 'dns/c', vault: 'staging' },
+  ].map((each) => ({ ...each, secretKey: 'token', identity: 'dns' }));
   const values = {
     worker: { enabled: true, issuers: [{ name: 'dns', type: 'cloudflare', secretName: 'admin', entries }] },
     config: {

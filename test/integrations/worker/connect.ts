@@ -1,15 +1,15 @@
 /** Connects the real adapters to the mock servers, until the test ends. */
 
 import { readFileSync } from 'node:fs';
+import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
+import type { World } from '../../../playground/world.ts';
 import { connectFleet } from '../../../src/app/connect/fleet.ts';
 import { openFleet } from '../../../src/app/connect/views.ts';
 import { readConfiguration } from '../../../src/config/load.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { viewOfMount } from '../../../src/ports/fleet.ts';
 import { fastClock } from '../../support/fast-clock.ts';
-import { onTestFinished } from 'vitest';
-import type { World } from '../../../playground/world.ts';
 
 export async function connect(world: World) {
   const readFile = (file: string): string => readFileSync(file, 'utf8');
@@ -25,4 +25,3 @@ export async function connect(world: World) {
   const fleet = openFleet({ loaded, connections, gitHost: undefined });
   return { loaded, connections, views: fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount))) };
 }
-

@@ -26,7 +26,10 @@ async function open(configuration: object = {}) {
   const [key, login] = issuers?.entries ?? [];
   if (!view || !issuers || !key || !login) throw new Error('no issuers');
   const jobs = () => world.kubernetes.objects('Job', namespace);
-  await until(() => jobs().every(({ status }) => status?.['conditions'] !== undefined), 'the scheduled checks');
+  await until(
+    () => jobs().every(({ status }) => status?.['conditions'] !== undefined),
+    'the scheduled checks',
+  );
   async function run(entry: IssuerEntry, action: IssuerAction, current: number, id = 'op-1') {
     await issuers?.start({ ...action, id, entry, current }, call());
     return issuers?.awaitOutcome({ ...action, id, entry, current }, call(30_000));
@@ -37,7 +40,10 @@ async function open(configuration: object = {}) {
       ...issuerChecks(loaded.configuration, connections),
     ];
     const found = await Promise.all(checks.map((check) => check.inspect(call())));
-    return found.flat().map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`).filter((line) => /issuer|admin Secret/.test(line));
+    return found
+      .flat()
+      .map(({ state, what, evidence }) => `${state}: ${what} (${evidence})`)
+      .filter((line) => /issuer|admin Secret/.test(line));
   }
   return { ...world, garage, database, view, key, login, jobs, run, inspect };
 }
@@ -47,7 +53,10 @@ const done = { state: 'done' };
 test('each parameter reaches the worker, and a repeated request starts no second Job', async () => {
   const { run, key, garage, jobs } = await open();
   const before = jobs().length;
-  expect([await run(key, { action: 'issue' }, 1), await run(key, { action: 'issue' }, 1)]).toEqual([done, done]);
+  expect([await run(key, { action: 'issue' }, 1), await run(key, { action: 'issue' }, 1)]).toEqual([
+    done,
+    done,
+  ]);
   expect(jobs()).toHaveLength(before + 1);
   const disable = (isConfirmed: boolean) => run(key, { action: 'disable', version: 1, isConfirmed }, 2);
   expect(await disable(false)).toEqual({ state: 'failed', reason: 'confirmation-required' });
@@ -80,9 +89,15 @@ test('no Job starts behind a closed gate, or without its own admission policy', 
   const { view, run, key, kubernetes, jobs } = await open();
   const before = jobs().length;
   const gated = readOnlyPorts(view).worker?.issuers;
-  await expect(gated?.start({ action: 'issue', id: 'op-1', entry: key, current: 1 }, call())).rejects.toThrow();
+  await expect(
+    gated?.start({ action: 'issue', id: 'op-1', entry: key, current: 1 }, call()),
+  ).rejects.toThrow();
   for (const suffix of ['', '-strict'])
-    kubernetes.remove('ValidatingAdmissionPolicyBinding', undefined, `chatelaine-issuer-garage-job-only${suffix}`);
+    kubernetes.remove(
+      'ValidatingAdmissionPolicyBinding',
+      undefined,
+      `chatelaine-issuer-garage-job-only${suffix}`,
+    );
   expect(await gated?.policyStatus(key, call())).toMatchObject({ state: 'not-enforced' });
   expect(await codeOf(run(key, { action: 'issue' }, 1))).toBe('policy-not-enforced');
   expect(jobs()).toHaveLength(before);
@@ -99,7 +114,11 @@ test('the doctor checks each issuer’s Job, entries and admin Secret', async ()
   kubernetes.put({ ...check, status: {} });
   kubernetes.remove('CronJob', namespace, 'issuer-postgres');
   kubernetes.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-issuer-job-only');
-  kubernetes.put({ ...reader, metadata: { namespace, name: 'admin' }, spec: { ...reader.spec, target: { name: 'postgres-admin' } } });
+  kubernetes.put({
+    ...reader,
+    metadata: { namespace, name: 'admin' },
+    spec: { ...reader.spec, target: { name: 'postgres-admin' } },
+  });
   vault.write(key.path, { [key.secretKey]: 'only-the-secret' }, 'test');
   await expect
     .poll(async () => (await inspect()).filter((line) => line.startsWith('error')), { timeout: 20_000 })

@@ -8,7 +8,7 @@ import type { Call } from '../core/async/call.ts';
 import { count } from '../core/text.ts';
 import type { RecordCheck } from '../engine/doctor.ts';
 import { journalName, journals } from '../engine/journal/entry.ts';
-import { type RecordStore } from '../engine/records/records.ts';
+import type { RecordStore } from '../engine/records/records.ts';
 import { beforeRestore } from '../engine/records/signed-lease.ts';
 import { parseRecordText } from '../engine/records/text.ts';
 import { listSome } from '../ports/doctor.ts';

@@ -43,6 +43,9 @@ const serverVariables = new Map<string, OwnPassword['taken']>([
     MARIADB_PASSWORD MARIADB_REPLICATION_PASSWORD MYSQL_PASSWORD MYSQL_REPLICATION_PASSWORD MONGODB_PASSWORD
     MONGODB_EXTRA_PASSWORDS INFLUXDB_ADMIN_PASSWORD INFLUXDB_ADMIN_USER_PASSWORD INFLUXDB_USER_PASSWORD
     RABBITMQ_PASSWORD CASSANDRA_PASSWORD NEO4J_AUTH SA_PASSWORD`),
+  // A server ignores a new name for its first user or database, too.
+  ...readOnce(`POSTGRES_USER POSTGRES_DB POSTGRESQL_USERNAME POSTGRESQL_DATABASE MARIADB_USER MARIADB_DATABASE
+    MYSQL_USER MYSQL_DATABASE MONGO_INITDB_ROOT_USERNAME RABBITMQ_DEFAULT_USER`),
 ]);
 
 /** Matches the official database images, and images that are built on them. */
@@ -118,4 +121,4 @@ export function isInitialPasswordValue(chart: string, targetPath: string): boole
 }
 
 /** More passwords than any realistic pod has. */
-const maxOwnPasswords = 200;
+const maxOwnPasswords = 300;

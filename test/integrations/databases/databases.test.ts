@@ -481,6 +481,7 @@ describe('a password that only initializes a database', () => {
         ],
       }),
     ],
+    ['the name of the first user', 'pw', server({ image, env: [{ name: 'POSTGRES_USER', valueFrom }] })],
     ['a variable of MongoDB', 'pw', server({ env: [{ name: 'MONGO_INITDB_ROOT_PASSWORD', valueFrom }] })],
     ['a value of a database chart', 'pw', release('postgresql', 'auth.password')],
     ['a value of a subchart', 'pw', release('wiki', 'mariadb.auth.rootPassword')],

@@ -5,7 +5,6 @@
  * fields named here are copied, and the directory and the namespace always come from the request.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import { majorityValue } from '../../../core/majority.ts';
 import type { Namespace } from '../../../core/names/names.ts';
 import type { DeployUnit, UnitName } from '../../../ports/deployer.ts';
@@ -25,14 +24,13 @@ interface Declared {
   readonly unit: DeployUnit;
 }
 
-/** Undefined if the siblings don't show with which permissions the app should be deployed. */
+/** `model` is one of `peers`, which all have the same permissions. */
 export function buildDeclaration(
-  siblings: readonly DeclaredSibling[],
+  model: DeclaredSibling,
+  peers: readonly DeclaredSibling[],
   wanted: NewUnit,
-): Declared | undefined {
-  const model = modelFor(siblings, wanted.namespace);
-  if (model === undefined) return undefined;
-  const common = majorityValue(siblings.map(({ manifest }) => manifest));
+): Declared {
+  const common = majorityValue(peers.map(({ manifest }) => manifest));
   const build = wanted.id.kind === undefined ? fluxKustomization : argoApplication;
   const { manifest, unit } = build(model, valueAt(common, 'spec'), wanted);
   const metadata = {
@@ -42,28 +40,6 @@ export function buildDeclaration(
   };
   const whole = { ...pick(model.manifest, 'apiVersion', 'kind'), metadata, ...manifest };
   return { unit, manifest: inOrderOf(model.manifest, whole) };
-}
-
-/**
- * Picks the sibling whose project, service account, source and cluster the new app gets. Threat: the app gets the
- * permissions of another team. So the apps in its namespace must all agree. If there are none, the apps of several
- * other namespaces must.
- */
-function modelFor(siblings: readonly DeclaredSibling[], namespace: Namespace): DeclaredSibling | undefined {
-  const own = siblings.filter((each) => each.namespace === namespace);
-  const voters = own.length > 0 ? own : siblings;
-  const [model] = voters;
-  if (model === undefined || valueAt(model.manifest, 'spec', 'kubeConfig') !== undefined) return undefined;
-  const isOneTeam = own.length === 0 && new Set(voters.map((each) => each.namespace ?? each.app)).size < 2;
-  const isAgreed = voters.every((each) => isDeepStrictEqual(permissionsOf(each), permissionsOf(model)));
-  return isAgreed && !isOneTeam ? model : undefined;
-}
-
-function permissionsOf({ manifest: { spec } }: DeclaredSibling): PlainMap {
-  return {
-    ...pick(spec, 'project', 'serviceAccountName', 'kubeConfig'),
-    source: pick(valueAt(spec, 'sourceRef'), 'kind', 'name'),
-  };
 }
 
 function fluxKustomization(

@@ -18,6 +18,7 @@ import { withPlanned } from '../plan/planned-snapshot.ts';
 import { type Survey, surveyAround } from '../survey.ts';
 import { textOf, valueAt } from '../yaml.ts';
 import { buildDeclaration } from './declaration.ts';
+import { findPeers } from './peers.ts';
 import { type DeclaredSibling, findSiblings, readDeclarations, type Sibling } from './siblings.ts';
 
 export interface NewApp {
@@ -39,11 +40,11 @@ export async function planNewApp(
   const folder = chartRootOf(dirname(file));
   // Threat: the directory holds an app that someone has disabled, and a new unit would deploy all of it.
   if ((await repository.listFolder(folder)) !== undefined) return undefined;
-  const siblings = await siblingsFor(snapshot, template, target);
-  const site = chooseSite(siblings, target);
-  const built = site && buildDeclaration(siblings, { id: site.id, folder, namespace: target.namespace });
-  if (site === undefined || built === undefined) return undefined;
+  const peers = findPeers(await siblingsFor(snapshot, template, target), target.namespace);
+  const site = chooseSite(peers, target);
+  if (site === undefined) return undefined;
   const { path, id, model } = site;
+  const built = buildDeclaration(model, peers, { id, folder, namespace: target.namespace });
   const survey = await surveyAround(snapshot, path, id, model.parent);
   if (await isTaken(snapshot, survey, site)) return undefined;
   const files = [
@@ -93,7 +94,7 @@ function chooseSite(siblings: readonly DeclaredSibling[], target: PlainObjectNam
   const keys = sites.map((site) => JSON.stringify([site?.path, site?.id]));
   const own = keys.filter((_, at) => siblings[at]?.namespace === target.namespace);
   const usual = majorityOf(own.length > 1 ? own : keys);
-  return siblings.length < 2 || usual === undefined ? undefined : sites[keys.indexOf(usual)];
+  return usual === undefined ? undefined : sites[keys.indexOf(usual)];
 }
 
 function siteLike(model: DeclaredSibling, target: PlainObjectName): Site | undefined {

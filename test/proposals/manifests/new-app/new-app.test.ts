@@ -42,7 +42,7 @@ describe('with an Argo CD Application for each app', () => {
   }: Setup) {
     const all = apps.map((each) => each.split(' '));
     const own = all.flatMap(([name, namespace, project]) => [
-      [`argocd/${name}-app.yaml`, stringify(application(name, namespace, project, spec?.(name)))],
+      [`argocd/${name}-${project}.yaml`, stringify(application(name, namespace, project, spec?.(name)))],
       [`apps/${name}/web.yaml`, deployment(name)],
     ]);
     const applied = all.map(([name]) => `Application ${name}`);
@@ -55,12 +55,12 @@ describe('with an Argo CD Application for each app', () => {
 
   const planner = at('apps/{app}/secret.yaml');
   const plan = async (setup: Setup) => planner.newExternalSecret(await snapshotFor(setup), request);
-  const declared = 'argocd/jellyfin-app.yaml';
+  const declared = 'argocd/jellyfin-tv.yaml';
 
   test.each<[string, Setup]>([
     [
-      'the project of its own namespace',
-      { apps: ['a ops admin', 'b ops admin', 'shelf media tv'].map((each) => `x${each}`) },
+      'the project and file name of its own namespace',
+      { apps: ['dns ops admin', 'vpn ops admin', 'shelf media tv'] },
     ],
     ['the project that all other namespaces use', { apps: ['shelf books tv', 'album photos tv'] }],
     [
@@ -186,6 +186,15 @@ describe('with a Flux Kustomization for each app', () => {
   ])('none is added if %s', async (_, more) => {
     const { files } = await plan(filesWith(more));
     expect(files.map(({ path }) => path)).toEqual(['apps/media/jellyfin/app/secret.yaml', listing]);
+  });
+
+  test('none gets the service account of apps whose namespace is unknown', async () => {
+    const snapshot = await fluxSnapshot(
+      filesWith(() => ({ targetNamespace: undefined })),
+      'apps',
+    );
+    const { object } = await at('apps/media/{app}/app/secret.yaml').newExternalSecret(snapshot, request);
+    expect(object.declaration).toBeUndefined();
   });
 
   test('says what to create first if nothing else would deploy the directory', async () => {

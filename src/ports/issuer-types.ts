@@ -33,7 +33,7 @@ export const issuerTypes = {
   cloudflare: api({ lifetime: 'optional' }),
   postgresql: database('postgresql', 'postgres'),
   mariadb: database('mariadb', 'mysql'),
-  custom: api({ image: 'required', command: 'required', idKey: 'optional', lifetime: 'optional' }),
+  custom: api({ image: 'required', command: 'required', idKey: 'required', lifetime: 'optional' }),
 } satisfies Record<string, IssuerTraits>;
 
 export type IssuerType = keyof typeof issuerTypes;

@@ -271,6 +271,16 @@ test('the sample installs without `snapshots`, as its comment suggests', async (
   expect(new Set(objects.flatMap(({ metadata }) => metadata.namespace ?? []))).toEqual(new Set(['plain']));
 });
 
+test('a custom issuer’s image gets the admin Secret, and only the worker gets the token for Vault', async () => {
+  const issuers = [{ ...garage, type: 'custom', image: 'issuer:1', command: ['issuer'] }];
+  const values = { ...((await sampleValues()) as object), worker: { enabled: true, issuers } };
+  const objects = parseManifests(await renderChart({ name: 'chatelaine', namespace: 'chatelaine', values }));
+  const mounting = (...names: readonly string[]) => [{ volumeMounts: names.map((name) => ({ name })) }];
+  const spec = { automountServiceAccountToken: false, initContainers: mounting('admin', 'calls', 'tmp'), containers: mounting('vault-token', 'calls') };
+  const cronJob = objects.find(({ kind, metadata }) => kind === 'CronJob' && metadata.name === 'issuer-garage');
+  expect(cronJob).toMatchObject({ spec: { jobTemplate: { spec: { template: { spec } } } } });
+});
+
 test('covers every chart value', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
   const tried = [...Object.values(cases), strictCluster].flatMap((each) => pathsOf(each));

@@ -1,7 +1,7 @@
 /** Locates the programs and files of the real servers. */
 
 import { execFile } from 'node:child_process';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -115,6 +115,11 @@ async function findOnPath(program: Program): Promise<string | undefined> {
     if ((await isExecutable(path)) && (await saysVersion(path, program.says))) return path;
   }
   return undefined;
+}
+
+/** Finds a program that comes from the system's packages. */
+export function installedProgram(name: string): string | undefined {
+  return [...foldersOnPath(), '/usr/sbin'].map((folder) => join(folder, name)).find(existsSync);
 }
 
 export function foldersOnPath(): readonly string[] {

@@ -1,13 +1,12 @@
 /** Runs a real MariaDB server. */
 
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ConnectionOptions, createConnection } from 'mysql2/promise';
 import { freePort } from '../../playground/free-port.ts';
-import { foldersOnPath, noteUse } from './locate.ts';
+import { installedProgram, noteUse } from './locate.ts';
 import type { Processes } from './processes.ts';
 import { until } from './until.ts';
 
@@ -38,7 +37,7 @@ export async function startMariadb(
   host = '127.0.0.1',
   options: readonly string[] = [],
 ): Promise<Mariadb> {
-  const [program, install] = [findProgram('mariadbd'), findProgram('mariadb-install-db')];
+  const [program, install] = [installedProgram('mariadbd'), installedProgram('mariadb-install-db')];
   if (program === undefined || install === undefined) throw new Error(`starting MariaDB: ${whyNoMariadb()}`);
   noteUse(`MariaDB ${/Ver ([\d.]+)/.exec((await run(program, ['--version'])).stdout)?.[1]}, as installed`);
   const folder = join(processes.folder, 'mariadb');
@@ -87,13 +86,9 @@ export async function startMariadb(
 /** Returns the reason why MariaDB is unavailable on this machine, or false. */
 export function whyNoMariadb(): string | false {
   return (
-    !['mariadbd', 'mariadb-install-db'].every(findProgram) &&
+    !['mariadbd', 'mariadb-install-db'].every(installedProgram) &&
     'MariaDB is not installed: see test/servers/README.md'
   );
-}
-
-function findProgram(name: string): string | undefined {
-  return [...foldersOnPath(), '/usr/sbin'].map((folder) => join(folder, name)).find(existsSync);
 }
 
 async function query(login: ConnectionOptions, statements: string): Promise<unknown> {

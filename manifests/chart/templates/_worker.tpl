@@ -184,13 +184,19 @@ spec:
 {{- fail (printf "worker.issuers: the entry %s of %s names a Vault or a mount that isn't in config" .path $settings.name) -}}
 {{- end -}}
 {{- end -}}
+{{- $isCustom := eq $settings.type "custom" -}}
+{{- if $isCustom }}{{ $_ := set $settings "callDirectory" "/var/run/issuer-calls" }}{{ end -}}
 env:
   # Kubernetes would replace $(NAME) with a variable, such as a parameter from the bot.
   - name: ISSUER_SETTINGS
     value: {{ toJson $settings | replace "$" "\\u0024" | quote }}
+{{- if $isCustom }}
+{{ include "chatelaine.customIssuer" (dict "root" .root "settings" $settings) }}
+{{- else }}
 volumeMounts:
   - { name: admin, mountPath: {{ $settings.credentialDirectory }}, readOnly: true }
 volumes:
+{{- end }}
   # If the Secret is missing, the pod still starts, and reports that.
   - name: admin
     secret: { secretName: {{ quote $settings.secretName }}, optional: true }

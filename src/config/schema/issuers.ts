@@ -16,7 +16,7 @@ function entrySchema() {
     path: VaultPath.meta({ description: 'Vault path of the credential, without the mount' }),
     secretKey: KeyName.meta({ description: 'Key that contains the secret, token or password' }),
     idKey: KeyName.optional().meta({
-      description: 'Key that contains the credential’s ID. Required for S3 keys.',
+      description: 'Key that contains the credential’s ID. Required for S3 keys and custom issuers.',
     }),
     identity: name.meta({ description: 'Name of the key, token, IAM user or database login at the issuer' }),
     vault: z.string().min(1).optional().meta({ description: 'Name of the Vault (default: the main Vault)' }),

@@ -43,6 +43,8 @@ export const IssuerSettings = z.object({
   options: z.record(z.string(), z.string()).default({}),
   caCertificates: OptionalText,
   credentialDirectory: z.string().default(''),
+  /** The directory that the worker shares with a custom issuer's container. */
+  callDirectory: OptionalText,
   entries: z.array(Entry),
 });
 

@@ -46,6 +46,10 @@ export interface AppOptions {
   /** More fields for the workload's spec. */
   readonly spec?: object;
   readonly podMetadata?: object;
+  /** Replaces the volume at `/state`. */
+  readonly state?: object;
+  /** More fields for each container. */
+  readonly container?: object;
 }
 
 export function workloadManifest(namespace: string, options: AppOptions): Manifest {
@@ -56,6 +60,7 @@ export function workloadManifest(namespace: string, options: AppOptions): Manife
     command: ['sh', '-c', commands + text],
     envFrom: [{ secretRef: { name } }],
     volumeMounts: [{ name: 'state', mountPath: '/state' }],
+    ...options.container,
   });
   // Once the probe has passed, a busy machine must not make it fail.
   const readinessProbe = { httpGet: { port: ports.value }, periodSeconds: 1, timeoutSeconds: 30 };
@@ -63,7 +68,7 @@ export function workloadManifest(namespace: string, options: AppOptions): Manife
     // Only an app that ignores SIGTERM uses this time.
     terminationGracePeriodSeconds: script === scripts.ignoresSigterm ? 3600 : 2,
     automountServiceAccountToken: false,
-    volumes: [{ name: 'state', emptyDir: {} }],
+    volumes: [{ name: 'state', ...(options.state ?? { emptyDir: {} }) }],
     initContainers: [
       ...(initScript ? [container('migrate', initScript)] : []),
       ...(sidecarScript ? [{ ...container('proxy', sidecarScript), restartPolicy: 'Always' }] : []),
@@ -83,11 +88,12 @@ export function workloadManifest(namespace: string, options: AppOptions): Manife
   };
 }
 
-/** An ExternalSecret that reads `TOKEN` from a store. */
+/** An ExternalSecret that reads `TOKEN` from a store, and any other keys of the same path. */
 export function externalSecretManifest(
   namespace: string,
   name: string,
   { store, ...remoteRef } = { store: 'vault', key: `${namespace}/${name}`, property: 'TOKEN' },
+  otherKeys: readonly string[] = [],
 ): Manifest {
   return {
     apiVersion: 'external-secrets.io/v1',
@@ -95,7 +101,7 @@ export function externalSecretManifest(
     metadata: { namespace, name },
     spec: {
       secretStoreRef: { kind: 'ClusterSecretStore', name: store },
-      data: [{ secretKey: 'TOKEN', remoteRef }],
+      data: [{ secretKey: 'TOKEN', remoteRef }, ...otherKeys.map((property) => ({ secretKey: property, remoteRef: { ...remoteRef, property } }))],
     },
   };
 }

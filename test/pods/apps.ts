@@ -13,7 +13,7 @@ export interface App {
   readonly id: string;
   readonly initialValue: string;
   /** Reads a version from Vault, by default the newest. Returns undefined if it is deleted or doesn't exist. */
-  valueInVault(version?: number): Promise<string | undefined>;
+  valueInVault(version?: number, key?: string): Promise<string | undefined>;
   pods(): Promise<readonly Pod[]>;
   /** Waits for a pod for which `holds` is true. */
   podThat(what: string, holds: (pod: Pod) => boolean | Promise<boolean>): Promise<Pod>;
@@ -23,34 +23,41 @@ export interface App {
   untilServing(replicas?: number): Promise<void>;
 }
 
+/** The first version of an app's path. `TOKEN` is random by default. */
+type Values = Readonly<Record<string, string>>;
+
 export interface Apps {
   readonly namespace: string;
   /** Creates an app with its ExternalSecret, and waits until it serves. */
-  start(options?: AppOptions & { readonly replicas?: number }): Promise<App>;
+  start(options?: AppOptions & { readonly replicas?: number; readonly values?: Values }): Promise<App>;
   /** Only writes the app's initial value to Vault. */
-  declare(name?: string): Promise<App>;
+  declare(name?: string, values?: Values): Promise<App>;
   /** Every value that any of the apps has had in Vault, except for deleted versions other than the first. */
   allValues(): Promise<readonly string[]>;
   /** Deletes the namespace, without waiting. */
   remove(): Promise<void>;
 }
 
-export async function openApps(cluster: PodCluster): Promise<Apps> {
+export function newNamespace(): string {
+  return `apps-${randomBytes(3).toString('hex')}`;
+}
+
+export async function openApps(cluster: PodCluster, namespace = newNamespace()): Promise<Apps> {
   const { adminApi } = cluster;
-  const namespace = `apps-${randomBytes(3).toString('hex')}`;
   await adminApi.need('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
   const declared: App[] = [];
-  const declare: Apps['declare'] = async (name = 'web') => {
-    const app = await declareApp(cluster, namespace, name);
+  const declare: Apps['declare'] = async (name = 'web', values = {}) => {
+    const app = await declareApp(cluster, namespace, name, values);
     declared.push(app);
     return app;
   };
   return {
     namespace,
     declare,
-    async start({ name = 'web', replicas, ...options } = {}) {
-      const app = await declare(name);
-      await applyManifests(adminApi, [externalSecretManifest(namespace, name)]);
+    async start({ name = 'web', replicas, values = {}, ...options } = {}) {
+      const app = await declare(name, values);
+      const otherKeys = Object.keys(values).filter((key) => key !== 'TOKEN');
+      await applyManifests(adminApi, [externalSecretManifest(namespace, name, undefined, otherKeys)]);
       const secret = `/api/v1/namespaces/${namespace}/secrets/${name}`;
       await until(() => adminApi.need('GET', secret), { what: `the Secret ${app.id}` });
       const spec = { replicas, ...options.spec };
@@ -69,13 +76,13 @@ export async function openApps(cluster: PodCluster): Promise<Apps> {
   };
 }
 
-async function declareApp(cluster: PodCluster, namespace: string, name: string): Promise<App> {
+async function declareApp(cluster: PodCluster, namespace: string, name: string, values: Values): Promise<App> {
   const id = `${namespace}/${name}`;
   const vault = vaultCall(cluster.vault.address, cluster.vault.rootToken);
-  const initialValue = initialPrefix + randomBytes(12).toString('hex');
+  const initialValue = values['TOKEN'] ?? initialPrefix + randomBytes(12).toString('hex');
   const { status } = await vault('POST', `kv/data/${id}`, {
     options: { cas: 0 },
-    data: { TOKEN: initialValue },
+    data: { ...values, TOKEN: initialValue },
   });
   if (status !== 200) throw new Error(`writing ${id} to Vault: ${status}`);
   const pods = (): Promise<readonly Pod[]> => listPods(cluster, namespace, name);
@@ -87,8 +94,8 @@ async function declareApp(cluster: PodCluster, namespace: string, name: string):
     initialValue,
     pods,
     runningValues,
-    valueInVault: async (version = 0) =>
-      (await vault('GET', `kv/data/${id}?version=${version}`)).body?.data?.data?.TOKEN,
+    valueInVault: async (version = 0, key = 'TOKEN') =>
+      (await vault('GET', `kv/data/${id}?version=${version}`)).body?.data?.data?.[key],
     podThat(what, holds) {
       const find = async (): Promise<Pod | undefined> => {
         for (const pod of await pods()) if (await holds(pod)) return pod;

@@ -4,16 +4,21 @@ import { describe } from 'vitest';
 import { database } from './database.ts';
 import { failingApps } from './failing-apps.ts';
 import { healthyApps } from './healthy-apps.ts';
+import { issuedKeys } from './issuers/keys.ts';
+import { appliedPasswords } from './issuers/passwords.ts';
+import { startIssuers } from './issuers/scenario.ts';
 import { killedBots } from './killed-bots.ts';
 import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
 import { selfHeal } from './self-heal.ts';
 
-useBot();
+useBot(startIssuers);
 
 describe.concurrent('on real pods', () => {
   selfHeal();
   rollbacks();
+  issuedKeys();
+  appliedPasswords();
   database();
   healthyApps();
   failingApps();

@@ -7,8 +7,8 @@ import { vaultCall } from '../real/support.ts';
 import { startDatabases } from '../servers/cloudnative-pg.ts';
 import { serviceAddress } from '../servers/control-plane.ts';
 import { applyManifests, type Manifest } from '../servers/manifests.ts';
-import { addBusybox, addProgram, importImage } from '../servers/pods/images.ts';
-import { type Postgres, startPostgres, whyNoPostgres } from '../servers/postgres.ts';
+import { imageWith } from '../servers/pods/images.ts';
+import { startPostgres, whyNoPostgres } from '../servers/postgres.ts';
 import { openProcesses } from '../servers/processes.ts';
 import { startService } from '../servers/service.ts';
 import { until } from '../servers/until.ts';
@@ -16,18 +16,7 @@ import { externalSecretManifest, scripts, workloadManifest } from './app-manifes
 import { expectRolledBack } from './rollbacks.ts';
 import { scenario } from './scenario.ts';
 
-const image = 'images.test/psql:1';
 const user = 'shop';
-
-let imported: Promise<void> | undefined;
-
-function importPsql({ programs }: Postgres): Promise<void> {
-  imported ??= importImage(image, { Env: ['PATH=/bin'] }, async (root) => {
-    await addBusybox(root);
-    await addProgram(root, join(programs, 'psql'), '/bin/psql');
-  });
-  return imported;
-}
 
 /** An ExternalSecret whose Secret serves both the app and CloudNativePG. */
 function passwordManifest(namespace: string): Manifest {
@@ -51,7 +40,7 @@ export function database(): void {
       const { postgres, cluster } = await startDatabases(processes, bot.cluster, adminApi, apps.namespace);
       const service = await startService(async () => `tcp://${postgres.address}`, serviceAddress);
       try {
-        await importPsql(postgres);
+        const image = await imageWith(join(postgres.programs, 'psql'));
         const app = await apps.declare();
         await applyManifests(adminApi, [passwordManifest(apps.namespace)]);
         const secret = `/api/v1/namespaces/${apps.namespace}/secrets/web`;
@@ -90,7 +79,7 @@ export function database(): void {
     const postgres = await startPostgres(processes);
     const service = await startService(async () => `tcp://${postgres.address}`, serviceAddress);
     try {
-      await importPsql(postgres);
+      const image = await imageWith(join(postgres.programs, 'psql'));
       await setUpDatabaseEngine({ adminApi, vault, databases: { postgres } });
       await postgres.sql(
         `create role ${user} login; create table logins (pod text); grant all on logins to ${user}`,

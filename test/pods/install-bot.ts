@@ -16,6 +16,7 @@ import { runtimeProgram } from '../servers/pods/runtime.ts';
 import { until } from '../servers/until.ts';
 import { importBotImage } from './bot-image.ts';
 import { alertSeat, type Chat, openChat, seats, workspace } from './chat.ts';
+import { grantIssuer, issuerValues, type TestIssuer } from './issuers/install.ts';
 import { isReady, listPods, type Pod } from './pod.ts';
 
 /** Two bot pods that are connected to a mock Slack in this process. */
@@ -34,7 +35,7 @@ export interface Installation {
 const replicas = 2;
 
 /** Installs or upgrades the release, and resolves when its pods are ready. */
-export async function installBot(settleSeconds: number): Promise<Installation> {
+export async function installBot(settleSeconds: number, issuers: readonly TestIssuer[] = []): Promise<Installation> {
   const cluster = openPodCluster();
   const sentToSlack: Received[] = [];
   const record = (received: Received): void => void sentToSlack.push(received);
@@ -62,7 +63,9 @@ export async function installBot(settleSeconds: number): Promise<Installation> {
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 600, rolloutSeconds: 3600, settleSeconds },
   };
   const release = ['chatelaine', chart, '--namespace', bot.namespace, '--kubeconfig', cluster.adminFile];
-  await runHelm(['upgrade', '--install', ...release], { image, replicas, config, worker: { enabled: true } });
+  const worker = { enabled: true, issuers: issuers.map(issuerValues) };
+  await runHelm(['upgrade', '--install', ...release], { image, replicas, config, worker });
+  await Promise.all(issuers.map((issuer) => grantIssuer(cluster, issuer)));
   const areReady = async (): Promise<boolean> => {
     const pods = await listPods(cluster, bot.namespace);
     const isCurrent = (pod: Pod): boolean => pod.spec.containers[0]?.image.endsWith(image.tag) === true;

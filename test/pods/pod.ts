@@ -13,6 +13,7 @@ interface ContainerState {
 }
 
 interface ContainerStatus {
+  readonly name: string;
   readonly containerID?: string;
   readonly restartCount: number;
   readonly state: ContainerState;

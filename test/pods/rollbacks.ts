@@ -9,10 +9,8 @@ import type { App } from './apps.ts';
 import { alertSeat, openChat, type Shown } from './chat.ts';
 import { rotate } from './commands.ts';
 import type { Installation } from './install-bot.ts';
-import { listPods } from './pod.ts';
 import { scenario } from './scenario.ts';
-
-const namespace = 'chatelaine-worker';
+import { readWorkerOutput, workerNamespace } from './worker-output.ts';
 
 /** Checks that the app runs on its first value again after one restore, and that the worker revealed no value. */
 export async function expectRolledBack(bot: Installation, app: App, { state, text }: Shown): Promise<void> {
@@ -20,25 +18,13 @@ export async function expectRolledBack(bot: Installation, app: App, { state, tex
   expect(state).toBe('warning');
   expect(await app.runningValues()).toEqual([app.initialValue]);
   expect([await app.valueInVault(3), await app.valueInVault(4)]).toEqual([app.initialValue, undefined]);
-  const output = await readWorkerOutput(bot, app);
+  const output = await readWorkerOutput(bot.cluster, app.id);
   expect(output).toContain(`Restoring version 1 of kv/${app.id} as version 3 succeeded.`);
   const values = [app.initialValue, (await app.valueInVault(2)) ?? ''].map((value) => ({
     name: app.id,
     value,
   }));
-  expect(findLeaks(values, [{ at: namespace, text: output }])).toEqual([]);
-}
-
-/** Returns the worker's Jobs, pods and Events, and the logs of its pods for this app. */
-async function readWorkerOutput({ cluster }: Installation, { id }: App): Promise<string> {
-  const pods = await listPods(cluster, namespace);
-  const own = pods.filter(({ metadata }) => JSON.stringify(metadata).includes(id));
-  const paths = [
-    `/apis/batch/v1/namespaces/${namespace}/jobs`,
-    `/api/v1/namespaces/${namespace}/events`,
-    ...own.map(({ metadata }) => `/api/v1/namespaces/${namespace}/pods/${metadata.name}/log`),
-  ];
-  return JSON.stringify([pods, await Promise.all(paths.map((path) => cluster.adminApi.need('GET', path)))]);
+  expect(findLeaks(values, [{ at: workerNamespace, text: output }])).toEqual([]);
 }
 
 const rejecting: Readonly<Record<string, AppOptions>> = {

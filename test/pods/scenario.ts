@@ -1,10 +1,12 @@
 /** Declares a test in which a user operates apps through the installed bot. */
 
 import { afterAll, beforeAll, expect, type TestContext, test } from 'vitest';
+import { openProcesses, type Processes } from '../servers/processes.ts';
 import { complaint } from './app-manifests.ts';
 import { type Apps, openApps } from './apps.ts';
 import type { Chat } from './chat.ts';
 import { type Installation, installBot } from './install-bot.ts';
+import type { TestIssuer } from './issuers/install.ts';
 import { whySkipped } from './why-skipped.ts';
 
 /** Long enough for the kubelet of a busy machine to report a crash that happens two seconds after the start. */
@@ -20,18 +22,21 @@ export interface Scene {
 let installation: Installation | undefined;
 
 /** Installs the bot for the scenarios of a test file. The cluster has room for one such file. */
-export function useBot(): void {
+export function useBot(startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]>): void {
+  let processes: Processes | undefined;
   beforeAll(async () => {
-    if (!whySkipped) installation = await installBot(settleSeconds);
+    if (whySkipped) return;
+    processes = await openProcesses();
+    installation = await installBot(settleSeconds, await startIssuers(processes));
   });
-  afterAll(() => installation?.close());
+  afterAll(() => Promise.all([installation?.close(), processes?.stop()]));
 }
 
 /** Every scenario also checks that Slack has received neither a value nor anything that an app wrote. */
-export function scenario(name: string, play: (scene: Scene) => Promise<void>): void {
+export function scenario(name: string, play: (scene: Scene) => Promise<void>, namespace?: string): void {
   test(name, async ({ skip }) => {
     const bot = installation ?? skip(String(whySkipped));
-    const apps = await openApps(bot.cluster);
+    const apps = await openApps(bot.cluster, namespace);
     const chat = bot.newChat();
     try {
       await play({ bot, apps, chat, skip });

@@ -4,7 +4,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { runtimeProgram } from './runtime.ts';
 
@@ -45,6 +45,20 @@ export async function importImage(
   } finally {
     await rm(folder, { recursive: true });
   }
+}
+
+const imported = new Map<string, Promise<void>>();
+
+/** Returns the name of an image that has BusyBox and one of this machine's programs. */
+export async function imageWith(program: string): Promise<string> {
+  const name = `images.test/${basename(program)}:1`;
+  const fill = async (root: string): Promise<void> => {
+    await addBusybox(root);
+    await addProgram(root, program, `/bin/${basename(program)}`);
+  };
+  if (!imported.has(name)) imported.set(name, importImage(name, { Env: ['PATH=/bin'] }, fill));
+  await imported.get(name);
+  return name;
 }
 
 /** Copies one of this machine's programs to `path` in an image, with the libraries that it needs. */

@@ -21,6 +21,9 @@ export async function runWithPods(command: readonly string[]): Promise<number> {
     'argo-cd',
     'argo-cd-crds',
     'cloudnative-pg',
+    'garage',
+    'seaweedfs',
+    'minio',
   ];
   execFileSync(process.execPath, [join(import.meta.dirname, '..', 'build.ts'), ...servers], {
     stdio: 'inherit',

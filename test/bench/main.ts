@@ -66,6 +66,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'real-resync': measureHealing,
   pods: () => measurePods('rotation'),
   'pods-rollback': () => measurePods('rollback'),
+  'pods-issuer': () => measurePods('issuer'),
 };
 
 /** A benchmark that fails makes the run fail, but the others still run and report their results. */

@@ -101,7 +101,10 @@ export function externalSecretManifest(
     metadata: { namespace, name },
     spec: {
       secretStoreRef: { kind: 'ClusterSecretStore', name: store },
-      data: [{ secretKey: 'TOKEN', remoteRef }, ...otherKeys.map((property) => ({ secretKey: property, remoteRef: { ...remoteRef, property } }))],
+      data: [
+        { secretKey: 'TOKEN', remoteRef },
+        ...otherKeys.map((property) => ({ secretKey: property, remoteRef: { ...remoteRef, property } })),
+      ],
     },
   };
 }

@@ -76,7 +76,12 @@ export async function openApps(cluster: PodCluster, namespace = newNamespace()):
   };
 }
 
-async function declareApp(cluster: PodCluster, namespace: string, name: string, values: Values): Promise<App> {
+async function declareApp(
+  cluster: PodCluster,
+  namespace: string,
+  name: string,
+  values: Values,
+): Promise<App> {
   const id = `${namespace}/${name}`;
   const vault = vaultCall(cluster.vault.address, cluster.vault.rootToken);
   const initialValue = values['TOKEN'] ?? initialPrefix + randomBytes(12).toString('hex');

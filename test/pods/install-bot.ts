@@ -35,7 +35,10 @@ export interface Installation {
 const replicas = 2;
 
 /** Installs or upgrades the release, and resolves when its pods are ready. */
-export async function installBot(settleSeconds: number, issuers: readonly TestIssuer[] = []): Promise<Installation> {
+export async function installBot(
+  settleSeconds: number,
+  issuers: readonly TestIssuer[] = [],
+): Promise<Installation> {
   const cluster = openPodCluster();
   const sentToSlack: Received[] = [];
   const record = (received: Received): void => void sentToSlack.push(received);

@@ -10,10 +10,14 @@ export async function readWorkerOutput(cluster: PodCluster, path: string): Promi
   const pods = await listPods(cluster, workerNamespace);
   const own = pods.filter(({ metadata }) => JSON.stringify(metadata).includes(path));
   const core = `/api/v1/namespaces/${workerNamespace}`;
-  const lists = [`/apis/batch/v1/namespaces/${workerNamespace}/jobs`, `${core}/events`].map((url) => cluster.adminApi.need('GET', url));
+  const lists = [`/apis/batch/v1/namespaces/${workerNamespace}/jobs`, `${core}/events`].map((url) =>
+    cluster.adminApi.need('GET', url),
+  );
   // The CronJob may remove an old pod in the meantime.
   const logs = own.flatMap((pod) =>
-    containersOf(pod).map(({ name }) => cluster.adminApi.call('GET', `${core}/pods/${pod.metadata.name}/log?container=${name}`)),
+    containersOf(pod).map(({ name }) =>
+      cluster.adminApi.call('GET', `${core}/pods/${pod.metadata.name}/log?container=${name}`),
+    ),
   );
   return JSON.stringify([pods, await Promise.all([...lists, ...logs])]);
 }

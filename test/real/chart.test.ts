@@ -276,8 +276,14 @@ test('a custom issuer’s image gets the admin Secret, and only the worker gets 
   const values = { ...((await sampleValues()) as object), worker: { enabled: true, issuers } };
   const objects = parseManifests(await renderChart({ name: 'chatelaine', namespace: 'chatelaine', values }));
   const mounting = (...names: readonly string[]) => [{ volumeMounts: names.map((name) => ({ name })) }];
-  const spec = { automountServiceAccountToken: false, initContainers: mounting('admin', 'calls', 'tmp'), containers: mounting('vault-token', 'calls') };
-  const cronJob = objects.find(({ kind, metadata }) => kind === 'CronJob' && metadata.name === 'issuer-garage');
+  const spec = {
+    automountServiceAccountToken: false,
+    initContainers: mounting('admin', 'calls', 'tmp'),
+    containers: mounting('vault-token', 'calls'),
+  };
+  const cronJob = objects.find(
+    ({ kind, metadata }) => kind === 'CronJob' && metadata.name === 'issuer-garage',
+  );
   expect(cronJob).toMatchObject({ spec: { jobTemplate: { spec: { template: { spec } } } } });
 });
 

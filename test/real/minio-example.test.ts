@@ -65,7 +65,10 @@ test('never gives a key more than its own policy allows', async () => {
   expect(await issuer.works(created)).toBe(true);
   await expect(issuer.disable(created.id)).rejects.toThrow('invalid-settings');
   const key = { id: created.id, secret: created.secret.open() };
-  expect([await s3Status(minio, key, 'reports/object'), await s3Status(minio, key, 'reports/object', 'new')]).toEqual([200, 403]);
+  expect([
+    await s3Status(minio, key, 'reports/object'),
+    await s3Status(minio, key, 'reports/object', 'new'),
+  ]).toEqual([200, 403]);
 });
 
 test('tells a wrong admin, a missing Secret and an outage apart', async () => {
@@ -74,6 +77,8 @@ test('tells a wrong admin, a missing Secret and an outage apart', async () => {
   await expect((await openExample({}, { secret: {} })).list()).rejects.toThrow('admin-missing');
   const service = await startService(async () => undefined);
   const down = await openExample({}, { url: service.address });
-  await expect(down.works({ id: 'some-key', secret: new SecretValue('some-secret') })).rejects.toThrow('issuer-unreachable');
+  await expect(down.works({ id: 'some-key', secret: new SecretValue('some-secret') })).rejects.toThrow(
+    'issuer-unreachable',
+  );
   await service.close();
 });

@@ -12,6 +12,7 @@ export async function deliverBare(
   { adminApi, vault }: PodCluster,
   { id }: App,
   value: string = randomUUID(),
+  otherValues: Readonly<Record<string, string>> = {},
 ): Promise<() => Promise<void>> {
   const [namespace, name = ''] = id.split('/');
   const asRoot = vaultCall(vault.address, vault.rootToken);
@@ -19,7 +20,10 @@ export async function deliverBare(
   const change = (kind: string, patch: object): Promise<() => Promise<void>> =>
     startChange(adminApi, addressOf({ kind, metadata: { namespace, name } }), patch, mark);
   const cas = (await asRoot('GET', `kv/metadata/${id}`)).body.data.current_version;
-  const { status } = await asRoot('PATCH', `kv/data/${id}`, { options: { cas }, data: { TOKEN: value } });
+  const { status } = await asRoot('PATCH', `kv/data/${id}`, {
+    options: { cas },
+    data: { ...otherValues, TOKEN: value },
+  });
   if (status !== 200) throw new Error(`writing ${id}: ${status}`);
   const untilSynced = await change('ExternalSecret', { metadata: { annotations: { 'force-sync': mark } } });
   await untilSynced();

@@ -6,20 +6,30 @@ import { installBot } from '../../pods/install-bot.ts';
 import type { Row } from '../report.ts';
 import { measureCrashReport } from './measure-crash-report.ts';
 import { measureGreen } from './measure-green.ts';
+import { measureIssuer } from './measure-issuer.ts';
 import { measureRollback } from './measure-rollback.ts';
 import { measureWaves } from './measure-waves.ts';
 
 /** The default is 30. A shorter time keeps the run short, and makes the bot's own work weigh more. */
 const settleSeconds = 10;
 
-const [file = '', group] = process.argv.slice(2);
-const measures = group === 'rollback' ? [measureRollback] : [measureGreen, measureCrashReport, measureWaves];
-const bot = await installBot(settleSeconds);
-const rows: Row[] = [];
-for (const measure of measures) {
-  const apps = await openApps(bot.cluster);
-  rows.push(...(await measure(bot, apps)));
-  await apps.remove();
+async function measureAll(measures: readonly (typeof measureGreen)[]): Promise<readonly Row[]> {
+  const bot = await installBot(settleSeconds);
+  const rows: Row[] = [];
+  for (const measure of measures) {
+    const apps = await openApps(bot.cluster);
+    rows.push(...(await measure(bot, apps)));
+    await apps.remove();
+  }
+  await bot.close();
+  return rows;
 }
-await writeFile(file, JSON.stringify(rows));
-await bot.close();
+
+const groups: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
+  rotation: () => measureAll([measureGreen, measureCrashReport, measureWaves]),
+  rollback: () => measureAll([measureRollback]),
+  issuer: measureIssuer,
+};
+
+const [file = '', group = ''] = process.argv.slice(2);
+await writeFile(file, JSON.stringify(await groups[group]?.()));

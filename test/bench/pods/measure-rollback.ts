@@ -6,9 +6,10 @@ import { rotate } from '../../pods/commands.ts';
 import type { Installation } from '../../pods/install-bot.ts';
 import { hasCrashed, isReady, type Pod } from '../../pods/pod.ts';
 import { until } from '../../servers/until.ts';
-import { judge, milliseconds, type Row } from '../report.ts';
+import type { Row } from '../report.ts';
 import { sampleSize } from '../sample-size.ts';
 import { deliverBare } from './bare-calls.ts';
+import { compareMeans } from './compare-means.ts';
 
 /** With `Recreate`, no old pod keeps serving, so the app is down from its crash until a pod is ready again. */
 const options = { script: scripts.crashesAtOnce, probe: true, spec: { strategy: { type: 'Recreate' } } };
@@ -31,15 +32,11 @@ export async function measureRollback(bot: Installation, apps: Apps): Promise<re
     times.bot.push(ofBot);
     times.script.push(ofScript);
   }
-  // The kubelet looks at its containers once a second, so a median would jump by whole seconds.
-  const mean = (all: readonly number[]): number => all.reduce((sum, each) => sum + each) / rounds;
-  const describe = (all: readonly number[]): string =>
-    `mean ${milliseconds(mean(all))}, maximum ${milliseconds(Math.max(...all))}, n = ${rounds}`;
-  return [
-    { what: 'automatic rollback, from the first crash to a ready pod', measured: describe(times.bot) },
-    { what: '  a script that starts at that crash', measured: describe(times.script) },
-    judge('  as a ratio', mean(times.bot) / mean(times.script), 2),
-  ];
+  return compareMeans(
+    times,
+    'automatic rollback, from the first crash to a ready pod',
+    'a script that starts at that crash',
+  );
 }
 
 /** Returns the milliseconds from the app's next crash until it has a ready pod that isn't being deleted. */

@@ -26,6 +26,11 @@ export async function serveCommand(command: readonly string[], variables: object
   onTestFinished(() => rm(directory, { recursive: true }));
   const deadline = new AbortController();
   const entry = { identity: 'app', idKey: 'id', ...fields };
-  const context = { settings: { callDirectory: directory }, entry, clock: systemClock, signal: deadline.signal };
+  const context = {
+    settings: { callDirectory: directory },
+    entry,
+    clock: systemClock,
+    signal: deadline.signal,
+  };
   return { issuer: openCustom(context as IssuerContext), directory, deadline, exited: start(), start };
 }

@@ -19,15 +19,34 @@ export interface TestIssuer {
 }
 
 export function issuerValues({ type, settings, entries }: TestIssuer): object {
-  return { name: type, type, secretName: type, ...settings, entries: entries.map((entry) => ({ ...entry, secretKey: 'TOKEN' })) };
+  return {
+    name: type,
+    type,
+    secretName: type,
+    ...settings,
+    entries: entries.map((entry) => ({ ...entry, secretKey: 'TOKEN' })),
+  };
 }
 
 /** The chart must have created the worker's namespace. */
-export async function grantIssuer({ adminApi, vault }: PodCluster, { type, admin, entries }: TestIssuer): Promise<void> {
+export async function grantIssuer(
+  { adminApi, vault }: PodCluster,
+  { type, admin, entries }: TestIssuer,
+): Promise<void> {
   const metadata = { namespace: workerNamespace, name: type };
   await applyManifests(adminApi, [{ apiVersion: 'v1', kind: 'Secret', metadata, stringData: admin }]);
   const access = issuerTypes[type].method === 'issue' ? 'write' : 'read';
-  const args = [join(chart, '..', 'vault', 'add-issuer.sh'), type, access, ...entries.map(({ path }) => `kv:${path}`)];
-  const env = { PATH: process.env['PATH'], BAO: vault.program, BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken };
+  const args = [
+    join(chart, '..', 'vault', 'add-issuer.sh'),
+    type,
+    access,
+    ...entries.map(({ path }) => `kv:${path}`),
+  ];
+  const env = {
+    PATH: process.env['PATH'],
+    BAO: vault.program,
+    BAO_ADDR: vault.address,
+    BAO_TOKEN: vault.rootToken,
+  };
   await promisify(execFile)('sh', args, { env });
 }

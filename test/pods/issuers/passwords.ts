@@ -7,13 +7,22 @@ import { mariadb, postgresql } from './servers.ts';
 
 export function appliedPasswords(): void {
   for (const server of [postgresql, mariadb]) {
-    issuerScenario(server, 'one command replaces a password', async ({ apps, chat }, { password, client, logIn, accepts }) => {
-      const image = await imageWith(client);
-      const app = await apps.start({ image, script: `${logIn} || crash; serve; idle`, probe: true, values: { TOKEN: password } });
-      expect((await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`)).state).toBe('success');
-      const replacement = (await app.valueInVault(2)) ?? '';
-      expect(await app.runningValues()).toContain(replacement);
-      expect([await accepts(password), await accepts(replacement)]).toEqual([false, true]);
-    });
+    issuerScenario(
+      server,
+      'one command replaces a password',
+      async ({ apps, chat }, { password, client, logIn, accepts }) => {
+        const image = await imageWith(client);
+        const app = await apps.start({
+          image,
+          script: `${logIn} || crash; serve; idle`,
+          probe: true,
+          values: { TOKEN: password },
+        });
+        expect((await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`)).state).toBe('success');
+        const replacement = (await app.valueInVault(2)) ?? '';
+        expect(await app.runningValues()).toContain(replacement);
+        expect([await accepts(password), await accepts(replacement)]).toEqual([false, true]);
+      },
+    );
   }
 }

@@ -35,7 +35,9 @@ export interface Reader extends App {
 /** `prelude` is a shell command that runs first. A pod is ready once it has made a request. */
 export async function startReader(apps: Apps, { server, key }: KeyAccount, prelude = ':'): Promise<Reader> {
   const object = `${apps.namespace}/object`;
-  await until(async () => (await s3Status(server, key, object, 'contents')) === 200, { what: 'the bucket to take an object' });
+  await until(async () => (await s3Status(server, key, object, 'contents')) === 200, {
+    what: 'the bucket to take an object',
+  });
   const path = await mkdtemp(join(tmpdir(), 'reader-'));
   await writeFile(join(path, 'read.mjs'), program);
   await cp(fileURLToPath(import.meta.resolve('aws4fetch')), join(path, 'aws4fetch.mjs'));
@@ -47,7 +49,8 @@ export async function startReader(apps: Apps, { server, key }: KeyAccount, prelu
     state: { hostPath: { path } },
     values: keyValues(key),
   });
-  const lines = async (): Promise<readonly string[]> => (await readFile(join(path, 'results'), 'utf8')).split('\n').slice(0, -1);
+  const lines = async (): Promise<readonly string[]> =>
+    (await readFile(join(path, 'results'), 'utf8')).split('\n').slice(0, -1);
   return {
     ...app,
     async results() {

@@ -29,7 +29,11 @@ export function startIssuers(processes: Processes): Promise<readonly TestIssuer[
 }
 
 /** Also checks that the worker revealed neither a value nor the admin credential. */
-export function issuerScenario<Account>(server: IssuerServer<Account>, what: string, play: (scene: Scene, account: Account) => Promise<void>): void {
+export function issuerScenario<Account>(
+  server: IssuerServer<Account>,
+  what: string,
+  play: (scene: Scene, account: Account) => Promise<void>,
+): void {
   const name = `at ${server.name}, ${what}`;
   const { whyMissing } = server;
   if (whyMissing) return test(name, ({ skip }) => skip(whyMissing));

@@ -7,8 +7,8 @@ import { serviceAddress } from '../../servers/control-plane.ts';
 import { type Garage, startGarage } from '../../servers/garage.ts';
 import { installedProgram, programPath } from '../../servers/locate.ts';
 import { startMariadb, whyNoMariadb } from '../../servers/mariadb.ts';
-import { addExampleAdmin, minioExample, whyNoMinioExample } from '../../servers/minio-example.ts';
 import { startMinio } from '../../servers/minio.ts';
+import { addExampleAdmin, minioExample, whyNoMinioExample } from '../../servers/minio-example.ts';
 import { addBusybox, addProgram, importImage } from '../../servers/pods/images.ts';
 import { startPostgres, whyNoPostgres } from '../../servers/postgres.ts';
 import type { Processes } from '../../servers/processes.ts';
@@ -73,7 +73,12 @@ export const seaweedfs: IssuerServer<KeyAccount> = {
   name: 'SeaweedFS',
   async start(processes) {
     const server = await startSeaweedfs(processes, serviceAddress);
-    return { type: 'aws-iam', settings: { url: server.url }, admin: server.admin, addAccount: keysOf(server) };
+    return {
+      type: 'aws-iam',
+      settings: { url: server.url },
+      admin: server.admin,
+      addAccount: keysOf(server),
+    };
   },
 };
 
@@ -114,7 +119,14 @@ export const postgresql: IssuerServer<LoginAccount> = {
         const password = newPassword();
         await server.sql(`create role "${user}" login password '${password}' admin chatelaine`);
         const logIn = `PGUSER=${user} PGPASSWORD=$TOKEN psql ${url} -c select`;
-        return { account: { password, client: join(server.programs, 'psql'), logIn, accepts: (given) => server.canLogIn(user, given) } };
+        return {
+          account: {
+            password,
+            client: join(server.programs, 'psql'),
+            logIn,
+            accepts: (given) => server.canLogIn(user, given),
+          },
+        };
       },
     };
   },
@@ -135,7 +147,14 @@ export const mariadb: IssuerServer<LoginAccount> = {
         const password = newPassword();
         await server.sql(`CREATE USER '${user}' IDENTIFIED BY '${password}'`);
         const logIn = `MYSQL_PWD=$TOKEN mariadb --skip-ssl -h ${serviceAddress} -P ${server.port} -u ${user} -e 'SELECT 1'`;
-        return { account: { password, client: installedProgram('mariadb') ?? '', logIn, accepts: (given) => server.canLogIn(user, given) } };
+        return {
+          account: {
+            password,
+            client: installedProgram('mariadb') ?? '',
+            logIn,
+            accepts: (given) => server.canLogIn(user, given),
+          },
+        };
       },
     };
   },

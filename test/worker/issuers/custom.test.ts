@@ -8,7 +8,9 @@ const serve = (script: string) => serveCommand(['sh', '-c', script, 'command']);
 const key = (secret: string) => ({ id: 'one', secret: new SecretValue(secret) });
 
 test('passes a secret as text, to one call only, and leaves no copy', async () => {
-  const { issuer, directory } = await serve('printf "%s|" "$1" "$IDENTITY" "$KEY_ID" "$KEY_SECRET" >>seen; echo true');
+  const { issuer, directory } = await serve(
+    'printf "%s|" "$1" "$IDENTITY" "$KEY_ID" "$KEY_SECRET" >>seen; echo true',
+  );
   const secret = ' $(echo a) `echo b` "\'\\ * = ';
   expect(await issuer.identify(key(secret))).toBe('one');
   await issuer.delete('two');
@@ -21,7 +23,9 @@ test('doesn’t identify a key whose secret is rejected', async () => {
 });
 
 test('refuses a secret that would set another variable', async () => {
-  await expect((await serve('echo true')).issuer.works(key('a\nISSUER_URL=other'))).rejects.toThrow('stored-invalid');
+  await expect((await serve('echo true')).issuer.works(key('a\nISSUER_URL=other'))).rejects.toThrow(
+    'stored-invalid',
+  );
 });
 
 test.each([

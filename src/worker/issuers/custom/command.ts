@@ -27,7 +27,11 @@ const reasons: ReadonlyMap<string, ReportedFailure> = new Map([
 ]);
 
 /** Returns the command's output, which may contain a secret. The size of the shared volume limits it. */
-export async function callIssuerCommand({ clock, signal }: Pick<IssuerContext, 'clock' | 'signal'>, directory: string, { verb, variables }: CommandRequest): Promise<string> {
+export async function callIssuerCommand(
+  { clock, signal }: Pick<IssuerContext, 'clock' | 'signal'>,
+  directory: string,
+  { verb, variables }: CommandRequest,
+): Promise<string> {
   const lines = [verb, ...Object.entries(variables).map(([name, value]) => `${name}=${value}`)];
   // Threat: with a line break in a stored secret, the bot could set any variable, such as the issuer's URL.
   if (lines.some((line) => /\p{Cc}/u.test(line))) throw new WorkerError('stored-invalid');

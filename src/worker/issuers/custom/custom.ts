@@ -21,7 +21,10 @@ export function openCustom(context: IssuerContext): KeyIssuer {
   const { settings, entry, clock } = context;
   const directory = requireSetting(z.string(), settings.callDirectory);
   requireSetting(z.string(), entry.idKey);
-  const call = async (verb: CommandRequest['verb'], given: CommandRequest['variables'] = {}): Promise<unknown> => {
+  const call = async (
+    verb: CommandRequest['verb'],
+    given: CommandRequest['variables'] = {},
+  ): Promise<unknown> => {
     const variables = { IDENTITY: entry.identity, ...given };
     return parseSettings(z.unknown(), await callIssuerCommand(context, directory, { verb, variables }));
   };
@@ -32,7 +35,11 @@ export function openCustom(context: IssuerContext): KeyIssuer {
     works,
     identify: async (credential) => ((await works(credential)) ? credential.id : undefined),
     async create(name, modelId) {
-      const variables = { KEY_ID: modelId, KEY_NAME: name, KEY_EXPIRES: expiryAfter(clock.now(), entry) ?? '' };
+      const variables = {
+        KEY_ID: modelId,
+        KEY_NAME: name,
+        KEY_EXPIRES: expiryAfter(clock.now(), entry) ?? '',
+      };
       const created = requireShape(Created, await call('create', variables));
       // The worker deletes a new key that it can't store, so this must not be the one that the apps use.
       requireShape(z.literal(false), created.id === modelId);

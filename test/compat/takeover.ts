@@ -65,7 +65,11 @@ async function takeOver(
     await waitFor(() => bot.process.signalCode !== null, 'the first bot to be killed', timeoutMs);
     assert(!hasEnded(), 'the first bot finished the rotation');
     const second = startChild([to, '--config', config], { env });
-    await slack.until(hasEnded, 'the rotation to end', timeoutMs).finally(() => second.stop());
+    try {
+      await slack.until(hasEnded, 'the rotation to end', timeoutMs);
+    } finally {
+      await second.stop();
+    }
     assert.deepEqual(texts().map(stateOf), [ends], texts().join('\n'));
     assert.equal(requests.filter(isWrite).length, 1, 'one write to Vault');
     assert.equal(new Set(requests.filter(isRestart).map(({ body }) => body)).size, 1, 'one restart');

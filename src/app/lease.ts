@@ -23,7 +23,7 @@ export function readLeaseArguments([action, ...words]: readonly string[]): Shell
 }
 
 /** A program can't set a variable in the shell that started it, so the temporary token needs a new shell. */
-const openShell = `echo 'This new shell uses the temporary token. To return to your own login, type exit.' && { "\${SHELL:-sh}" || true; }`;
+const openShell = `echo 'This new shell uses the temporary token, unless its startup files set another. To return to your own login, type exit.' && { "\${SHELL:-sh}" || true; }`;
 
 /** Returns the exit code. Throws if no Vault CLI is installed. */
 export function runLease(command: ShellCommand, env: NodeJS.ProcessEnv, opensShell: boolean): number {

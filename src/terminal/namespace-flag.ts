@@ -68,14 +68,17 @@ function qualifyWords(command: Command, words: readonly string[], namespace: Nam
   // The parser would skip an empty name, and the command would then cover the whole namespace.
   const filled = words.map((word) => (word.match(oneName) === null ? 'name' : word));
   const isSubject = words.map((_, at) => argumentAt(command, filled, at) === command.positional[0]);
-  // A command for a secret must not fall back to the whole namespace if a script's variable is empty.
-  if (!isSubject.includes(true))
-    return { words: subjectOf(command) === 'scope' ? words.toSpliced(2, 0, namespace) : words };
+  // A command that needs a name must not fall back to the whole namespace if a script's variable is empty.
+  const needsName = subjectOf(command) === 'secret' || command.name === 'secret leaked';
+  if (!isSubject.includes(true)) return { words: needsName ? words : words.toSpliced(2, 0, namespace) };
   const names = words.filter((_, at) => isSubject[at]).flatMap((word) => word.match(oneName) ?? ['']);
   const isInside = (name: string): boolean =>
     name.includes('/') ? name.startsWith(`${namespace}/`) : name !== '';
   if (!names.map(withoutCluster).every(isInside))
     return { problem: 'with --namespace, specify only the names of secrets in that namespace' };
+  // A pattern also matches Vault paths, which secrets in other namespaces may read.
+  if (names.some((name) => /[*∗@]/.test(name)))
+    return { problem: '--namespace can’t be combined with a pattern or a user' };
   const qualify = (name: string): string => {
     const bare = withoutCluster(name);
     return bare.includes('/') ? name : `${name.slice(0, -bare.length)}${namespace}/${bare}`;

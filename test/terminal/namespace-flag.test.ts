@@ -13,6 +13,7 @@ test.each([
   ['secret leaked a b -n media', 'secret leaked media/a media/b'],
   ['secret freeze --reason x -n media', 'secret freeze media --reason x'],
   ['secret rotate -n media --confirm', 'secret rotate --confirm'],
+  ['secret leaked -n media --confirm', 'secret leaked --confirm'],
   ['secret freeze --reason -n media', 'secret freeze --reason -n media'],
   ['secret rotate a -- -n media', 'secret rotate a -- -n media'],
 ])('%s means %s', (typed, meant) => {
@@ -25,6 +26,8 @@ test.each([
   ['secret leaked  -n media', 'in that namespace'],
   ['secret leaked , -n media', 'in that namespace'],
   ['secret freeze  -n media', 'in that namespace'],
+  ['secret rotate * -n media', 'a pattern'],
+  ['secret leaked @U024BE7LH -n media', 'a user'],
   ['secret thaw -n', 'one namespace'],
   ['secret rotate a -n --dry-run', 'one namespace'],
   ['secret rotate a -n *', 'one namespace'],

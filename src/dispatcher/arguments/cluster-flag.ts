@@ -33,6 +33,8 @@ export function applyClusterFlag(
   if (names === null && field.required)
     return { rawArgs, errors: [`${argumentName(field)} must be specified with --cluster`] };
   const located = (names ?? ['']).map((name) => locateName({ focus }, name));
+  if (located.some(({ name }) => /^(?:<?@|[UW][A-Z0-9]{7,20}$)/.test(name)))
+    return { rawArgs, errors: ['--cluster can’t be combined with a user'] };
   if (located.some(({ cluster = '' }) => lowerCase(cluster) !== focus))
     return { rawArgs, errors: [`${argumentName(field)} and --cluster specify different clusters`] };
   const qualified = located.map(qualifiedName);

@@ -128,9 +128,12 @@ class WordParser {
     else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
   }
 
-  /** Threat: with an empty variable, `--reason $WHY --dry-run` would be a real run whose reason is "--dry-run". */
-  #startsWithLimitingFlag([word = '', ...rest]: readonly string[]): boolean {
-    return /^--(?:dry-run|plan|cluster)(?:=|$)/.test(word) && !this.#wasQuoted(rest);
+  /**
+   * Threat: with an empty variable, `--reason $WHY --dry-run` would be a real run whose reason is "--dry-run". Quotes
+   * make no difference, because every argument from a shell counts as quoted.
+   */
+  #startsWithLimitingFlag([word = '']: readonly string[]): boolean {
+    return /^(?:--(?:dry-run|plan|cluster|namespace)|-n)(?:=|$)/.test(word);
   }
 
   /**

@@ -69,6 +69,11 @@ describe('argument parsing', () => {
     expect(rawArgsOf(line)).toEqual(fields);
   });
 
+  test.each(['--dry-run', '--namespace=media', '-n'])('%s from a shell isn’t a reason', (flag) => {
+    const parsed = dispatcher.parse(['secret', 'freeze', '--reason', flag], admin, () => true);
+    expect(parsed).toMatchObject({ card: { title: expect.stringContaining('--reason needs a value') } });
+  });
+
   test('refuses a value in place of a cluster', () => {
     const { title } = cardOf('secret sync a/b --cluster 9f86d081884c7d659a2feaa0c55ad015');
     expect(title).toContain('looks like a secret value');
@@ -101,6 +106,7 @@ describe('argument parsing', () => {
     ['secret rotate a/b --cluster --dry-run', '--cluster is not a valid cluster name'],
     ['secret rotate a/b --cluster a --cluster b', '--cluster was specified twice'],
     ['secret rotate a/b --reason --cluster staging', '--reason needs a value'],
+    ['secret leaked @U024BE7LH --cluster staging', 'can’t be combined with a user'],
     ['secret activity --cluster staging', 'can’t be limited to one cluster'],
     ['vault status --cluster staging', 'did you mean --vault?'],
     ['secret list media home', 'unexpected argument “home”'],

@@ -272,7 +272,7 @@ test('the sample installs without `snapshots`, as its comment suggests', async (
 });
 
 test('a custom issuer’s image gets the admin Secret, and only the worker gets the token for Vault', async () => {
-  const issuers = [{ ...garage, type: 'custom', image: 'issuer:1', command: ['issuer'] }];
+  const issuers = [{ ...garage, type: 'custom', image: 'issuer:1', command: ['issuer'], deleteAfter: 0 }];
   const values = { ...((await sampleValues()) as object), worker: { enabled: true, issuers } };
   const objects = parseManifests(await renderChart({ name: 'chatelaine', namespace: 'chatelaine', values }));
   const mounting = (...names: readonly string[]) => [{ volumeMounts: names.map((name) => ({ name })) }];
@@ -285,6 +285,7 @@ test('a custom issuer’s image gets the admin Secret, and only the worker gets 
     ({ kind, metadata }) => kind === 'CronJob' && metadata.name === 'issuer-garage',
   );
   expect(cronJob).toMatchObject({ spec: { jobTemplate: { spec: { template: { spec } } } } });
+  expect(JSON.stringify(cronJob)).toContain('{"name":"ISSUER_DISABLES","value":"false"}');
 });
 
 test('covers every chart value', async () => {

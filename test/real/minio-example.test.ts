@@ -27,11 +27,11 @@ beforeAll(async () => {
 
 beforeEach(({ skip }) => skip(Boolean(missing), String(missing)));
 
-async function openExample(entry: object, { secret = admin, url = minio.url } = {}) {
+async function openExample(entry: object, { secret = admin, url = minio.url, disables = true } = {}) {
   const folder = await mkdtemp(join(processes.folder, 'admin-'));
   for (const [key, value] of Object.entries(secret)) await writeFile(join(folder, key), value);
   const PATH = [dirname(await programPath('mc')), process.env['PATH']].join(delimiter);
-  const variables = { PATH, ISSUER_ADMIN: folder, ISSUER_URL: url, ISSUER_CA: '' };
+  const variables = { PATH, ISSUER_ADMIN: folder, ISSUER_URL: url, ISSUER_CA: '', ISSUER_DISABLES: String(disables) };
   return (await serveCommand([minioExample], variables, entry)).issuer;
 }
 
@@ -60,7 +60,9 @@ test('never gives a key more than its own policy allows', async () => {
   const statement = { Effect: 'Allow', Action: ['s3:GetObject'], Resource: ['arn:aws:s3:::reports/*'] };
   await writeFile(policy, JSON.stringify({ Version: '2012-10-17', Statement: [statement] }));
   await minio.mc('admin', 'user', 'svcacct', 'edit', 'minio', first.id, '--policy', policy);
-  const issuer = await openExample({ identity: 'reports' });
+  const disabling = await openExample({ identity: 'reports' });
+  await expect(disabling.create('reports-chatelaine-v2', first.id)).rejects.toThrow('invalid-settings');
+  const issuer = await openExample({ identity: 'reports' }, { disables: false });
   const created = await issuer.create('reports-chatelaine-v2', first.id);
   expect(await issuer.works(created)).toBe(true);
   await expect(issuer.disable(created.id)).rejects.toThrow('invalid-settings');

@@ -8,6 +8,7 @@ sidecar gets the admin Secret, and only the worker gets the token for Vault. The
 {{- $image := required (printf "worker.issuers: %s needs an image" .name) .image -}}
 {{- $command := required (printf "worker.issuers: %s needs a command" .name) .command -}}
 {{- $env := dict "HOME" "/tmp" "ISSUER_ADMIN" .credentialDirectory "ISSUER_URL" .url "ISSUER_CA" .caCertificates "ISSUER_OPTIONS" (.options | default dict | toJson) -}}
+{{- $_ := set $env "ISSUER_DISABLES" (ne (toString .deleteAfter) "0" | toString) -}}
 volumeMounts:
   - { name: calls, mountPath: {{ .callDirectory }} }
 initContainers:

@@ -31,7 +31,13 @@ async function openExample(entry: object, { secret = admin, url = minio.url, dis
   const folder = await mkdtemp(join(processes.folder, 'admin-'));
   for (const [key, value] of Object.entries(secret)) await writeFile(join(folder, key), value);
   const PATH = [dirname(await programPath('mc')), process.env['PATH']].join(delimiter);
-  const variables = { PATH, ISSUER_ADMIN: folder, ISSUER_URL: url, ISSUER_CA: '', ISSUER_DISABLES: String(disables) };
+  const variables = {
+    PATH,
+    ISSUER_ADMIN: folder,
+    ISSUER_URL: url,
+    ISSUER_CA: '',
+    ISSUER_DISABLES: String(disables),
+  };
   return (await serveCommand([minioExample], variables, entry)).issuer;
 }
 

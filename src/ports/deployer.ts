@@ -164,6 +164,8 @@ export interface DirectoryFilter {
  */
 export interface DeployUnit {
   readonly id: UnitName;
+  /** The service account (Flux) or project (Argo CD) that limits what it may deploy. Absent for the default. */
+  readonly runsAs?: string | undefined;
   /** Absent for Flux, which uses the directory's kustomization file, or else every manifest under the directory. */
   readonly tool?: BuildTool;
   /** Applies if the directory is built as a plain directory. If absent, subdirectories are ignored. */

@@ -27,6 +27,7 @@ export function unitsOf(id: UnitName, spec: ApplicationSpec, branch: GitBranch):
     if (path === undefined || !tracksBranch(source, branch)) return [];
     return {
       id,
+      runsAs: spec.project === 'default' ? undefined : spec.project,
       path,
       tool,
       directory,

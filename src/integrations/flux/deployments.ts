@@ -60,6 +60,7 @@ function toUnit({ kustomizations }: FluxObjects, kustomization: Kustomization): 
     dependsOn.some((each) => each.namespace === namespace && each.name === name);
   return {
     id: { namespace, name },
+    runsAs: kustomization.serviceAccount,
     path,
     components,
     decrypts: decryption?.provider === 'sops',

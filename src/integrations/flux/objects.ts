@@ -16,6 +16,7 @@ export interface Kustomization extends PlainObjectName {
   readonly path: string;
   /** Flux sets this namespace on every object that it applies, so the Kustomization's files don't need to name one. */
   readonly targetNamespace?: Namespace;
+  readonly serviceAccount?: string;
   /** The directories of the kustomize components that it adds, relative to the repository root. */
   readonly components: readonly string[];
   /**
@@ -86,6 +87,7 @@ const KustomizationManifest = z.object({
     wait: z.boolean().nullish(),
     suspend: z.boolean().nullish(),
     targetNamespace: Namespace.nullish(),
+    serviceAccountName: boundedText().nullish(),
     sourceRef: z.object({ kind: boundedText(), ...Reference.shape }),
     dependsOn: listOf(Reference),
     decryption: z
@@ -131,6 +133,7 @@ export function readKustomization(object: unknown): Kustomization | undefined {
     dependsOn: spec.dependsOn.map((each) => inNamespace(each, metadata.namespace)),
     ...omitNullish({
       targetNamespace: spec.targetNamespace,
+      serviceAccount: spec.serviceAccountName,
       decryption: decryptionOf(spec.decryption),
       variables: variablesOf(spec.postBuild),
     }),

@@ -22,7 +22,7 @@ export function buildShortExternalSecret(
 ): Readonly<Record<string, unknown>> {
   const { name, namespace, how, secret, key, properties } = parts;
   const canonical = goDuration(refreshInterval);
-  const interval = theirs === undefined || /m0s$/.test(theirs) ? canonical : refreshInterval;
+  const interval = theirs === undefined || theirs.endsWith('m0s') ? canonical : refreshInterval;
   return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',

@@ -17,12 +17,20 @@ export interface Formatting {
 
 export const defaultFormatting: Formatting = { marker: true, indent: 2, indentLists: true, eol: '\n' };
 
+export interface ExampleFile extends TextFile {
+  /** Whether the file starts with an object of another kind, to which its schema comment belongs. */
+  readonly isMixed?: boolean;
+}
+
 /** Infers the formatting from the nearest neighbour. */
-export function inferFormatting(neighbours: readonly TextFile[]): Formatting {
+export function inferFormatting(neighbours: readonly ExampleFile[]): Formatting {
   const [first] = neighbours;
   if (first === undefined) return defaultFormatting;
   const { text } = first;
-  const comment = neighbours.map((each) => schemaComment(each.text)).find((each) => each !== undefined);
+  const comment = neighbours
+    .filter(({ isMixed }) => isMixed !== true)
+    .map((each) => schemaComment(each.text))
+    .find((each) => each !== undefined);
   const list = /^([ ]*)[\w.-]+:[ \t]*\r?\n([ ]*)- /m.exec(text);
   return {
     marker: /^(?:#.*\r?\n)*---/.test(text),
@@ -33,8 +41,9 @@ export function inferFormatting(neighbours: readonly TextFile[]): Formatting {
   };
 }
 
+/** Threat: the comment has a character that the deployer's YAML parser takes for a line break. */
 function schemaComment(text: string): string | undefined {
-  return /^# yaml-language-server: \$schema=\S+/m.exec(text)?.[0];
+  return /^# yaml-language-server: \$schema=[!-~]{1,300}/m.exec(text)?.[0];
 }
 
 /** Sorts the keys of a manifest as in a model, at every depth. Keys that the model lacks keep their positions. */

@@ -250,3 +250,7 @@ function removeKey(opened: OpenKustomization, { list, keyAt }: ListInText): stri
   const { resources: _, ...rest } = plain;
   return applyChecked(opened, removeLines(text, keyAt, end), rest);
 }
+
+export function newKustomization(resources: readonly string[]): Readonly<Record<string, unknown>> {
+  return { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', resources };
+}

@@ -4,15 +4,15 @@ import { basename } from 'node:path/posix';
 import type { Namespace, PlainObjectName } from '../../core/names/names.ts';
 import { type PathTemplate, templatePattern } from '../../core/names/path-templates.ts';
 import { pathsBuilt } from './built-paths.ts';
+import type { ExampleFile } from './formatting.ts';
 import { isChartTemplate, renderForReading } from './helm-chart.ts';
-import type { TextFile } from './kustomization.ts';
 import type { ManifestKind, RepositoryReader, RepositorySnapshot } from './manifests.ts';
 import { readText } from './references.ts';
 import { type ManifestFile, objectsIn, type Survey } from './survey.ts';
 import type { PlainMap } from './yaml.ts';
 
 /** An existing object of the wanted kind, with its file. */
-export interface Neighbour extends TextFile {
+export interface Neighbour extends ExampleFile {
   readonly manifest: PlainMap;
 }
 
@@ -71,11 +71,9 @@ function examplesIn(
   { path, text, objects }: Pick<ManifestFile, 'path' | 'text' | 'objects'>,
   kind: ManifestKind,
 ): readonly Neighbour[] {
-  // In a file with several kinds, a schema comment may be meant for another one.
-  const own = objects[0]?.kind === kind ? text : text.replace(/^# yaml-language-server:.*\r?\n/gm, '');
   return objects
     .filter((each) => each.kind === kind)
-    .map(({ plain }) => ({ path, text: own, manifest: plain }));
+    .map(({ plain }) => ({ path, text, isMixed: objects[0]?.kind !== kind, manifest: plain }));
 }
 
 async function readExamples(

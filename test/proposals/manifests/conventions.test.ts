@@ -60,3 +60,10 @@ test('a schema comment for another kind is not copied', async () => {
   const above = `# yaml-language-server: $schema=deployment.json\n${deployment('web')}---\n`;
   expect(await textNextTo((name) => above + secret(name))).toBe(secret('jellyfin'));
 });
+
+test('a schema comment ends at a character that may be a line break', async () => {
+  const comment = '# yaml-language-server: $schema=secret.json';
+  expect(await textNextTo((name) => `${comment}\u0085{}\n${secret(name)}`)).toBe(
+    `${comment}\n${secret('jellyfin')}`,
+  );
+});

@@ -18,6 +18,7 @@ const groups = { Application: 'argoproj.io', Deployment: 'apps', ExternalSecret:
 export interface App {
   readonly name: string;
   readonly namespace?: string;
+  readonly project?: string;
   readonly server?: string;
   /** Fields of the source, or of each source. For an ApplicationSet, those of its template. */
   readonly source: object | readonly object[];
@@ -38,10 +39,11 @@ export async function argoSnapshot(files: Files, apps: readonly App[]): Promise<
     applied = [],
     generates,
     server,
+    project = 'default',
     syncOptions,
   }: App) => {
     const spec = {
-      project: 'default',
+      project,
       destination: { server: server ?? 'https://kubernetes.default.svc', namespace },
       syncPolicy: { syncOptions },
       sources: [source].flat().map((each) => ({ repoURL, targetRevision: 'HEAD', ...each })),

@@ -51,7 +51,7 @@ function fluxKustomization(
   const nameLabel = 'app.kubernetes.io/name';
   const spec = {
     ...pick(own, 'interval', 'prune', 'sourceRef', 'serviceAccountName'),
-    ...pick(common, 'interval', 'retryInterval', 'timeout', 'prune', 'wait', 'dependsOn'),
+    ...pick(common, 'interval', 'retryInterval', 'timeout', 'prune', 'wait'),
     ...(valueAt(own, 'commonMetadata', 'labels', nameLabel) !== undefined && {
       commonMetadata: { labels: { [nameLabel]: id.name } },
     }),

@@ -9,7 +9,7 @@ import { type DeployUnit, type UnitName, unitObject } from '../../../ports/deplo
 import { describeUnit } from '../build-tool.ts';
 import { kustomizationIn, pathsBuilt } from '../built-paths.ts';
 import { inferFormatting, writeManifest } from '../formatting.ts';
-import { addResource, localEntries, type TextFile } from '../kustomization.ts';
+import { addResource, localEntries, newKustomization, type TextFile } from '../kustomization.ts';
 import { resourceEntry } from '../listing.ts';
 import type { Declaration, RepositoryReader, RepositorySnapshot } from '../manifests.ts';
 import { chartFile, chartRootOf } from '../new-chart.ts';
@@ -18,7 +18,7 @@ import { withPlanned } from '../plan/planned-snapshot.ts';
 import { type Survey, surveyAround } from '../survey.ts';
 import { textOf, valueAt } from '../yaml.ts';
 import { buildDeclaration } from './declaration.ts';
-import { findPeers } from './peers.ts';
+import { findPeers, matchesCluster } from './peers.ts';
 import { type DeclaredSibling, findSiblings, readDeclarations, type Sibling } from './siblings.ts';
 
 export interface NewApp {
@@ -42,7 +42,8 @@ export async function planNewApp(
   if ((await repository.listFolder(folder)) !== undefined) return undefined;
   const peers = findPeers(await siblingsFor(snapshot, template, target), target.namespace);
   const site = chooseSite(peers, target);
-  if (site === undefined) return undefined;
+  if (site === undefined || !matchesCluster(site.model, await snapshot.units(), target.namespace))
+    return undefined;
   const { path, id, model } = site;
   const built = buildDeclaration(model, peers, { id, folder, namespace: target.namespace });
   const survey = await surveyAround(snapshot, path, id, model.parent);
@@ -100,7 +101,7 @@ function chooseSite(siblings: readonly DeclaredSibling[], target: PlainObjectNam
 function siteLike(model: DeclaredSibling, target: PlainObjectName): Site | undefined {
   const { id } = model.unit;
   const template = PathTemplate.safeParse(generalise(model.path, model)).data;
-  const name = ResourceName.safeParse(id.name.replace(model.app, target.name)).data;
+  const name = ResourceName.safeParse(fillPath(generaliseName(id.name, model) as PathTemplate, target)).data;
   const namespace = Namespace.parse(id.namespace === model.namespace ? target.namespace : id.namespace);
   // Both deployers put the name in a label, which is limited to 63 characters.
   if (template === undefined || name === undefined || name.length > 63) return undefined;
@@ -112,7 +113,15 @@ function generalise(path: string, { app, namespace }: Sibling): string {
   const folders = dirname(path).split('/');
   const appAt = folders.lastIndexOf(app);
   const named = folders.map((each) => (each === namespace ? '{namespace}' : each));
-  return join(...(appAt < 0 ? named : named.with(appAt, '{app}')), basename(path).replace(app, '{app}'));
+  return join(
+    ...(appAt < 0 ? named : named.with(appAt, '{app}')),
+    generaliseName(basename(path), { app, namespace }),
+  );
+}
+
+function generaliseName(name: string, { app, namespace = app }: Pick<Sibling, 'app' | 'namespace'>): string {
+  const qualified = `${namespace}-${app}`;
+  return name.includes(qualified) ? name.replace(qualified, '{namespace}-{app}') : name.replace(app, '{app}');
 }
 
 /** Threat: the new unit replaces one with the same name, which then deletes everything that it had deployed. */
@@ -160,11 +169,7 @@ async function listLike(
   const model = await kustomizationIn(repository, modelFolder);
   if (model === undefined) return [];
   const prefix = localEntries(model, 'resources').some((each) => each.startsWith('./')) ? './' : '';
-  const list = {
-    apiVersion: 'kustomize.config.k8s.io/v1beta1',
-    kind: 'Kustomization',
-    resources: [`${prefix}${basename(file)}`],
-  };
+  const list = newKustomization([`${prefix}${basename(file)}`]);
   return [
     { path: join(dirname(file), basename(model.path)), text: writeManifest(list, inferFormatting([model])) },
   ];

@@ -1,6 +1,7 @@
 /** Decides with which permissions a new app is deployed. */
 
 import type { Namespace } from '../../../core/names/names.ts';
+import type { DeployUnit } from '../../../ports/deployer.ts';
 import { valueAt } from '../yaml.ts';
 import type { DeclaredSibling } from './siblings.ts';
 
@@ -21,6 +22,24 @@ export function findPeers(
   return siblings.filter(
     (each) => permissionsOf(each) === agreed && valueAt(each.manifest, 'spec', 'kubeConfig') === undefined,
   );
+}
+
+/**
+ * Whether the project or service account in the model's file is the one that the model and all the namespace's units
+ * really have. Threat: they are restricted by a patch, or in files that weren't read, and the new app wouldn't be.
+ */
+export function matchesCluster(
+  { manifest: { spec }, unit }: DeclaredSibling,
+  units: readonly DeployUnit[],
+  namespace: Namespace,
+): boolean {
+  const project = valueAt(spec, 'project');
+  const written = project === 'default' ? undefined : (project ?? valueAt(spec, 'serviceAccountName'));
+  const own = units.filter(
+    ({ targetNamespace, defaultNamespace, id }) =>
+      (targetNamespace ?? defaultNamespace ?? id.namespace) === namespace,
+  );
+  return [unit, ...own].every(({ runsAs }) => runsAs === written);
 }
 
 /** If the namespaces are unknown, apps that share a service account may all belong to one team. */

@@ -48,7 +48,12 @@ describe('with an Argo CD Application for each app', () => {
     const applied = all.map(([name]) => `Application ${name}`);
     return argoSnapshot({ ...Object.fromEntries(own), ...files }, [
       { name: 'root', namespace: 'argocd', source: { path: 'argocd' }, applied, ...root },
-      ...all.map(([name, namespace]) => ({ name, namespace, source: { path: `apps/${name}` } })),
+      ...all.map(([name, namespace, project]) => ({
+        name,
+        namespace,
+        project,
+        source: { path: `apps/${name}` },
+      })),
       ...others,
     ]);
   }
@@ -113,6 +118,11 @@ describe('with an Argo CD Application for each app', () => {
       { root: { source: { path: 'argocd', directory: { exclude: 'j*' } } } },
     ],
     ['the directory holds a disabled app', { files: { 'apps/jellyfin/web.yaml': deployment('jellyfin') } }],
+    ['a patch changes their project', { spec: () => ({ project: 'default' }) }],
+    [
+      'an app that is declared elsewhere has another project',
+      { others: [{ name: 'x', project: 'strict', source: { path: 'x' } }] },
+    ],
     ['the file exists', { files: { [declared]: '# Disabled\n' } }],
     [
       'another file has the name',

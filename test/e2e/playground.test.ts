@@ -211,3 +211,10 @@ it('never links outside the machine, even to a pull request that is not listed y
   await say(page, '/secret new media/jellystat token --category application --reason "statistics"');
   await pull(page).getByRole('heading', { name: /#1$/ }).waitFor(patience);
 });
+
+it('replaces an S3 key at its issuer, and disables the old one', async (context) => {
+  const { page } = use(context);
+  await say(page, '/secret rotate storage/backups');
+  await seeCard(page, /^✅ .*storage\/backups/);
+  await page.getByText('disabled', { exact: true }).waitFor({ ...patience, state: 'attached' });
+}, 120_000);

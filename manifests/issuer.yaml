@@ -362,7 +362,7 @@ spec:
 ---
 # Source: chatelaine/templates/worker/issuer-job-only.yaml
 # A Job with an issuer's label must be an exact copy of that issuer's Job, apart from its parameters. restore-job-only
-# leaves those labels to this policy, so it has to be applied later, which the order of the names ensures.
+# leaves those labels to this policy, so it has to be applied later: by name with Helm, and by sync wave with Argo CD.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -372,6 +372,7 @@ metadata:
     app.kubernetes.io/instance: chatelaine
   annotations:
     argocd.argoproj.io/sync-options: PruneLast=true
+    argocd.argoproj.io/sync-wave: '-1'
 spec:
   # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
@@ -484,6 +485,7 @@ metadata:
     app.kubernetes.io/instance: chatelaine
   annotations:
     argocd.argoproj.io/sync-options: PruneLast=true
+    argocd.argoproj.io/sync-wave: '-1'
 spec:
   policyName: chatelaine-issuer-job-only
   paramRef:
@@ -508,6 +510,7 @@ metadata:
     app.kubernetes.io/instance: chatelaine
   annotations:
     argocd.argoproj.io/sync-options: PruneLast=true
+    argocd.argoproj.io/sync-wave: '-1'
 spec:
   policyName: chatelaine-issuer-job-only
   paramRef:

@@ -36,7 +36,7 @@ An admission policy that limits the bot to copies of a CronJob's Job. It takes:
   purpose          what the CronJob is called in messages
   parameters       optional: the pod annotations that the bot may set, each with a pattern for its value. The CronJob
                    must have no pod annotations of its own.
-  pruneLast        optional: makes Argo CD remove the object only after it has updated the others
+  outlastsOthers   optional: makes Argo CD create the object before it updates the others, and remove it only afterwards
 */}}
 {{- define "chatelaine.jobPolicy" -}}
 {{- $root := .root -}}
@@ -154,9 +154,10 @@ metadata:
   name: {{ include "chatelaine.fullname" (first .).root }}-{{ last . }}
   labels:
     {{- include "chatelaine.labels" (first .).root | nindent 4 }}
-  {{- if (first .).pruneLast }}
+  {{- if (first .).outlastsOthers }}
   annotations:
     argocd.argoproj.io/sync-options: PruneLast=true
+    argocd.argoproj.io/sync-wave: '-1'
   {{- end }}
 {{- end }}
 

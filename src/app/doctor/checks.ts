@@ -75,13 +75,22 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
     ...(fleet === undefined
       ? singleClusterChecks(configuration.vault, parts, awaitingValues)
       : fleetChecks(configuration, fleet, awaitingValues)),
-    ...issuerChecks(configuration, parts.fleet),
+    ...issuerChecks(configuration, connectionsOf(parts)),
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
       : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),
     ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
   ];
+}
+
+/** For a fleet of one, `chatelaine doctor` connects to the Vault and to the cluster separately. */
+function connectionsOf({
+  fleet,
+  vault,
+  kubernetes,
+}: Adapters): Pick<FleetConnections, 'vaultOf' | 'clusterOf'> | undefined {
+  return fleet ?? (vault && kubernetes && { vaultOf: () => vault, clusterOf: () => kubernetes });
 }
 
 function singleClusterChecks(

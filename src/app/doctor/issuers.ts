@@ -16,20 +16,20 @@ const findings = findingsFor('Vault');
 
 export function issuerChecks(
   configuration: Configuration,
-  fleet: FleetConnections | undefined,
+  connections: Pick<FleetConnections, 'vaultOf' | 'clusterOf'> | undefined,
 ): readonly DoctorCheck[] {
   const { worker } = configuration;
-  if (worker?.issuers === undefined || fleet === undefined) return [];
+  if (worker?.issuers === undefined || connections === undefined) return [];
   const { namespace, issuers } = worker;
   const layout = layoutOf(configuration);
   const mounts = mountsOfVaults(configuration, layout, layout.home).map(({ mount }) =>
-    fleet.clusterOf(layout.home, mount),
+    connections.clusterOf(layout.home, mount),
   );
   const inspect = async (call: Call): Promise<readonly Finding[]> => {
     const entries = await Promise.all(
       layout.mounts.flatMap((mount) =>
         issuerEntriesIn(configuration, mount).map((entry) =>
-          checkEntry(fleet.vaultOf(mount).vault, entry, call),
+          checkEntry(connections.vaultOf(mount).vault, entry, call),
         ),
       ),
     );

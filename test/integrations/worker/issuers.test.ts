@@ -2,7 +2,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { backupsIssuer } from '../../../playground/issuers/backups.ts';
 import { startGarageStandIn } from '../../../playground/issuers/garage.ts';
 import { startWorld } from '../../../playground/world.ts';
-import { issuerChecks } from '../../../src/app/doctor/issuers.ts';
+import { createDoctorChecks } from '../../../src/app/doctor/checks.ts';
+import { systemClock } from '../../../src/core/clock.ts';
+import { silentLog } from '../../../src/core/log.ts';
 import { readOnlyPorts } from '../../../src/freeze/gate.ts';
 import type { IssuerAction, IssuerEntry } from '../../../src/ports/issuers.ts';
 import { startConnectProxy } from '../../support/connect-proxy.ts';
@@ -35,10 +37,11 @@ async function open(configuration: object = {}) {
     return issuers?.awaitOutcome({ ...action, id, entry, current }, call(30_000));
   }
   async function inspect(): Promise<readonly string[]> {
-    const checks = [
-      ...connections.home.inspectors({ role: 'chatelaine', replicas: async () => [] }).slice(0, 1),
-      ...issuerChecks(loaded.configuration, connections),
-    ];
+    const options = { loaded, clock: systemClock, log: silentLog, version: 'test' };
+    const checks = createDoctorChecks(options, {
+      vault: connections.main,
+      kubernetes: connections.home,
+    }).filter(({ area }) => area === 'Vault' || area === 'Kubernetes');
     const found = await Promise.all(checks.map((check) => check.inspect(call())));
     return found
       .flat()

@@ -39,6 +39,7 @@ export const workerExitCodes = {
   'still-in-use': 42,
   'issuer-tls': 43,
   'admin-missing': 44,
+  'delete-by-hand': 50,
 } as const satisfies Partial<Record<WorkerFailure, number>>;
 
 export type ReportedFailure = keyof typeof workerExitCodes;

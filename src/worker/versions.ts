@@ -20,6 +20,7 @@ type Target = Location & { readonly current: number };
 
 export interface ReadVersion {
   readonly version: number;
+  readonly createdTime: string;
   /** All keys and values, as JSON. */
   readonly data: SecretValue;
   /** The path's custom metadata. */
@@ -30,7 +31,7 @@ export interface ReadVersion {
 const Version = z.object({
   data: z.object({
     data: z.custom<object>((data) => typeof data === 'object' && data !== null),
-    metadata: z.object({ version: z.int(), custom_metadata: z.record(z.string(), z.string()).nullish() }),
+    metadata: z.object({ version: z.int(), created_time: z.string(), custom_metadata: z.record(z.string(), z.string()).nullish() }),
   }),
 });
 
@@ -50,7 +51,7 @@ export async function readVersion(
   if (version !== undefined && metadata.version !== version)
     throw new Error('Vault returned another version');
   const custom = metadata.custom_metadata ?? {};
-  return { version: metadata.version, data: new SecretValue(JSON.stringify(data)), custom };
+  return { version: metadata.version, createdTime: metadata.created_time, data: new SecretValue(JSON.stringify(data)), custom };
 }
 
 type Written = 'written' | 'conflict' | 'write-unanswered';

@@ -113,12 +113,39 @@ test('revokes nothing if the old version is restored in the meantime', async () 
   expect([await run('delete', { ...confirmedFirst, intercept }), await count()]).toEqual(['conflict', 2]);
 });
 
-test('reports a version that was restored during the last call, and then keeps the key that works', async () => {
-  const { run, ok, write, first, count } = await openKeyEntry(rig());
+test.each([
+  ['disable', 'UpdateKey', 'conflict', true],
+  ['delete', 'DeleteKey', 'stored-invalid', false],
+])('handles a version that was restored during the last call of %s', async (action, endpoint, reason, isSaved) => {
+  const { run, ok, write, first, works } = await openKeyEntry(rig());
   await ok('issue');
-  const intercept = before(calls('UpdateKey'), () => write(first));
-  expect(await run('disable', { ...confirmedFirst, intercept })).toBe('conflict');
+  const intercept = before(calls(endpoint), () => write(first));
+  expect([await run(action, { ...confirmedFirst, intercept }), await works()]).toEqual([reason, isSaved]);
+});
+
+test('reports a stored key that is disabled, and keeps the key that works', async () => {
+  const { run, ok, write, first, count } = await openKeyEntry(rig());
+  for (const action of ['issue', 'disable']) await ok(action, confirmedFirst);
+  await write(first);
+  expect(await run('scheduled')).toBe('stored-invalid');
   expect([await run('delete', { version: 2 }), await count()]).toEqual(['stored-invalid', 2]);
+});
+
+test('recognises its own write if a proxy sends it twice', async () => {
+  const { ok, works } = await openKeyEntry(rig());
+  await ok('issue', { intercept: (call, forward) => (isVaultWrite(call) ? forward().then(forward) : forward()) });
+  expect(await works()).toBe(true);
+});
+
+test('doesn’t prune a key that an undo stored again, or is about to', async () => {
+  const { run, ok, read, write, works } = await openKeyEntry(rig());
+  await ok('issue');
+  const second = await read();
+  await ok('issue');
+  await write(second);
+  for (const action of ['issue', 'disable', 'prune']) await ok(action, { version: 3 });
+  const intercept = before(calls('GetKeyInfo'), () => ok('enable', { version: 4 }));
+  expect([await run('prune', { version: 4, intercept }), await works(second)]).toEqual(['still-in-use', true]);
 });
 
 test('revokes the new key after a rollback', async () => {
@@ -163,7 +190,7 @@ test('keeps the keys of another entry that started with the same key', async () 
   await ok('issue');
   expect(await run('delete', { ...confirmedFirst, otherEntries: [other.entry] })).toBe('still-in-use');
   expect(await other.run('issue')).toBe('ok');
-  const shared = { entry: { initialId: first.id }, otherEntries: [{ ...other.entry, initialId: first.id }] };
+  const shared = { entry: { initialId: first.id }, otherEntries: [other.entry] };
   expect(await run('delete', { version: 1, ...shared })).toBe('confirmation-required');
   await ok('delete', confirmedFirst);
   expect([await works(await other.read()), await count()]).toEqual([true, 2]);
@@ -174,7 +201,8 @@ test('keeps the keys of another installation with the same settings', async () =
   await staging.ok('issue');
   const theirs = await staging.read();
   await staging.kv('DELETE', 'metadata');
-  const production = await openKeyEntry(rig(), staging.identity, staging.entry);
+  const production = staging;
+  await production.write(staging.first);
   await production.ok('issue');
   await production.ok('delete', confirmedFirst);
   expect(await staging.works(theirs)).toBe(true);
@@ -205,7 +233,7 @@ test('leaves a key disabled if the version has only its ID', async () => {
   await ok('issue');
   await ok('disable', confirmedFirst);
   await write({ id: first.id, secret: 'a-guess' });
-  expect([await run('enable', { version: 3 }), await works(first)]).toEqual(['stored-invalid', false]);
+  expect([await run('enable', { version: 3 }), await works(first)]).toEqual(['wrong-identity', false]);
 });
 
 test('checks every entry on the schedule', async () => {

@@ -35,8 +35,11 @@ async function enableAndTest(
 ): Promise<void> {
   const { issuer } = task;
   if (state === 'disabled') await issuer.enable(id);
-  if (await takesEffect(task, () => issuer.works(credential))) return;
-  // The stored secret wasn't this key's.
-  if (state === 'disabled') await issuer.disable(id);
-  throw new WorkerError('stored-invalid');
+  try {
+    if (!(await takesEffect(task, () => issuer.works(credential)))) throw new WorkerError('stored-invalid');
+  } catch (error) {
+    // The stored secret may not be this key's.
+    if (state === 'disabled') await issuer.disable(id);
+    throw error;
+  }
 }

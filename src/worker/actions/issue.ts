@@ -1,10 +1,10 @@
 /** Creates a credential like the stored one, and stores it once it works. */
 
 import { WorkerError } from '../error.ts';
-import { withCredential } from '../issuers/credentials.ts';
+import { credentialIn, isSameSecret, withCredential } from '../issuers/credentials.ts';
 import type { ListedKey, NewCredential } from '../issuers/issuer.ts';
 import { issuedName, issuedOrigin, lineageOf } from '../issuers/names.ts';
-import { type ReadVersion, writeVersion } from '../versions.ts';
+import { type ReadVersion, readVersion, writeVersion } from '../versions.ts';
 import {
   type IssuerTask,
   readCurrentVersion,
@@ -17,7 +17,9 @@ import {
 const storeWithinMs = 60_000;
 
 export async function checkIssue(task: IssuerTask): Promise<void> {
-  await findModel(task, await readCurrentVersion(task));
+  const { state } = await findModel(task, await readCurrentVersion(task));
+  // A rotation can replace a key that has expired, but the scheduled check has to report it.
+  if (task.current === undefined && state !== 'active') throw new WorkerError('stored-invalid');
 }
 
 export async function issueKey(task: IssuerTask): Promise<void> {
@@ -25,7 +27,7 @@ export async function issueKey(task: IssuerTask): Promise<void> {
   const stored = await readCurrentVersion({ ...task, current: undefined });
   if (stored.version !== task.current) return confirmEarlierAttempt(task, stored);
   const model = await findModel(task, stored);
-  const origin = { lineage: lineageOf(entry, model), version: stored.version + 1, createdAt: clock.now() };
+  const origin = { lineage: issuedOrigin(entry, model)?.lineage ?? lineageOf(stored), version: stored.version + 1, createdAt: clock.now() };
   const created = await issuer.create(issuedName(entry, origin), model.id);
   try {
     await store(task, stored, created, origin.createdAt + storeWithinMs);
@@ -63,7 +65,12 @@ async function store(
     { ...entry, current: stored.version },
     withCredential(stored.data, entry, created),
   );
-  if (result !== 'written') throw new WorkerError(result);
+  if (result === 'written') return;
+  // A proxy that repeats the write makes it conflict with itself.
+  const winner = result === 'conflict' && (await readVersion(vault, entry, stored.version + 1).catch(() => undefined));
+  if (!winner) throw new WorkerError('write-unanswered');
+  const credential = credentialIn(winner.data, entry);
+  if (credential === undefined || !isSameSecret(credential.secret, created.secret)) throw new WorkerError('conflict');
 }
 
 /** Succeeds if an earlier pod wrote the requested version, and died before it could say so. */

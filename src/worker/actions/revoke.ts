@@ -33,16 +33,21 @@ export async function revokeKeys(task: IssuerTask): Promise<void> {
   const credential = requireCredential(task, await readCurrentVersion(task));
   const keys = await issuer.list();
   const stored = await requireOwnKey(task, keys, credential);
-  if (stored.state !== 'active' || !(await issuer.works(credential))) throw new WorkerError('stored-invalid');
+  await requireWorking(task, stored, credential);
   const inUse = new Set([stored.id, ...(await idsOfOtherEntries(task))]);
   const replaced = await findReplaced(task, keys, inUse).catch(asObstacle);
-  const lineages = [stored, replaced.key ?? stored].map((key) => lineageOf(task.entry, key));
+  const lineages = [stored, replaced.key ?? stored].map((key) => issuedOrigin(task.entry, key)?.lineage);
+  const kept = new Set([...inUse, ...(await idsNotDue(task))]);
   const targets: ListedKey[] = [];
-  for (const key of keys.filter(({ id }) => !inUse.has(id)))
-    if (key === replaced.key || (await isObsolete(task, key, lineages, abandonedBefore))) targets.push(key);
+  for (const key of keys)
+    if (key === replaced.key || (!kept.has(key.id) && (await isObsolete(task, key, lineages, abandonedBefore)))) targets.push(key);
   await revoke(task, targets);
   await confirmRevoked(task, targets, replaced.credential);
   if (replaced.obstacle) throw replaced.obstacle;
+}
+
+async function requireWorking({ issuer }: IssuerTask, { state }: ListedKey, credential: IssuerCredential): Promise<void> {
+  if (state !== 'active' || !(await issuer.works(credential))) throw new WorkerError('stored-invalid');
 }
 
 function asObstacle(error: unknown): Replaced {
@@ -59,10 +64,12 @@ async function findReplaced(
   const earlier = await readVersion(task.vault, task.entry, task.version);
   if (earlier === undefined) throw new WorkerError('version-unavailable');
   const credential = requireCredential(task, earlier);
+  const listed = keys.find(({ id }) => id === credential.id);
   // An earlier pod may have just deleted the key, so that it still works for a moment.
-  if (credential.id !== undefined && !keys.some(({ id }) => id === credential.id)) return { credential };
+  if (credential.id !== undefined && listed === undefined) return { credential };
   const key = await findEarlierKey(task, keys, credential);
   if (key !== undefined) requireRevocable(task, key, inUse);
+  else if (listed && task.action !== 'disable' && !issuedOrigin(task.entry, listed)) throw new WorkerError('delete-by-hand');
   return { key, credential };
 }
 
@@ -73,7 +80,7 @@ function requireRevocable(
 ): void {
   if (inUse.has(key.id)) throw new WorkerError('still-in-use');
   // The bot has only verified this entry's apps. Those of another entry may still be switching from the same key.
-  const isConfigured = settings.entries.every((each) => (each.initialId === key.id) === (each === entry));
+  const isConfigured = key.id === entry.initialId && !settings.entries.some((other) => other !== entry && (other.initialId === undefined ? other.identity === key.name : other.initialId === key.id));
   const isOurs = issuedOrigin(entry, key) !== undefined || key.isRetired === true || isConfigured;
   if (!isOurs && isConfirmed !== true) throw new WorkerError('confirmation-required');
   if (action === 'prune' && key.state === 'active') throw new WorkerError('still-in-use');
@@ -82,16 +89,33 @@ function requireRevocable(
 async function isObsolete(
   task: IssuerTask,
   key: ListedKey,
-  lineages: readonly string[],
+  lineages: readonly (string | undefined)[],
   abandonedBefore: number,
 ): Promise<boolean> {
   const { entry, action, current = 0, version = current } = task;
   const origin = issuedOrigin(entry, key);
-  if (origin === undefined || !lineages.includes(origin.lineage)) return key.isRetired === true;
+  if (origin === undefined || !(await isFromThisVault(task, origin, lineages))) return key.isRetired === true;
   // Check-and-set keeps a paused worker from storing a key for an existing version. For the next one, only time does.
   if (origin.version > current) return origin.createdAt < abandonedBefore;
   if (action !== 'prune') return true;
   return (key.state !== 'active' && origin.version <= version) || wasNeverStored(task, key, origin.version);
+}
+
+async function isFromThisVault({ vault, entry }: IssuerTask, { lineage, version }: { readonly lineage: string; readonly version: number }, known: readonly (string | undefined)[]): Promise<boolean> {
+  if (known.includes(lineage)) return true;
+  const previous = await readVersion(vault, entry, version - 1);
+  return previous !== undefined && lineageOf(previous) === lineage;
+}
+
+/** Vault keeps ten versions by default. */
+const maxVersionsRead = 20;
+
+/** After an undo, an old key is also in a version after the one that is pruned, and is deleted when that one is due. */
+async function idsNotDue(task: IssuerTask): Promise<readonly (string | undefined)[]> {
+  const { action, entry, current = 0, version = current } = task;
+  if (action !== 'prune') return [];
+  const length = Math.min(current - version - 1, maxVersionsRead);
+  return await Promise.all(Array.from({ length }, (_, back) => storedId(task, entry, current - 1 - back)));
 }
 
 /** If the key's version can't be read, an app may have the key. */
@@ -123,8 +147,10 @@ async function storedId(
 
 async function revoke(task: IssuerTask, targets: readonly ListedKey[]): Promise<void> {
   for (const { id, state } of targets) {
-    // Someone may have restored the version that has this key.
-    await readCurrentVersion(task);
+    await requireNotRestored(task, targets);
+    // An undo enables its key before it changes Vault.
+    if (task.action === 'prune' && (await task.issuer.list()).some((key) => key.id === id && key.state !== state))
+      throw new WorkerError('still-in-use');
     if (task.action !== 'disable') await task.issuer.delete(id);
     else if (state === 'active') await task.issuer.disable(id);
   }
@@ -142,5 +168,19 @@ async function confirmRevoked(
   const isRevoked = async (): Promise<boolean> =>
     !(await issuer.list()).some(remains) && !(replaced !== undefined && (await issuer.works(replaced)));
   if (!(await takesEffect(task, isRevoked))) throw new WorkerError('issuer-unexpected');
-  await readCurrentVersion(task);
+  await requireNotRestored(task, targets);
+}
+
+/** Throws if Vault has changed. Someone may have restored a version with one of the keys, which then has to work. */
+async function requireNotRestored(task: IssuerTask, targets: readonly ListedKey[]): Promise<void> {
+  const { issuer, entry, current } = task;
+  const { version } = await readCurrentVersion({ ...task, current: undefined });
+  if (version === current) return;
+  const id = await storedId(task, entry, version);
+  if (targets.some((key) => key.id === id && key.state === 'active')) {
+    const restored = (await issuer.list()).find((key) => key.id === id);
+    if (restored === undefined) throw new WorkerError('stored-invalid');
+    if (restored.state === 'disabled') await issuer.enable(restored.id);
+  }
+  throw new WorkerError('conflict');
 }

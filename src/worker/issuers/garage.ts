@@ -48,6 +48,7 @@ export function openGarage(context: IssuerContext): KeyIssuer {
     return expiration === undefined ? { neverExpires: true } : { expiration };
   };
   return {
+    identifiesDisabledKeys: true,
     list: async () => requireShape(z.array(Listed), successBody(await api('ListKeys'))).map(toListedKey),
     identify: async (credential) => (await findKey(api, credential))?.accessKeyId,
     async works(credential) {

@@ -46,6 +46,8 @@ export interface ListedKey {
 
 /** An issuer at which an identity can have several credentials at once. */
 export interface KeyIssuer {
+  /** Whether `identify` also works for a disabled key. */
+  readonly identifiesDisabledKeys?: true;
   /** Lists at least all of the entry's keys. */
   list(): Promise<readonly ListedKey[]>;
   /**

@@ -31,11 +31,11 @@ export function issuedOrigin(entry: EntrySettings, { name }: ListedKey): Origin 
 }
 
 /**
- * Identifies the hand-made key that a key descends from. Two installations with the same chart values may share an
- * issuer, and this keeps them from revoking each other's keys.
+ * Starts a lineage, which each later key inherits, from the version that holds a hand-made key. Two installations may
+ * share an issuer, chart values and that key, but not this timestamp, so they don't revoke each other's keys.
  */
-export function lineageOf(entry: EntrySettings, key: ListedKey): string {
-  return issuedOrigin(entry, key)?.lineage ?? digest(key.id);
+export function lineageOf({ createdTime }: { readonly createdTime: string }): string {
+  return digest(createdTime);
 }
 
 export function belongsToEntry(entry: EntrySettings, key: ListedKey): boolean {

@@ -52,6 +52,17 @@ test('ignores a note that was changed to name another key', async () => {
   expect(await works(first)).toBe(true);
 });
 
+test('leaves a key disabled if its secret is wrong, and says that it can’t delete it without its note', async () => {
+  const { run, ok, kv, read, write, first, works } = await openKeyEntry(rig());
+  for (const action of ['issue', 'disable']) await ok(action, confirmedFirst);
+  const second = await read();
+  await write({ id: first.id, secret: 'a-guess' });
+  expect([await run('enable', { version: 3 }), await works(first)]).toEqual(['stored-invalid', false]);
+  await write(second);
+  await kv('POST', 'metadata', { custom_metadata: { replaced: 'all' } });
+  expect(await run('prune', confirmedFirst)).toBe('delete-by-hand');
+});
+
 test('refuses the admin’s own key', async () => {
   const { run, write } = await openKeyEntry(rig(), 'admin');
   await write(rig().server.admin);

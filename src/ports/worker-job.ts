@@ -40,6 +40,7 @@ export const workerExitCodes = {
   'issuer-tls': 43,
   'admin-missing': 44,
   'delete-by-hand': 50,
+  'shared-credential': 51,
 } as const satisfies Partial<Record<WorkerFailure, number>>;
 
 export type ReportedFailure = keyof typeof workerExitCodes;

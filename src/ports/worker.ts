@@ -66,6 +66,7 @@ export const WorkerFailure = z.enum([
   'apply-unconfirmed',
   'invalid-settings',
   'still-in-use',
+  'shared-credential',
   'delete-by-hand',
   'issuer-tls',
   'admin-missing',
@@ -118,7 +119,9 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
   'apply-unconfirmed': 'the password may have changed, but the worker couldn’t log in with it',
   'invalid-settings': 'the issuer’s URL, options or entry are invalid',
   'admin-missing': 'the issuer’s admin Secret doesn’t exist, or is missing a key',
-  'delete-by-hand': 'the old credential no longer works, but the worker can’t verify its owner, so a person has to delete it at the issuer',
+  'delete-by-hand':
+    'the old credential no longer works, but the worker can’t verify its owner, so a person has to delete it at the issuer',
+  'shared-credential': 'another entry still has the old credential, and has to be rotated first',
   'still-in-use': 'the old credential may still be in use',
   'issuer-tls':
     'the database doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',

@@ -31,7 +31,11 @@ export interface ReadVersion {
 const Version = z.object({
   data: z.object({
     data: z.custom<object>((data) => typeof data === 'object' && data !== null),
-    metadata: z.object({ version: z.int(), created_time: z.string(), custom_metadata: z.record(z.string(), z.string()).nullish() }),
+    metadata: z.object({
+      version: z.int(),
+      created_time: z.string(),
+      custom_metadata: z.record(z.string(), z.string()).nullish(),
+    }),
   }),
 });
 
@@ -51,7 +55,12 @@ export async function readVersion(
   if (version !== undefined && metadata.version !== version)
     throw new Error('Vault returned another version');
   const custom = metadata.custom_metadata ?? {};
-  return { version: metadata.version, createdTime: metadata.created_time, data: new SecretValue(JSON.stringify(data)), custom };
+  return {
+    version: metadata.version,
+    createdTime: metadata.created_time,
+    data: new SecretValue(JSON.stringify(data)),
+    custom,
+  };
 }
 
 type Written = 'written' | 'conflict' | 'write-unanswered';

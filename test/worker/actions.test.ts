@@ -1,7 +1,8 @@
 /** Tests the actions that all issuers of keys share, against the simulated Garage. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Received, Reply } from '../../playground/http-stand-in.ts';
+import { startVault } from '../../playground/vault/stand-in.ts';
 import { type Intercept, openEntry, type RunOptions } from '../contract/issuers/entry.ts';
 import {
   before,
@@ -116,12 +117,15 @@ test('revokes nothing if the old version is restored in the meantime', async () 
 test.each([
   ['disable', 'UpdateKey', 'conflict', true],
   ['delete', 'DeleteKey', 'stored-invalid', false],
-])('handles a version that was restored during the last call of %s', async (action, endpoint, reason, isSaved) => {
-  const { run, ok, write, first, works } = await openKeyEntry(rig());
-  await ok('issue');
-  const intercept = before(calls(endpoint), () => write(first));
-  expect([await run(action, { ...confirmedFirst, intercept }), await works()]).toEqual([reason, isSaved]);
-});
+])(
+  'handles a version that was restored during the last call of %s',
+  async (action, endpoint, reason, isSaved) => {
+    const { run, ok, write, first, works } = await openKeyEntry(rig());
+    await ok('issue');
+    const intercept = before(calls(endpoint), () => write(first));
+    expect([await run(action, { ...confirmedFirst, intercept }), await works()]).toEqual([reason, isSaved]);
+  },
+);
 
 test('reports a stored key that is disabled, and keeps the key that works', async () => {
   const { run, ok, write, first, count } = await openKeyEntry(rig());
@@ -133,7 +137,9 @@ test('reports a stored key that is disabled, and keeps the key that works', asyn
 
 test('recognises its own write if a proxy sends it twice', async () => {
   const { ok, works } = await openKeyEntry(rig());
-  await ok('issue', { intercept: (call, forward) => (isVaultWrite(call) ? forward().then(forward) : forward()) });
+  await ok('issue', {
+    intercept: (call, forward) => (isVaultWrite(call) ? forward().then(forward) : forward()),
+  });
   expect(await works()).toBe(true);
 });
 
@@ -145,7 +151,10 @@ test('doesn’t prune a key that an undo stored again, or is about to', async ()
   await write(second);
   for (const action of ['issue', 'disable', 'prune']) await ok(action, { version: 3 });
   const intercept = before(calls('GetKeyInfo'), () => ok('enable', { version: 4 }));
-  expect([await run('prune', { version: 4, intercept }), await works(second)]).toEqual(['still-in-use', true]);
+  expect([await run('prune', { version: 4, intercept }), await works(second)]).toEqual([
+    'still-in-use',
+    true,
+  ]);
 });
 
 test('revokes the new key after a rollback', async () => {
@@ -188,7 +197,7 @@ test('keeps the keys of another entry that started with the same key', async () 
   const other = await openEntry(rig().vault, rig().issuer, { identity, idKey: 'id' });
   await other.write(first);
   await ok('issue');
-  expect(await run('delete', { ...confirmedFirst, otherEntries: [other.entry] })).toBe('still-in-use');
+  expect(await run('delete', { ...confirmedFirst, otherEntries: [other.entry] })).toBe('shared-credential');
   expect(await other.run('issue')).toBe('ok');
   const shared = { entry: { initialId: first.id }, otherEntries: [other.entry] };
   expect(await run('delete', { version: 1, ...shared })).toBe('confirmation-required');
@@ -200,11 +209,12 @@ test('keeps the keys of another installation with the same settings', async () =
   const staging = await openKeyEntry(rig());
   await staging.ok('issue');
   const theirs = await staging.read();
-  await staging.kv('DELETE', 'metadata');
-  const production = staging;
+  const { url, rootToken, close } = await startVault({ replicas: 1, now: () => Date.now() + 60_000 });
+  onTestFinished(close);
+  const vault = { address: url, rootToken, workerToken: rootToken };
+  const production = await openEntry(vault, rig().issuer, staging.entry);
   await production.write(staging.first);
-  await production.ok('issue');
-  await production.ok('delete', confirmedFirst);
+  for (const action of ['issue', 'delete']) expect(await production.run(action, confirmedFirst)).toBe('ok');
   expect(await staging.works(theirs)).toBe(true);
 });
 

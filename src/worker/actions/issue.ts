@@ -27,7 +27,11 @@ export async function issueKey(task: IssuerTask): Promise<void> {
   const stored = await readCurrentVersion({ ...task, current: undefined });
   if (stored.version !== task.current) return confirmEarlierAttempt(task, stored);
   const model = await findModel(task, stored);
-  const origin = { lineage: issuedOrigin(entry, model)?.lineage ?? lineageOf(stored), version: stored.version + 1, createdAt: clock.now() };
+  const origin = {
+    lineage: issuedOrigin(entry, model)?.lineage ?? lineageOf(stored),
+    version: stored.version + 1,
+    createdAt: clock.now(),
+  };
   const created = await issuer.create(issuedName(entry, origin), model.id);
   try {
     await store(task, stored, created, origin.createdAt + storeWithinMs);
@@ -67,10 +71,12 @@ async function store(
   );
   if (result === 'written') return;
   // A proxy that repeats the write makes it conflict with itself.
-  const winner = result === 'conflict' && (await readVersion(vault, entry, stored.version + 1).catch(() => undefined));
+  const winner =
+    result === 'conflict' && (await readVersion(vault, entry, stored.version + 1).catch(() => undefined));
   if (!winner) throw new WorkerError('write-unanswered');
   const credential = credentialIn(winner.data, entry);
-  if (credential === undefined || !isSameSecret(credential.secret, created.secret)) throw new WorkerError('conflict');
+  if (credential === undefined || !isSameSecret(credential.secret, created.secret))
+    throw new WorkerError('conflict');
 }
 
 /** Succeeds if an earlier pod wrote the requested version, and died before it could say so. */

@@ -26,6 +26,9 @@ interface Replaced {
   readonly obstacle?: WorkerError;
 }
 
+/** The stored keys by ID, each with the reason why it can't be revoked. */
+type InUse = ReadonlyMap<string | undefined, WorkerError>;
+
 export async function revokeKeys(task: IssuerTask): Promise<void> {
   const { issuer } = task;
   // Taken before Vault is read: a key that was already too old to be stored can't appear in a later version.
@@ -34,19 +37,30 @@ export async function revokeKeys(task: IssuerTask): Promise<void> {
   const keys = await issuer.list();
   const stored = await requireOwnKey(task, keys, credential);
   await requireWorking(task, stored, credential);
-  const inUse = new Set([stored.id, ...(await idsOfOtherEntries(task))]);
+  const inUse = new Map(
+    (await idsOfOtherEntries(task)).map((id) => [id, new WorkerError('shared-credential')]),
+  );
+  inUse.set(stored.id, new WorkerError('still-in-use'));
   const replaced = await findReplaced(task, keys, inUse).catch(asObstacle);
   const lineages = [stored, replaced.key ?? stored].map((key) => issuedOrigin(task.entry, key)?.lineage);
-  const kept = new Set([...inUse, ...(await idsNotDue(task))]);
+  const kept = new Set([...inUse.keys(), ...(await idsNotDue(task))]);
   const targets: ListedKey[] = [];
   for (const key of keys)
-    if (key === replaced.key || (!kept.has(key.id) && (await isObsolete(task, key, lineages, abandonedBefore)))) targets.push(key);
+    if (
+      key === replaced.key ||
+      (!kept.has(key.id) && (await isObsolete(task, key, lineages, abandonedBefore)))
+    )
+      targets.push(key);
   await revoke(task, targets);
   await confirmRevoked(task, targets, replaced.credential);
   if (replaced.obstacle) throw replaced.obstacle;
 }
 
-async function requireWorking({ issuer }: IssuerTask, { state }: ListedKey, credential: IssuerCredential): Promise<void> {
+async function requireWorking(
+  { issuer }: IssuerTask,
+  { state }: ListedKey,
+  credential: IssuerCredential,
+): Promise<void> {
   if (state !== 'active' || !(await issuer.works(credential))) throw new WorkerError('stored-invalid');
 }
 
@@ -55,11 +69,7 @@ function asObstacle(error: unknown): Replaced {
   throw error;
 }
 
-async function findReplaced(
-  task: IssuerTask,
-  keys: readonly ListedKey[],
-  inUse: ReadonlySet<string | undefined>,
-): Promise<Replaced> {
+async function findReplaced(task: IssuerTask, keys: readonly ListedKey[], inUse: InUse): Promise<Replaced> {
   if (task.version === undefined) return {};
   const earlier = await readVersion(task.vault, task.entry, task.version);
   if (earlier === undefined) throw new WorkerError('version-unavailable');
@@ -68,19 +78,26 @@ async function findReplaced(
   // An earlier pod may have just deleted the key, so that it still works for a moment.
   if (credential.id !== undefined && listed === undefined) return { credential };
   const key = await findEarlierKey(task, keys, credential);
-  if (key !== undefined) requireRevocable(task, key, inUse);
-  else if (listed && task.action !== 'disable' && !issuedOrigin(task.entry, listed)) throw new WorkerError('delete-by-hand');
+  if (key !== undefined) requireRevocable(task, key, inUse.get(key.id));
+  else if (listed && task.action !== 'disable' && !issuedOrigin(task.entry, listed))
+    throw new WorkerError('delete-by-hand');
   return { key, credential };
 }
 
 function requireRevocable(
   { settings, entry, action, isConfirmed }: IssuerTask,
   key: ListedKey,
-  inUse: ReadonlySet<string | undefined>,
+  obstacle: WorkerError | undefined,
 ): void {
-  if (inUse.has(key.id)) throw new WorkerError('still-in-use');
+  if (obstacle) throw obstacle;
   // The bot has only verified this entry's apps. Those of another entry may still be switching from the same key.
-  const isConfigured = key.id === entry.initialId && !settings.entries.some((other) => other !== entry && (other.initialId === undefined ? other.identity === key.name : other.initialId === key.id));
+  const isConfigured =
+    key.id === entry.initialId &&
+    !settings.entries.some(
+      (other) =>
+        other !== entry &&
+        (other.initialId === undefined ? other.identity === key.name : other.initialId === key.id),
+    );
   const isOurs = issuedOrigin(entry, key) !== undefined || key.isRetired === true || isConfigured;
   if (!isOurs && isConfirmed !== true) throw new WorkerError('confirmation-required');
   if (action === 'prune' && key.state === 'active') throw new WorkerError('still-in-use');
@@ -101,7 +118,11 @@ async function isObsolete(
   return (key.state !== 'active' && origin.version <= version) || wasNeverStored(task, key, origin.version);
 }
 
-async function isFromThisVault({ vault, entry }: IssuerTask, { lineage, version }: { readonly lineage: string; readonly version: number }, known: readonly (string | undefined)[]): Promise<boolean> {
+async function isFromThisVault(
+  { vault, entry }: IssuerTask,
+  { lineage, version }: { readonly lineage: string; readonly version: number },
+  known: readonly (string | undefined)[],
+): Promise<boolean> {
   if (known.includes(lineage)) return true;
   const previous = await readVersion(vault, entry, version - 1);
   return previous !== undefined && lineageOf(previous) === lineage;
@@ -149,7 +170,10 @@ async function revoke(task: IssuerTask, targets: readonly ListedKey[]): Promise<
   for (const { id, state } of targets) {
     await requireNotRestored(task, targets);
     // An undo enables its key before it changes Vault.
-    if (task.action === 'prune' && (await task.issuer.list()).some((key) => key.id === id && key.state !== state))
+    if (
+      task.action === 'prune' &&
+      (await task.issuer.list()).some((key) => key.id === id && key.state !== state)
+    )
       throw new WorkerError('still-in-use');
     if (task.action !== 'disable') await task.issuer.delete(id);
     else if (state === 'active') await task.issuer.disable(id);

@@ -69,7 +69,8 @@ export async function findEarlierKey(
   if (id !== undefined) return listedOwnKey(task, keys, id);
   const claimed = keys.find((key) => key.id === credential.id);
   if (claimed === undefined || claimed.state === 'unusable') return undefined;
-  if (claimed.state === 'active' || task.issuer.identifiesDisabledKeys) throw new WorkerError('wrong-identity');
+  if (claimed.state === 'active' || task.issuer.identifiesDisabledKeys)
+    throw new WorkerError('wrong-identity');
   return listedOwnKey(task, keys, claimed.id);
 }
 

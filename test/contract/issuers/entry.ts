@@ -136,11 +136,12 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
 }
 
 /** Keeps the Host header, which a signature covers. */
-async function pass(
-  target: string,
-  { method, url, headers, body }: Received,
-): Promise<Reply> {
-  const response = await request(target + url, { method, headers: { ...headers, connection: undefined }, body: body || undefined });
+async function pass(target: string, { method, url, headers, body }: Received): Promise<Reply> {
+  const response = await request(target + url, {
+    method,
+    headers: { ...headers, connection: undefined },
+    body: body || undefined,
+  });
   const date = String(response.headers['date']);
   return { status: response.statusCode, headers: { date }, body: (await response.body.text()) || undefined };
 }

@@ -2,20 +2,7 @@
 
 import { sentence } from '../../core/cards/card.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
-import {
-  findExpired,
-  findExpiring,
-  findFailingSync,
-  findLeaked,
-  findOldCredentials,
-  findOverdueKeys,
-  findPaused,
-  findPendingRevocations,
-  findRevokedInUse,
-  findUnappliedPasswords,
-  findUndelivered,
-  findUnreadableRecords,
-} from './findings.ts';
+import { findExpired, findExpiring, findFailingSync, findLeaked, findOldCredentials, findOverdueKeys, findPaused, findPendingRevocations, findRevokedInUse, findUnappliedPasswords, findUndelivered, findUnreadableRecords } from './findings.ts';
 import type { KindOfWork, LocatedFinding } from './item.ts';
 
 const rows = {
@@ -62,7 +49,7 @@ const rows = {
       next === 'revoke'
         ? `A replaced credential of ${what} may still be valid at its issuer.`
         : [
-            `A disabled credential of ${what} is overdue for deletion. Check its issuer with `,
+            `A disabled credential of ${what} is overdue for deletion. Delete it yourself, or check its issuer with `,
             { command: '/vault doctor' },
             '.',
           ],

@@ -3,11 +3,7 @@
 import type { KeyName } from '../../core/names/names.ts';
 import { findClustersThatOnlyRead } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import {
-  type DatabaseUsage,
-  isSetInAnyDatabase,
-  isSetInDatabase,
-} from '../../delivery/plan/database-usage.ts';
+import { type DatabaseUsage, isSetInAnyDatabase, isSetInDatabase } from '../../delivery/plan/database-usage.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { findProtections } from '../keys/protected.ts';
 import { checkNotParsed } from '../keys/template-uses.ts';
@@ -172,4 +168,13 @@ function checkNotInKeyPair({ target, source: { keys, metadata } }: KeyRotation):
     if (pair !== undefined) return { code: 'half-of-key-pair', target, key, pair: pair.properties };
   }
   return undefined;
+}
+
+/** An issuer settles where else a value is stored, but not whether data depends on it. */
+export function checkIssuerMayReplace(change: KeyRotation, context: PlanContext): Refusal | undefined {
+  const { metadata, keys, issuers = [] } = change.source;
+  const locations = readLocations(metadata.custom, keys);
+  const marked = keys.filter((key) => ['encryption-key', 'unreadable'].includes(locations.get(key) ?? ''));
+  if (marked.length > 0) return checkUnprotected({ ...change, source: { ...change.source, keys: marked } }, context);
+  return issuers.some(({ method }) => method === 'apply') ? checkNotParsedByTemplate(change, context) : undefined;
 }

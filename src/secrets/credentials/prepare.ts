@@ -1,24 +1,13 @@
 /** Gets the issuers and the records ready for a new version, so that no old credential can be forgotten after it. */
 
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
-import {
-  type CredentialRecord,
-  credentialRecordsPatch,
-  isDueForDeletion,
-  readCredentialRecords,
-  rotatedAtIssuerPatch,
-} from '../metadata/credentials.ts';
+import { credentialRecordsPatch, isDueForDeletion, readCredentialRecords, rotatedAtIssuerPatch } from '../metadata/credentials.ts';
 import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
 import { locationsPatch, readLocations } from '../metadata/locations.ts';
-import { despiteOutage } from '../worker-job.ts';
+import { despiteOutage, versionAfterJob } from '../worker-job.ts';
 import { keysOfEntry } from './entries.ts';
 import { askIssuer, issuerError } from './jobs.ts';
-import {
-  type CredentialContext,
-  type CredentialProgress,
-  type CredentialWriteContext,
-  saveCredential,
-} from './state.ts';
+import { type CredentialContext, type CredentialProgress, type CredentialWriteContext, saveCredential } from './state.ts';
 
 export function annotatePath(context: CredentialContext, patch: MetadataPatch): Promise<void> {
   return despiteOutage(context, () => context.vault.annotate(context.state.path, patch, context.call));
@@ -42,17 +31,23 @@ export async function writeWithCredentials(
   context: CredentialWriteContext,
   write: () => Promise<void>,
 ): Promise<void> {
-  const { credentials = [], before } = context.state;
+  const { credentials = [] } = context.state;
   try {
     for (const each of credentials) if (each.replaced === undefined) await prepare(context, each);
     await write();
   } catch (error) {
     if (isRecoverableOrFrozen(error, context.call) && context.state.write.state === 'waiting')
-      for (const { secretKey, replaced } of context.state.credentials ?? [])
-        if (replaced !== undefined)
-          await annotateIfPossible(context, credentialRecordsPatch(secretKey, [before]));
+      await withdrawRecords(context);
     throw error;
   }
+}
+
+async function withdrawRecords(context: CredentialWriteContext): Promise<void> {
+  const { credentials = [], before, path } = context.state;
+  for (const { method, secretKey } of credentials.filter(({ replaced }) => replaced !== undefined))
+    // A late Job of an earlier rotation may have replaced the key, and needs the same record.
+    if (method === 'apply' || (await versionAfterJob(context, path)) === before)
+      await annotateIfPossible(context, credentialRecordsPatch(secretKey, [before]));
 }
 
 async function prepare(context: CredentialWriteContext, credential: CredentialProgress): Promise<void> {
@@ -109,18 +104,16 @@ async function enable(
   const own = records.find((each) => each.version >= version);
   // An issuer that is down mustn't hold up the return to a credential that was never revoked.
   if (own?.version === version && own.state === 'valid') return;
-  if (own !== undefined && isDueForDeletion(own, context.clock.now() + deletionMarginMs))
+  const disabled = records.find((each) => each === own && each.state === 'disabled');
+ if (disabled !== undefined && isDueForDeletion(disabled, context.clock.now() + deletionMarginMs))
     throw issuerError(credential, 'credential-deleted', 'Nothing was restored.');
-  const reopened = own?.state === 'disabled' ? [own.version] : [];
-  const patch = (record: Partial<CredentialRecord> | undefined): MetadataPatch =>
-    credentialRecordsPatch(secretKey, reopened, record);
-  if (reopened.length > 0) await annotatePath(context, patch({ state: 'unknown' }));
+  if (disabled) await annotatePath(context, credentialRecordsPatch(secretKey, [disabled.version], { state: 'unknown' }));
   const result = await askIssuer(context, credential, {
     action: 'enable',
     version,
     current: context.state.before,
   });
   if (result.state === 'done') return;
-  if (result.state === 'failed' && reopened.length > 0) await annotateIfPossible(context, patch(own));
+  if (result.state === 'failed' && disabled) await annotateIfPossible(context, credentialRecordsPatch(secretKey, [disabled.version], disabled));
   throw issuerError(credential, result.reason, 'Nothing was restored.');
 }

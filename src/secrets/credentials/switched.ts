@@ -1,5 +1,8 @@
 /** Decides, just before a revocation, whether everything has switched to the new credential. */
 
+import { unrevokedCredentials } from '../metadata/credentials.ts';
+import { readVerifiedVersion } from '../metadata/versions.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { backoff } from '../../core/async/backoff.ts';
 import { waitUntil } from '../../core/async/poll.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -10,18 +13,12 @@ import { unloadedHolder, waitForClusters } from '../../delivery/plan/loading-clu
 import { type Recipients, recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../../delivery/plan/restart-decision.ts';
 import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
-import {
-  type ConsumerProgress,
-  type DeliveryState,
-  formatWorkload,
-  type OtherHolder,
-  unverifiableHolder,
-} from '../../delivery/state.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload, type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import { unaccountedSecrets } from '../../delivery/unused-secrets.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { isReconciled, type Workload } from '../../ports/workloads.ts';
 import { despiteOutage } from '../worker-job.ts';
-import { keysOfEntry } from './entries.ts';
+import { keysOfEntry, issuerEntriesAt } from './entries.ts';
 import { type CredentialContext, openCredentials } from './state.ts';
 
 /**
@@ -70,11 +67,13 @@ async function findHolders(
   );
   const { locations, others = [], unloaded = [] } = recipients;
   const secrets = locations.secrets.map((each) => ({ ...each, currentSince, includesEndingPods: true }));
-  const found = await findOtherHolders(context, { ...locations, secrets });
+  const siblings = await findUnfinishedSiblings(context);
+ const found = await findOtherHolders(context, { ...locations, secrets });
   return [
     ...others,
     ...unloaded.map(unloadedHolder),
-    ...unaccountedSecrets(state),
+    ...siblings,
+...unaccountedSecrets(state),
     ...missedByDelivery(state, recipients),
     ...found.map(
       (each): OtherHolder =>
@@ -83,6 +82,26 @@ async function findHolders(
           : { ...each, state: 'unverifiable' },
     ),
   ];
+}
+
+/** Entries with one identity may have started with the same key. The worker sees only what they store now. */
+async function findUnfinishedSiblings(context: CredentialContext): Promise<readonly OtherHolder[]> {
+  const { state, worker, vault, call } = context;
+  const own = issuerEntriesAt(context, state.path, openCredentials(state, 'issue').flatMap(keysOfEntry));
+  const siblings = (worker?.issuers?.entries ?? []).filter(
+    (other) => !own.includes(other) && own.some(({ issuer, identity }) => other.issuer === issuer && other.identity === identity),
+  );
+  for (const { path, secretKey } of siblings) {
+    const metadata = await vault.metadata(path, call).catch((error: unknown) => {
+      if (!isKnownError(error, 'vault-missing')) throw error;
+      return { custom: {}, currentVersion: 0 };
+    });
+    const verified = readVerifiedVersion(metadata.custom) ?? 0;
+    // The requester may have no permission to see that path.
+    if (unrevokedCredentials(metadata, secretKey).some(({ version }) => version >= verified))
+      return [unverifiableHolder({ kind: '', name: 'another secret', reason: { code: 'may-share-credential' } })];
+  }
+  return [];
 }
 
 function missedByDelivery(
@@ -114,6 +133,5 @@ function doubtAbout(workload: Workload, progress: ConsumerProgress | undefined):
   if (workload.isUnaffected === true || !keepsPreviousValue(workload, { isOtherLogin: true }))
     return undefined;
   if (isReconciled(workload.kind)) return { code: 'passes-on-leaked-value' };
-  const hasSwitched = progress?.state === 'ready' || progress?.reason?.code === 'kept-old-value';
-  return hasSwitched ? undefined : { code: 'may-have-old-credential' };
+  return progress?.state === 'ready' ? undefined : { code: 'may-have-old-credential' };
 }

@@ -6,7 +6,7 @@ import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Context } from '../../engine/operation.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import { type SecretMetadata, undeleteCommand } from '../../ports/vault.ts';
-import { issuerEntriesAt } from '../credentials/entries.ts';
+import { issuerEntriesAt, managedKeysAt } from '../credentials/entries.ts';
 import { existingKeyNames } from '../keys/existing.ts';
 import { mayHaveLeaked } from '../metadata/leaked-versions.ts';
 import { findLastHealthyVersion, readLastRestore } from '../metadata/restores.ts';
@@ -48,6 +48,9 @@ export async function findRestore(
   const keys = [...new Set([...current, ...restored])].toSorted();
   const removed = current.filter((name) => !restored.includes(name));
   const effects = findEffects(metadata, restores, { keys, removed }, clock.now());
+  const lost = managedKeysAt({ worker }, path).find((key) => removed.includes(key));
+  if (lost !== undefined)
+    throw undoError(target, `v${restores} has no \`${lost}\`, so its credential would leave Vault but stay valid at its issuer`, historyAdvice(target));
   const mayChangeAny = effects.mayRevertOthers || (readLastRestore(metadata.custom)?.version ?? 0) > restores;
   const issuers = issuerEntriesAt({ worker }, path).filter(
     ({ secretKey }) => restored.includes(secretKey) && (mayChangeAny || effects.reverted.includes(secretKey)),

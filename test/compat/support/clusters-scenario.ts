@@ -3,6 +3,8 @@
  * leaves behind. Only add to it: the samples of earlier releases depend on these names.
  */
 import type { ClustersWorld, FleetShape } from '../../../playground/clusters/world.ts';
+import { backupsIssuer } from '../../../playground/issuers/backups.ts';
+import { startGarageStandIn } from '../../../playground/issuers/garage.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import { clustersOf } from '../../support/fleet-world.ts';
 import { ada, Installation, robin } from './installation.ts';
@@ -16,7 +18,8 @@ export const frozenShapes: readonly FleetShape[] = ['shared-vault', 'vault-per-c
 
 /** Runs the scenario on the current code, and returns what it stored. */
 export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Promise<ClustersSample> {
-  const installation = await Installation.openClusters(keys, shape);
+  const garage = await startGarageStandIn();
+ const installation = await Installation.openClusters(keys, shape, [backupsIssuer(garage, { initialId: undefined })]);
   try {
     const versions = recordLeases(installation);
     await installation.startBot();
@@ -33,6 +36,8 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
     await rollBack(installation);
+ await run('/secret rotate storage/backups');
+ await run('/secret revoke storage/backups --confirm');
     const locks = locksByOperation(versions);
     const used = [...listOperations()].filter(([kind]) => kind in locks);
     return {
@@ -45,6 +50,7 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     };
   } finally {
     await installation.close();
+ await garage.close();
   }
 }
 

@@ -1,10 +1,7 @@
 /* Runs the current bot on the mock servers, with the configuration and signing keys of a release. */
+import type { SimulatedIssuer } from '../../../playground/issuers/install.ts';
 import { parse } from 'yaml';
-import {
-  type ClustersWorld,
-  type FleetShape,
-  startClustersWorld,
-} from '../../../playground/clusters/world.ts';
+import { type ClustersWorld, type FleetShape, startClustersWorld } from '../../../playground/clusters/world.ts';
 import { signing } from '../../../playground/configuration.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
@@ -71,13 +68,14 @@ export class Installation<Servers extends World = World> {
   }
 
   /** Starts the mock servers of two clusters, but not the bot. */
-  static async openClusters(keys: SigningKeys, shape: FleetShape): Promise<Installation<ClustersWorld>> {
+  static async openClusters(keys: SigningKeys, shape: FleetShape, issuers?: readonly SimulatedIssuer[]): Promise<Installation<ClustersWorld>> {
     const requests: Received[] = [];
     const ports = await reservePorts();
     const world = await startClustersWorld({
       ...quickServers,
       shape,
       worker: true,
+ issuers,
       record: (request) => void requests.push(request),
       configuration: {
         signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },

@@ -1,14 +1,7 @@
 /** Puts each refusal into words. */
 
 import { capitalise } from '../core/cards/card.ts';
-import {
-  commandExample,
-  type Message,
-  say,
-  storedCommand,
-  suggest,
-  type Wording,
-} from '../core/cards/message.ts';
+import { commandExample, type Message, say, storedCommand, suggest, type Wording } from '../core/cards/message.ts';
 import { shell } from '../core/cards/shell-command.ts';
 import type { ErrorDetails } from '../core/errors.ts';
 import { formatObjectName } from '../core/names/names.ts';
@@ -172,6 +165,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `the newest \`${key}\` may not have been set in its database, so delivering it could lock the apps out`,
     state: 'Nothing was changed.',
     next: say`Unless a rotation is still running, run ${suggest(`/secret undo ${target} --path ${path} --version ${version}`)}.`,
+  }),
+  'issued-key-generated': ({ key, issuer }) => ({
+    problem: `\`${key}\` comes from ${issuer}, which wouldn’t accept a generated value`,
+    state: 'Nothing was changed.',
+    next: 'Create the first credential there, and add `--kind typed` to enter it.',
   }),
   'no-first-credential': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has no value yet, and the worker can only replace an existing credential`,

@@ -78,6 +78,7 @@ export interface RefusalParameters {
   'issued-elsewhere': OfKey;
   'managed-by-issuer': OfKey & { readonly issuer: string };
   'password-not-set': OfKey & { readonly path: string; readonly version: number };
+  'issued-key-generated': { readonly key: KeyName; readonly issuer: string };
   'no-first-credential': OfKey & { readonly issuer: string };
   'half-of-key-pair': OfKey & { readonly pair: readonly KeyName[] };
 

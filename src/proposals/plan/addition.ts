@@ -1,15 +1,10 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
+import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { say, storedCommand, suggest, type Wording } from '../../core/cards/message.ts';
 import type { ShellCommand } from '../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import {
-  formatObjectName,
-  type KeyName,
-  type ObjectName,
-  type PlainObjectName,
-  type VaultPath,
-} from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type ObjectName, type PlainObjectName, type VaultPath } from '../../core/names/names.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
@@ -53,6 +48,7 @@ export async function planAddition(
   const properties = keyNamesOf(request.sources);
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
+  assertIssuedKeysEntered(context, path, request);
   const readers = context.secretSync.readersOf(path);
   const sources = adaptToDecoding(request.sources, {
     readers,

@@ -1,5 +1,6 @@
 /** Plans a pull request that creates a secret. */
 
+import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { storedCommand } from '../../core/cards/message.ts';
@@ -40,6 +41,7 @@ export async function planNewSecret(
     namespace: target.namespace,
     path,
   });
+  assertIssuedKeysEntered(context, path, request);
   // The requester will be asked to enter these values after the merge, so check now that they have permission to.
   if (path !== undefined && userProvidedNames(request.sources).length > 0)
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });

@@ -1,5 +1,7 @@
 /** The checks of a KV path, for generated and entered values alike. */
 
+import { assertNoRefusal } from '../../refusals/refusal-error.ts';
+import { type ValueSource, keyNamesOf, userProvidedNames } from '../values/sources.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 import { dayMs } from '../../core/time.ts';
@@ -141,4 +143,14 @@ export function checkPasswordsSet(
 ): Refusal | undefined {
   const record = unappliedPasswords(metadata).find(({ key }) => managedKeysAt(ports, path).includes(key));
   return record && { code: 'password-not-set', target, path, key: record.key, version: record.version };
+}
+
+/** Throws not-rotatable if the bot would generate the first value of a key that only its issuer can make. */
+export function assertIssuedKeysEntered(ports: WorkerPort, path: VaultPath | undefined, { target, sources }: { readonly target: string; readonly sources: readonly ValueSource[] }): void {
+  const generated = keyNamesOf(sources).filter((key) => !userProvidedNames(sources).includes(key));
+  const refusals = generated.map((key): Refusal | undefined => {
+    const entry = issuerEntriesAt(ports, path, [key]).find(({ method }) => method === 'issue');
+    return entry && { code: 'issued-key-generated', key, issuer: entry.issuer };
+  });
+  assertNoRefusal(refusals, `creating ${target}`);
 }

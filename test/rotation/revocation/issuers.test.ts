@@ -89,3 +89,8 @@ test('a database password is rotated and rolled back', async () => {
   await world.say('/secret undo home/wiki --confirm');
   expect([database.accepts(first), delivered()]).toEqual([true, first]);
 });
+
+test.each(['media/jellyseerr', 'media/jellyfin'])('secret new generates no issued key in %s', async (name) => {
+  const { world } = await open(startBotWorld, { path: name });
+  expect((await world.say(`/secret new ${name} secret-access-key --path ${name}`)).text).toContain('wouldn’t accept a generated value');
+});

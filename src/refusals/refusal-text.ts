@@ -1,7 +1,14 @@
 /** Puts each refusal into words. */
 
 import { capitalise } from '../core/cards/card.ts';
-import { commandExample, type Message, say, storedCommand, suggest, type Wording } from '../core/cards/message.ts';
+import {
+  commandExample,
+  type Message,
+  say,
+  storedCommand,
+  suggest,
+  type Wording,
+} from '../core/cards/message.ts';
 import { shell } from '../core/cards/shell-command.ts';
 import type { ErrorDetails } from '../core/errors.ts';
 import { formatObjectName } from '../core/names/names.ts';

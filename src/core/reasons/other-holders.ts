@@ -65,8 +65,11 @@ export const otherHolderReasons = {
   'unwatched-mount': {
     it: 'mounts the Secret as a file, which updates within a few minutes. If the app reads the file only at startup, restart it yourself',
   },
-  'may-share-credential': { complete: 'Another secret has the same identity at the issuer, and its apps may still use the old credential. Sync that secret first' },
-'job-running': { it: 'is still running, and may have the old credential' },
+  'may-share-credential': {
+    complete:
+      'Another secret has the same identity at the issuer, and its apps may still use the old credential. Sync that secret first',
+  },
+  'job-running': { it: 'is still running, and may have the old credential' },
   'may-have-old-credential': { it: 'wasn’t updated by this operation, so it may have the old credential' },
   'keys-may-change': withParameters(
     { secret: text },

@@ -54,7 +54,9 @@ export function podSource(
   const isIgnored = (deletedAt: string | null | undefined): boolean =>
     deletedAt != null && !includesEndingPods;
   const unreported = (owner: WorkloadSummary): readonly SecretLocation[] =>
-    includesEndingPods && (owner.workload.kind === 'CronJob' || owner.desired === 0) ? secrets : missingFromTemplate(owner, secrets);
+    includesEndingPods && (owner.workload.kind === 'CronJob' || owner.replicas === 0)
+      ? secrets
+      : missingFromTemplate(owner, secrets);
 
   function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): Reason | undefined {
     const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));

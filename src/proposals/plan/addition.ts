@@ -1,14 +1,20 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
-import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { say, storedCommand, suggest, type Wording } from '../../core/cards/message.ts';
 import type { ShellCommand } from '../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import { formatObjectName, type KeyName, type ObjectName, type PlainObjectName, type VaultPath } from '../../core/names/names.ts';
+import {
+  formatObjectName,
+  type KeyName,
+  type ObjectName,
+  type PlainObjectName,
+  type VaultPath,
+} from '../../core/names/names.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
+import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { existingKeyNames, existingKeys } from '../../secrets/keys/existing.ts';
 import { assertNoneHidesNested } from '../../secrets/keys/nested.ts';
 import type { ApprovedKeys } from '../../secrets/set/plan.ts';

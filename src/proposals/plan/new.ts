@@ -1,6 +1,5 @@
 /** Plans a pull request that creates a secret. */
 
-import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { storedCommand } from '../../core/cards/message.ts';
@@ -8,17 +7,37 @@ import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type PlainObjectName, VaultPath } from '../../core/names/names.ts';
 import type { SecretValues } from '../../ports/vault.ts';
+import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { createRecipe, generate } from '../../secrets/values/generate.ts';
-import { createValues, describeValueSources, keyNamesOf, type NewValues, userProvidedNames, ValueSource } from '../../secrets/values/sources.ts';
+import {
+  createValues,
+  describeValueSources,
+  keyNamesOf,
+  type NewValues,
+  userProvidedNames,
+  ValueSource,
+} from '../../secrets/values/sources.ts';
 import { plannedWrite, withKeys } from '../apply/write-values.ts';
 import { destroyCommand } from '../cards.ts';
-import { type Category, categories, kindByCategory, type Plan, type RepositorySnapshot } from '../manifests/manifests.ts';
+import {
+  type Category,
+  categories,
+  kindByCategory,
+  type Plan,
+  type RepositorySnapshot,
+} from '../manifests/manifests.ts';
 import { storedNotes } from '../manifests/notes.ts';
 import { type ProposalProgress, type ProposeState, proposedObject } from '../proposal.ts';
 import { assertNothingLeaks } from '../propose/leak-check.ts';
 import { type ProposalContext, type ProposalServices, requireProposalServices } from '../services.ts';
 import { assertCanDecrypt } from './bootstrap-support.ts';
-import { assertNameIsFree, assertNamespaceExists, assertNoFileDefinesSecret, assertSecretIsFree, overwriteWarnings } from './collisions.ts';
+import {
+  assertNameIsFree,
+  assertNamespaceExists,
+  assertNoFileDefinesSecret,
+  assertSecretIsFree,
+  overwriteWarnings,
+} from './collisions.ts';
 import { type Login, loginForNewPassword, planLogin } from './database-login.ts';
 import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';

@@ -3,7 +3,12 @@
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { withClause } from '../../core/reasons/reason.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../../delivery/state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  formatWorkload,
+  isUnfinished,
+} from '../../delivery/state.ts';
 import { workloadNameOf } from '../../delivery/steps/prepare.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { Pod } from '../../ports/pods.ts';
@@ -43,8 +48,8 @@ export async function keepUntouchedPods(
   const rotated = new Map(item.consumers.map((each) => [formatWorkload(each), each]));
   const consumers = await mapConcurrently(context.state.consumers, maxConcurrentLists, async (consumer) => {
     const earlier = rotated.get(formatWorkload(consumer));
- // Such a pod may have an even older credential, which is about to be revoked.
- if (item.hasIssuer && (earlier?.state === 'skipped' || earlier?.state === 'waiting')) return consumer;
+    // Such a pod may have an even older credential, which is about to be revoked.
+    if (item.hasIssuer && (earlier?.state === 'skipped' || earlier?.state === 'waiting')) return consumer;
     return earlier === undefined || !isUnfinished(consumer) ? consumer : spare(context, consumer, earlier);
   });
   context.show({ consumers: [...consumers] });

@@ -2,7 +2,20 @@
 
 import { sentence } from '../../core/cards/card.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
-import { findExpired, findExpiring, findFailingSync, findLeaked, findOldCredentials, findOverdueKeys, findPaused, findPendingRevocations, findRevokedInUse, findUnappliedPasswords, findUndelivered, findUnreadableRecords } from './findings.ts';
+import {
+  findExpired,
+  findExpiring,
+  findFailingSync,
+  findLeaked,
+  findOldCredentials,
+  findOverdueKeys,
+  findPaused,
+  findPendingRevocations,
+  findRevokedInUse,
+  findUnappliedPasswords,
+  findUndelivered,
+  findUnreadableRecords,
+} from './findings.ts';
 import type { KindOfWork, LocatedFinding } from './item.ts';
 
 const rows = {

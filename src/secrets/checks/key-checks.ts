@@ -3,7 +3,11 @@
 import type { KeyName } from '../../core/names/names.ts';
 import { findClustersThatOnlyRead } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { type DatabaseUsage, isSetInAnyDatabase, isSetInDatabase } from '../../delivery/plan/database-usage.ts';
+import {
+  type DatabaseUsage,
+  isSetInAnyDatabase,
+  isSetInDatabase,
+} from '../../delivery/plan/database-usage.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { findProtections } from '../keys/protected.ts';
 import { checkNotParsed } from '../keys/template-uses.ts';
@@ -175,6 +179,9 @@ export function checkIssuerMayReplace(change: KeyRotation, context: PlanContext)
   const { metadata, keys, issuers = [] } = change.source;
   const locations = readLocations(metadata.custom, keys);
   const marked = keys.filter((key) => ['encryption-key', 'unreadable'].includes(locations.get(key) ?? ''));
-  if (marked.length > 0) return checkUnprotected({ ...change, source: { ...change.source, keys: marked } }, context);
-  return issuers.some(({ method }) => method === 'apply') ? checkNotParsedByTemplate(change, context) : undefined;
+  if (marked.length > 0)
+    return checkUnprotected({ ...change, source: { ...change.source, keys: marked } }, context);
+  return issuers.some(({ method }) => method === 'apply')
+    ? checkNotParsedByTemplate(change, context)
+    : undefined;
 }

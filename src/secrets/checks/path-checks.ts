@@ -1,18 +1,18 @@
 /** The checks of a KV path, for generated and entered values alike. */
 
-import { assertNoRefusal } from '../../refusals/refusal-error.ts';
-import { type ValueSource, keyNamesOf, userProvidedNames } from '../values/sources.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 import { dayMs } from '../../core/time.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
+import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { issuerEntriesAt, managedKeysAt, type WorkerPort } from '../credentials/entries.ts';
 import { unappliedPasswords } from '../metadata/credentials.ts';
 import type { CustomMetadata } from '../metadata/lists.ts';
 import type { Versioned } from '../metadata/values/records.ts';
 import { readVerifiedVersion, readWriteTimes } from '../metadata/versions.ts';
+import { keyNamesOf, userProvidedNames, type ValueSource } from '../values/sources.ts';
 import type { ChangeCheck, KvWrite, PathMetadata, PlannedChange } from './change.ts';
 
 export const pathChecks: readonly ChangeCheck<KvWrite>[] = [
@@ -146,7 +146,11 @@ export function checkPasswordsSet(
 }
 
 /** Throws not-rotatable if the bot would generate the first value of a key that only its issuer can make. */
-export function assertIssuedKeysEntered(ports: WorkerPort, path: VaultPath | undefined, { target, sources }: { readonly target: string; readonly sources: readonly ValueSource[] }): void {
+export function assertIssuedKeysEntered(
+  ports: WorkerPort,
+  path: VaultPath | undefined,
+  { target, sources }: { readonly target: string; readonly sources: readonly ValueSource[] },
+): void {
   const generated = keyNamesOf(sources).filter((key) => !userProvidedNames(sources).includes(key));
   const refusals = generated.map((key): Refusal | undefined => {
     const entry = issuerEntriesAt(ports, path, [key]).find(({ method }) => method === 'issue');

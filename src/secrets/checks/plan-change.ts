@@ -8,7 +8,7 @@ import type { DeliveryState } from '../../delivery/state.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 import { deliveryChecks } from './delivery-checks.ts';
-import { keyChecks, checkIssuerMayReplace } from './key-checks.ts';
+import { checkIssuerMayReplace, keyChecks } from './key-checks.ts';
 import { pathChecks } from './path-checks.ts';
 import { roleChecks } from './role-checks.ts';
 
@@ -17,7 +17,7 @@ const checks: readonly ChangeCheck[] = [
   ...pathChecks.map((check) => forKv(check)),
   ...roleChecks,
   ...deliveryChecks,
- forKv(checkIssuerMayReplace, ({ action, issuers }) => action === 'rotate' && issuers !== undefined),
+  forKv(checkIssuerMayReplace, ({ action, issuers }) => action === 'rotate' && issuers !== undefined),
   ...keyChecks.map((check) =>
     forKv(check, ({ action, issuers }) => action === 'rotate' && issuers === undefined),
   ),

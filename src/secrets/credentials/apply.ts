@@ -7,7 +7,13 @@ import { credentialRecordsPatch } from '../metadata/credentials.ts';
 import { versionAfterJob } from '../worker-job.ts';
 import { askIssuer, type IssuerJobResult, issuerError } from './jobs.ts';
 import { annotateIfPossible } from './prepare.ts';
-import { type CredentialContext, type CredentialProgress, type CredentialWriteContext, openCredentials, saveCredential } from './state.ts';
+import {
+  type CredentialContext,
+  type CredentialProgress,
+  type CredentialWriteContext,
+  openCredentials,
+  saveCredential,
+} from './state.ts';
 
 /** Safe to repeat. Throws unless every database has its password, so that the apps don't get one that doesn't work. */
 export async function applyPasswords(context: CredentialWriteContext): Promise<void> {
@@ -35,7 +41,7 @@ async function apply(
   const { state, reason = 'killed', appliedAt = context.clock.now() } = credential;
   if (state === 'failed') return { state, reason };
   const { path, before } = context.state;
- const written = before + 1;
+  const written = before + 1;
   await saveCredential(context, credential, { state: 'intended', appliedAt });
   const onRefused =
     state === 'waiting'

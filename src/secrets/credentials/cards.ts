@@ -42,10 +42,12 @@ export function credentialWarnings({
   credentials = [],
   revokesFirst,
 }: Pick<CredentialState, 'credentials' | 'revokesFirst'>): readonly string[] {
-const warnings = credentials.flatMap(({ method, deleteAfterMs }) => {
+  const warnings = credentials.flatMap(({ method, deleteAfterMs }) => {
     if (method === 'apply') return passwordGapWarning;
     if (revokesFirst) return revokeFirstWarning;
-    return deleteAfterMs === undefined ? 'Once a credential has been deleted, no rollback can bring it back.' : [];
+    return deleteAfterMs === undefined
+      ? 'Once a credential has been deleted, no rollback can bring it back.'
+      : [];
   });
   return [...new Set(warnings)];
 }
@@ -135,7 +137,9 @@ function unappliedCard(state: State, credential: CredentialProgress, { fault }: 
     lines: [
       ...(fault === undefined ? [] : [sentence(fault.problem)]),
       describePassword(isWritten ? credential : { ...credential, state: 'intended' }),
- ...(state.credentials ?? []).filter((each) => each.method === 'apply' && each.state === 'done').map(describePassword),
+      ...(state.credentials ?? [])
+        .filter((each) => each.method === 'apply' && each.state === 'done')
+        .map(describePassword),
       [
         'Don’t sync or restart the apps. Fix the problem, then run ',
         { command: `/${command}` },

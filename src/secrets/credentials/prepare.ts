@@ -1,13 +1,23 @@
 /** Gets the issuers and the records ready for a new version, so that no old credential can be forgotten after it. */
 
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
-import { credentialRecordsPatch, isDueForDeletion, readCredentialRecords, rotatedAtIssuerPatch } from '../metadata/credentials.ts';
+import {
+  credentialRecordsPatch,
+  isDueForDeletion,
+  readCredentialRecords,
+  rotatedAtIssuerPatch,
+} from '../metadata/credentials.ts';
 import type { CustomMetadata, MetadataPatch } from '../metadata/lists.ts';
 import { locationsPatch, readLocations } from '../metadata/locations.ts';
 import { despiteOutage, versionAfterJob } from '../worker-job.ts';
 import { keysOfEntry } from './entries.ts';
 import { askIssuer, issuerError } from './jobs.ts';
-import { type CredentialContext, type CredentialProgress, type CredentialWriteContext, saveCredential } from './state.ts';
+import {
+  type CredentialContext,
+  type CredentialProgress,
+  type CredentialWriteContext,
+  saveCredential,
+} from './state.ts';
 
 export function annotatePath(context: CredentialContext, patch: MetadataPatch): Promise<void> {
   return despiteOutage(context, () => context.vault.annotate(context.state.path, patch, context.call));
@@ -44,8 +54,8 @@ export async function writeWithCredentials(
 
 async function withdrawRecords(context: CredentialWriteContext): Promise<void> {
   const { credentials = [], before, path } = context.state;
+  // A late Job of an earlier rotation may have replaced the key, and needs the same record.
   for (const { method, secretKey } of credentials.filter(({ replaced }) => replaced !== undefined))
-    // A late Job of an earlier rotation may have replaced the key, and needs the same record.
     if (method === 'apply' || (await versionAfterJob(context, path)) === before)
       await annotateIfPossible(context, credentialRecordsPatch(secretKey, [before]));
 }
@@ -105,15 +115,17 @@ async function enable(
   // An issuer that is down mustn't hold up the return to a credential that was never revoked.
   if (own?.version === version && own.state === 'valid') return;
   const disabled = records.find((each) => each === own && each.state === 'disabled');
- if (disabled !== undefined && isDueForDeletion(disabled, context.clock.now() + deletionMarginMs))
+  if (disabled !== undefined && isDueForDeletion(disabled, context.clock.now() + deletionMarginMs))
     throw issuerError(credential, 'credential-deleted', 'Nothing was restored.');
-  if (disabled) await annotatePath(context, credentialRecordsPatch(secretKey, [disabled.version], { state: 'unknown' }));
+  if (disabled)
+    await annotatePath(context, credentialRecordsPatch(secretKey, [disabled.version], { state: 'unknown' }));
   const result = await askIssuer(context, credential, {
     action: 'enable',
     version,
     current: context.state.before,
   });
   if (result.state === 'done') return;
-  if (result.state === 'failed' && disabled) await annotateIfPossible(context, credentialRecordsPatch(secretKey, [disabled.version], disabled));
+  if (result.state === 'failed' && disabled)
+    await annotateIfPossible(context, credentialRecordsPatch(secretKey, [disabled.version], disabled));
   throw issuerError(credential, result.reason, 'Nothing was restored.');
 }

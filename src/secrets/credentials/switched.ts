@@ -1,10 +1,8 @@
 /** Decides, just before a revocation, whether everything has switched to the new credential. */
 
-import { unrevokedCredentials } from '../metadata/credentials.ts';
-import { readVerifiedVersion } from '../metadata/versions.ts';
-import { isKnownError } from '../../core/errors.ts';
 import { backoff } from '../../core/async/backoff.ts';
 import { waitUntil } from '../../core/async/poll.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
@@ -13,12 +11,20 @@ import { unloadedHolder, waitForClusters } from '../../delivery/plan/loading-clu
 import { type Recipients, recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../../delivery/plan/restart-decision.ts';
 import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload, type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  formatWorkload,
+  type OtherHolder,
+  unverifiableHolder,
+} from '../../delivery/state.ts';
 import { unaccountedSecrets } from '../../delivery/unused-secrets.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { isReconciled, type Workload } from '../../ports/workloads.ts';
+import { unrevokedCredentials } from '../metadata/credentials.ts';
+import { readVerifiedVersion } from '../metadata/versions.ts';
 import { despiteOutage } from '../worker-job.ts';
-import { keysOfEntry, issuerEntriesAt } from './entries.ts';
+import { issuerEntriesAt, keysOfEntry } from './entries.ts';
 import { type CredentialContext, openCredentials } from './state.ts';
 
 /**
@@ -68,12 +74,12 @@ async function findHolders(
   const { locations, others = [], unloaded = [] } = recipients;
   const secrets = locations.secrets.map((each) => ({ ...each, currentSince, includesEndingPods: true }));
   const siblings = await findUnfinishedSiblings(context);
- const found = await findOtherHolders(context, { ...locations, secrets });
+  const found = await findOtherHolders(context, { ...locations, secrets });
   return [
     ...others,
     ...unloaded.map(unloadedHolder),
     ...siblings,
-...unaccountedSecrets(state),
+    ...unaccountedSecrets(state),
     ...missedByDelivery(state, recipients),
     ...found.map(
       (each): OtherHolder =>
@@ -89,7 +95,9 @@ async function findUnfinishedSiblings(context: CredentialContext): Promise<reado
   const { state, worker, vault, call } = context;
   const own = issuerEntriesAt(context, state.path, openCredentials(state, 'issue').flatMap(keysOfEntry));
   const siblings = (worker?.issuers?.entries ?? []).filter(
-    (other) => !own.includes(other) && own.some(({ issuer, identity }) => other.issuer === issuer && other.identity === identity),
+    (other) =>
+      !own.includes(other) &&
+      own.some(({ issuer, identity }) => other.issuer === issuer && other.identity === identity),
   );
   for (const { path, secretKey } of siblings) {
     const metadata = await vault.metadata(path, call).catch((error: unknown) => {
@@ -99,7 +107,9 @@ async function findUnfinishedSiblings(context: CredentialContext): Promise<reado
     const verified = readVerifiedVersion(metadata.custom) ?? 0;
     // The requester may have no permission to see that path.
     if (unrevokedCredentials(metadata, secretKey).some(({ version }) => version >= verified))
-      return [unverifiableHolder({ kind: '', name: 'another secret', reason: { code: 'may-share-credential' } })];
+      return [
+        unverifiableHolder({ kind: '', name: 'another secret', reason: { code: 'may-share-credential' } }),
+      ];
   }
   return [];
 }

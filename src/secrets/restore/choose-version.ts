@@ -50,7 +50,11 @@ export async function findRestore(
   const effects = findEffects(metadata, restores, { keys, removed }, clock.now());
   const lost = managedKeysAt({ worker }, path).find((key) => removed.includes(key));
   if (lost !== undefined)
-    throw undoError(target, `v${restores} has no \`${lost}\`, so its credential would leave Vault but stay valid at its issuer`, historyAdvice(target));
+    throw undoError(
+      target,
+      `v${restores} has no \`${lost}\`, so its credential would leave Vault but stay valid at its issuer`,
+      historyAdvice(target),
+    );
   const mayChangeAny = effects.mayRevertOthers || (readLastRestore(metadata.custom)?.version ?? 0) > restores;
   const issuers = issuerEntriesAt({ worker }, path).filter(
     ({ secretKey }) => restored.includes(secretKey) && (mayChangeAny || effects.reverted.includes(secretKey)),

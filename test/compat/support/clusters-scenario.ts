@@ -19,7 +19,9 @@ export const frozenShapes: readonly FleetShape[] = ['shared-vault', 'vault-per-c
 /** Runs the scenario on the current code, and returns what it stored. */
 export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Promise<ClustersSample> {
   const garage = await startGarageStandIn();
- const installation = await Installation.openClusters(keys, shape, [backupsIssuer(garage, { initialId: undefined })]);
+  const installation = await Installation.openClusters(keys, shape, [
+    backupsIssuer(garage, { initialId: undefined }),
+  ]);
   try {
     const versions = recordLeases(installation);
     await installation.startBot();
@@ -36,8 +38,8 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
     await rollBack(installation);
- await run('/secret rotate storage/backups');
- await run('/secret revoke storage/backups --confirm');
+    await run('/secret rotate storage/backups');
+    await run('/secret revoke storage/backups --confirm');
     const locks = locksByOperation(versions);
     const used = [...listOperations()].filter(([kind]) => kind in locks);
     return {
@@ -50,7 +52,7 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     };
   } finally {
     await installation.close();
- await garage.close();
+    await garage.close();
   }
 }
 

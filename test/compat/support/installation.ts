@@ -1,9 +1,14 @@
 /* Runs the current bot on the mock servers, with the configuration and signing keys of a release. */
-import type { SimulatedIssuer } from '../../../playground/issuers/install.ts';
+
 import { parse } from 'yaml';
-import { type ClustersWorld, type FleetShape, startClustersWorld } from '../../../playground/clusters/world.ts';
+import {
+  type ClustersWorld,
+  type FleetShape,
+  startClustersWorld,
+} from '../../../playground/clusters/world.ts';
 import { signing } from '../../../playground/configuration.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
+import type { SimulatedIssuer } from '../../../playground/issuers/install.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { Entry } from '../../../playground/slack/shapes.ts';
 import { waitFor } from '../../../playground/wait-for.ts';
@@ -68,14 +73,18 @@ export class Installation<Servers extends World = World> {
   }
 
   /** Starts the mock servers of two clusters, but not the bot. */
-  static async openClusters(keys: SigningKeys, shape: FleetShape, issuers?: readonly SimulatedIssuer[]): Promise<Installation<ClustersWorld>> {
+  static async openClusters(
+    keys: SigningKeys,
+    shape: FleetShape,
+    issuers?: readonly SimulatedIssuer[],
+  ): Promise<Installation<ClustersWorld>> {
     const requests: Received[] = [];
     const ports = await reservePorts();
     const world = await startClustersWorld({
       ...quickServers,
       shape,
       worker: true,
- issuers,
+      issuers,
       record: (request) => void requests.push(request),
       configuration: {
         signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },

@@ -118,11 +118,18 @@ describe('an issued key', () => {
           issue: (work: () => object) => work() && { state: 'unconfirmed', reason: 'killed' },
         }),
     ],
-    ['an unfinished rotation of the same identity', ({ issuers, harness }) => {
- issuers.entries.push({ ...issuers.entries[0]!, path: VaultPath.parse('media/twin') });
- harness.vault.put('media/twin', { id: 'other' }, { 'chatelaine-old-v6-s3-key': 'valid', 'chatelaine-proven': 'v6' });
-}],
-['an issuer that has gone down', ({ issuers }) => issuers.fail('disable', 'issuer-unreachable')],
+    [
+      'an unfinished rotation of the same identity',
+      ({ issuers, harness }) => {
+        issuers.entries.push({ ...issuers.entries[0]!, path: VaultPath.parse('media/twin') });
+        harness.vault.put(
+          'media/twin',
+          { id: 'other' },
+          { 'chatelaine-old-v6-s3-key': 'valid', 'chatelaine-proven': 'v6' },
+        );
+      },
+    ],
+    ['an issuer that has gone down', ({ issuers }) => issuers.fail('disable', 'issuer-unreachable')],
   ])('stays valid and on the to-do list with %s', async (_name, arrange) => {
     const opened = open();
     arrange(opened);
@@ -168,18 +175,21 @@ describe('an issued key', () => {
   });
 
   test('isn’t replaced if it is marked as an encryption key', async () => {
- const { run, issuers, custom } = open();
- custom()['chatelaine-encryption-keys'] = 's3-key=yes';
- expect([(await run(rotate)).text, issuers.actions]).toEqual([expect.stringContaining('encryption key'), []]);
-});
+    const { run, issuers, custom } = open();
+    custom()['chatelaine-encryption-keys'] = 's3-key=yes';
+    expect([(await run(rotate)).text, issuers.actions]).toEqual([
+      expect.stringContaining('encryption key'),
+      [],
+    ]);
+  });
 
-test('stays on the to-do list if a late Job replaces it first', async () => {
- const { run, issuers, todo } = open();
- issuers.on.issue = (work) => [work(), work()][1]!;
- expect([(await run(rotate)).state, await todo()]).toEqual(['failure', ['old-credential']]);
-});
+  test('stays on the to-do list if a late Job replaces it first', async () => {
+    const { run, issuers, todo } = open();
+    issuers.on.issue = (work) => [work(), work()][1]!;
+    expect([(await run(rotate)).state, await todo()]).toEqual(['failure', ['old-credential']]);
+  });
 
-test('makes room at the issuer’s limit', async () => {
+  test('makes room at the issuer’s limit', async () => {
     const { run, issuers } = open();
     issuers.on.issue = (work) =>
       Object.keys(issuers.keys).length < 2 ? work() : { state: 'failed', reason: 'key-limit' };
@@ -363,27 +373,30 @@ describe('going back', () => {
   });
 
   test('is refused for a version without the key', async () => {
- const { run, harness } = open();
- harness.vault.overwrite(path, { other: canary });
- harness.vault.overwrite(path, { id: 'k7', 's3-key': canary });
- expect((await run(`${undo} --version 8`)).text).toContain('stay valid at its issuer');
-});
+    const { run, harness } = open();
+    harness.vault.overwrite(path, { other: canary });
+    harness.vault.overwrite(path, { id: 'k7', 's3-key': canary });
+    expect((await run(`${undo} --version 8`)).text).toContain('stay valid at its issuer');
+  });
 
-test('also restarts an app that the failed rotation never reached', async () => {
- const { run, harness, cluster } = open();
- cluster.add(externalSecret('media/behind', [path]));
- cluster.run(workload('media/behind'));
- await run(`${rotate} --no-restart`);
- cluster.syncs.set('media/behind', { state: 'gone' });
- cluster.onRollOut = (name) => {
-   cluster.syncs.clear();
-   cluster.restartedContainers.set(name, newestValue(harness, path, 'id') === 'k9' ? crashedContainer() : {});
- };
- expect((await run(rotate)).facts?.rollbacks).toMatchObject([{ state: 'recovered' }]);
- expect(cluster.restarted.toSorted()).toEqual([path, path, 'media/behind']);
-});
+  test('also restarts an app that the failed rotation never reached', async () => {
+    const { run, harness, cluster } = open();
+    cluster.add(externalSecret('media/behind', [path]));
+    cluster.run(workload('media/behind'));
+    await run(`${rotate} --no-restart`);
+    cluster.syncs.set('media/behind', { state: 'gone' });
+    cluster.onRollOut = (name) => {
+      cluster.syncs.clear();
+      cluster.restartedContainers.set(
+        name,
+        newestValue(harness, path, 'id') === 'k9' ? crashedContainer() : {},
+      );
+    };
+    expect((await run(rotate)).facts?.rollbacks).toMatchObject([{ state: 'recovered' }]);
+    expect(cluster.restarted.toSorted()).toEqual([path, path, 'media/behind']);
+  });
 
-test('is automatic if the app fails after the revocation', async () => {
+  test('is automatic if the app fails after the revocation', async () => {
     const { run, harness, issuers, cluster } = open({ watches: true, settings: { watchSeconds: 600 } });
     await run(rotate);
     rejectNewValues(harness, path, 's3-key');

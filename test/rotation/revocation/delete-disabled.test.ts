@@ -1,13 +1,13 @@
-import { wordsOf } from '../../support/read-card.ts';
-import { silentLog } from '../../../src/core/log.ts';
-import { fastClock } from '../../support/fast-clock.ts';
-import { permissionsFrom } from '../../../src/permissions/check-permission.ts';
-import { clusterPorts } from '../../support/fake-cluster.ts';
-import { onlyView } from '../../support/fleet-of-one.ts';
-import { createGates } from '../../../src/freeze/gate.ts';
-import { deleteDueCredentials } from '../../../src/rotation/revocation/delete-disabled.ts';
-import { openWithIssuers } from '../../support/fake-issuers.ts';
 import { expect, onTestFinished, test } from 'vitest';
+import { silentLog } from '../../../src/core/log.ts';
+import { createGates } from '../../../src/freeze/gate.ts';
+import { permissionsFrom } from '../../../src/permissions/check-permission.ts';
+import { deleteDueCredentials } from '../../../src/rotation/revocation/delete-disabled.ts';
+import { clusterPorts } from '../../support/fake-cluster.ts';
+import { openWithIssuers } from '../../support/fake-issuers.ts';
+import { fastClock } from '../../support/fast-clock.ts';
+import { onlyView } from '../../support/fleet-of-one.ts';
+import { wordsOf } from '../../support/read-card.ts';
 
 async function afterRotation() {
   const { harness, worker, issuers } = openWithIssuers();
@@ -15,13 +15,26 @@ async function afterRotation() {
   await harness.ask('secret rotate media/backups');
   const { vault, cluster, flux: deployer, certificates, freezes } = harness;
   const permissions = permissionsFrom([], { secretSync: cluster, deployer });
-  const { fleet } = onlyView({ ...clusterPorts(cluster), vault, worker, deployer, certificates, permissions });
+  const { fleet } = onlyView({
+    ...clusterPorts(cluster),
+    vault,
+    worker,
+    deployer,
+    certificates,
+    permissions,
+  });
   /** Returns the state of the old key, and that of its record. */
   async function runOnDay(day: number) {
     const clock = { ...fastClock(20), now: () => Date.now() + day * 86_400_000 };
     const createGate = () => createGates({ freezes, permissions, clock });
-    await deleteDueCredentials({ fleet, createGate, clock, log: silentLog }, { signal: new AbortController().signal, requestId: 'leader' });
-    return [issuers.keys['k7'], vault.secrets.get('media/backups')?.custom['chatelaine-old-v7-s3-key']?.split('|')[0]];
+    await deleteDueCredentials(
+      { fleet, createGate, clock, log: silentLog },
+      { signal: new AbortController().signal, requestId: 'leader' },
+    );
+    return [
+      issuers.keys['k7'],
+      vault.secrets.get('media/backups')?.custom['chatelaine-old-v7-s3-key']?.split('|')[0],
+    ];
   }
   return { harness, issuers, runOnDay };
 }

@@ -1,18 +1,26 @@
 /* The whole bot, with the real worker in simulated Jobs. */
-import { until } from '../../support/until.ts';
-import { startFleetWorld, untilLoaded } from '../../support/fleet-world.ts';
-import { startBotWorld, type BotWorld } from '../../support/bot-world.ts';
-import { startSimulatedPostgresql } from '../../support/simulated-postgresql.ts';
+
 import { expect, onTestFinished, test } from 'vitest';
 import { backupsIssuer } from '../../../playground/issuers/backups.ts';
 import { startGarageStandIn } from '../../../playground/issuers/garage.ts';
+import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { startFleetWorld, untilLoaded } from '../../support/fleet-world.ts';
+import { startSimulatedPostgresql } from '../../support/simulated-postgresql.ts';
+import { until } from '../../support/until.ts';
 
 const path = 'storage/backups';
 const [rotate, revoke] = [`/secret rotate ${path}`, `/secret revoke ${path}`];
 
-async function open<World extends BotWorld>(start: (options: object) => Promise<World>, entry = {}, settings = {}) {
+async function open<World extends BotWorld>(
+  start: (options: object) => Promise<World>,
+  entry = {},
+  settings = {},
+) {
   const garage = await startGarageStandIn();
-  const world = await start({ issuers: [backupsIssuer(garage, entry, settings)], limits: { rolloutSeconds: 8 } });
+  const world = await start({
+    issuers: [backupsIssuer(garage, entry, settings)],
+    limits: { rolloutSeconds: 8 },
+  });
   onTestFinished(async () => void (await Promise.all([world.close(), garage.close()])));
   const keys = () => garage.keys().map(({ expired }) => (expired ? 'disabled' : 'valid'));
   const succeeds = async (line: string): Promise<void> => {
@@ -27,21 +35,29 @@ test('a hand-made key is rotated, revoked after a confirmation, brought back, an
   expect((await world.say(rotate)).text).toContain('a person has to confirm');
   expect(keys()).toEqual(['valid', 'valid']);
   await succeeds(`${revoke} --confirm`);
-  expect([keys(), world.kubernetes.object('Deployment', 'storage', 'backups')?.metadata.generation]).toEqual([['disabled', 'valid'], 2]);
+  expect([keys(), world.kubernetes.object('Deployment', 'storage', 'backups')?.metadata.generation]).toEqual([
+    ['disabled', 'valid'],
+    2,
+  ]);
   await succeeds(`/secret undo ${path} --confirm`);
   expect(keys()).toEqual(['valid', 'disabled']);
   await world.say(`/secret leaked ${path} --confirm`);
   expect(keys()).toEqual(['valid']);
-  const [id = '', secret = ''] = ['access-key-id', 'secret-access-key'].map((key) => world.kubernetes.secretValue('storage', 'backups', key));
+  const [id = '', secret = ''] = ['access-key-id', 'secret-access-key'].map((key) =>
+    world.kubernetes.secretValue('storage', 'backups', key),
+  );
   expect(garage.accepts(id, secret)).toBe(true);
-  expect(world.log() + JSON.stringify(world.transcript.filter(({ body }) => body.includes('blocks')))).not.toContain(secret);
+  expect(
+    world.log() + JSON.stringify(world.transcript.filter(({ body }) => body.includes('blocks'))),
+  ).not.toContain(secret);
   await succeeds(`/secret status ${path}`);
 });
 
 test('nothing is revoked while a rollout is stuck', async () => {
   const { world, keys } = await open(startBotWorld);
   world.kubernetes.faults.stuckRollouts.add(path);
-  for (const line of [`${rotate} --no-rollback`, revoke]) expect((await world.say(line)).text).toContain('is still valid');
+  for (const line of [`${rotate} --no-rollback`, revoke])
+    expect((await world.say(line)).text).toContain('is still valid');
   expect(keys()).toEqual(['valid', 'valid']);
 });
 
@@ -50,7 +66,9 @@ test('nothing is revoked while a cluster is unreachable', async () => {
   await untilLoaded(world);
   await world.say(`${rotate} --no-restart`);
   world.staging.link.cut('refused');
-  expect((await world.say(`/secret revoke production:${path} --confirm`)).text).toMatch(/cluster staging.*is still valid/s);
+  expect((await world.say(`/secret revoke production:${path} --confirm`)).text).toMatch(
+    /cluster staging.*is still valid/s,
+  );
   expect(keys()).toEqual(['valid', 'valid']);
   await world.staging.link.restore();
   await untilLoaded(world);
@@ -61,10 +79,25 @@ test('nothing is revoked while a cluster is unreachable', async () => {
 test('nothing is revoked while a CronJob’s pod runs with the old key', async () => {
   const { world, keys } = await open(startBotWorld);
   const namespace = 'storage';
-  const spec = { containers: [{ name: 'backup', image: 'restic', envFrom: [{ secretRef: { name: 'backups' } }] }] };
-  world.kubernetes.put({ apiVersion: 'batch/v1', kind: 'CronJob', metadata: { namespace, name: 'nightly' }, spec: { schedule: '@daily', jobTemplate: { spec: { template: { spec } } } } });
-  const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'nightly-1', uid: '1', controller: true }];
-  world.kubernetes.put({ apiVersion: 'v1', kind: 'Pod', metadata: { namespace, name: 'nightly-1-a', ownerReferences }, spec, status: { phase: 'Running' } });
+  const spec = {
+    containers: [{ name: 'backup', image: 'restic', envFrom: [{ secretRef: { name: 'backups' } }] }],
+  };
+  world.kubernetes.put({
+    apiVersion: 'batch/v1',
+    kind: 'CronJob',
+    metadata: { namespace, name: 'nightly' },
+    spec: { schedule: '@daily', jobTemplate: { spec: { template: { spec } } } },
+  });
+  const ownerReferences = [
+    { apiVersion: 'batch/v1', kind: 'Job', name: 'nightly-1', uid: '1', controller: true },
+  ];
+  world.kubernetes.put({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { namespace, name: 'nightly-1-a', ownerReferences },
+    spec,
+    status: { phase: 'Running' },
+  });
   expect((await world.say(rotate)).text).toContain('Job storage/nightly-1 is still running');
   expect(keys()).toEqual(['valid', 'valid']);
 });
@@ -90,7 +123,12 @@ test('a database password is rotated and rolled back', async () => {
   expect([database.accepts(first), delivered()]).toEqual([true, first]);
 });
 
-test.each(['media/jellyseerr', 'media/jellyfin'])('secret new generates no issued key in %s', async (name) => {
-  const { world } = await open(startBotWorld, { path: name });
-  expect((await world.say(`/secret new ${name} secret-access-key --path ${name}`)).text).toContain('wouldn’t accept a generated value');
-});
+test.each(['media/jellyseerr', 'media/jellyfin'])(
+  'secret new generates no issued key in %s',
+  async (name) => {
+    const { world } = await open(startBotWorld, { path: name });
+    expect((await world.say(`/secret new ${name} secret-access-key --path ${name}`)).text).toContain(
+      'wouldn’t accept a generated value',
+    );
+  },
+);

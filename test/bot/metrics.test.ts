@@ -155,6 +155,8 @@ describe('metrics', () => {
         'rotate-role',
         'rotate-user',
         'switch-login',
+        'rotate-credential',
+        'revoke',
         'restore',
         'rollback',
       ],

@@ -119,7 +119,7 @@ export function withGeneratedJobLabels(job: KubeObject): KubeObject {
   return {
     ...job,
     // A Job without labels gets those of its pods.
-    metadata: { ...job.metadata, labels: job.metadata.labels ?? (labels as Record<string, string>) },
+    metadata: { ...job.metadata, labels: job.metadata.labels ?? labels },
     spec: { selector, ...job.spec, template: { ...template, metadata: { ...metadata, labels } } },
   };
 }

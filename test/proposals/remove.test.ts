@@ -325,6 +325,7 @@ describe('without a category', () => {
 
   async function withMerged(added: string): Promise<GitHarness> {
     const harness = open();
+    harness.gitHost.put('kubernetes/apps/media/site/app/kustomization.yaml', 'resources: []\n');
     expect(shownText(await harness.ask(added))).toContain('for approval');
     harness.gitHost.merge(1);
     // The last resource of a directory can't be removed.

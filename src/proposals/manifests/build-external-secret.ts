@@ -18,17 +18,16 @@ export interface ExternalSecretParts {
 export function buildShortExternalSecret(
   parts: ExternalSecretParts,
   { store, refreshInterval }: ManifestSettings,
-  { interval: theirs, policies }: Pick<Conventions, 'interval' | 'policies'>,
+  { hasInterval = false, policies }: Pick<Conventions, 'hasInterval' | 'policies'>,
 ): Readonly<Record<string, unknown>> {
   const { name, namespace, how, secret, key, properties } = parts;
-  const canonical = goDuration(refreshInterval);
-  const interval = theirs === undefined || theirs.endsWith('m0s') ? canonical : refreshInterval;
+  const interval = goDuration(refreshInterval);
   return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
     metadata: { name, ...(namespace !== undefined && { namespace }) },
     spec: {
-      ...((theirs !== undefined || canonical !== '1h0m0s') && { refreshInterval: interval }),
+      ...((hasInterval || interval !== '1h0m0s') && { refreshInterval: interval }),
       secretStoreRef: { kind: store.kind, name: store.name },
       target: {
         name: secret,

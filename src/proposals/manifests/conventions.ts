@@ -14,8 +14,7 @@ export interface Conventions {
   readonly read?: ManifestSettings['read'];
   /** Whether they write out fields that have default values. Undefined if no neighbour reads from this store. */
   readonly writesDefaults?: boolean;
-  /** The refresh interval of the nearest one, as it is written. */
-  readonly interval?: string;
+  readonly hasInterval?: boolean;
   readonly hasNamespace: boolean;
   /** The default policies of `spec.target` that most of them write out. */
   readonly policies: PlainMap;
@@ -74,7 +73,7 @@ function formOf(spec: PlainMap, mount: VaultMount): Partial<Conventions> {
     key: keyFormat(textOf(remoteReferences(spec)[0]?.['key']), mount),
     read: mapsIn(spec['data']).length > 0 ? 'data' : 'extract',
     writesDefaults: writesDefaults(spec),
-    ...('refreshInterval' in spec && { interval: textOf(spec['refreshInterval']) }),
+    hasInterval: 'refreshInterval' in spec,
   };
 }
 

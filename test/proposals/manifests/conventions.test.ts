@@ -10,7 +10,7 @@ const secret = (name: string, { metadata = {}, spec = {}, target = {} } = {}): s
     metadata: { name, namespace: 'media', ...metadata },
     spec: {
       secretStoreRef: { name: 'vault', kind: 'ClusterSecretStore' },
-      refreshInterval: '1h',
+      refreshInterval: '1h0m0s',
       target: { name, ...target },
       data: [{ secretKey: 'token', remoteRef: { key: `media/${name}`, property: 'token' } }],
       ...spec,
@@ -53,7 +53,7 @@ test('it takes nothing from them that changes what is read, or where it goes', a
 });
 
 test('the configured interval wins over theirs', async () => {
-  expect(await textNextTo(secret, { refreshInterval: '5m' })).toContain('refreshInterval: 5m\n');
+  expect(await textNextTo(secret, { refreshInterval: '5m' })).toContain('refreshInterval: 5m0s\n');
 });
 
 test('a schema comment for another kind is not copied', async () => {

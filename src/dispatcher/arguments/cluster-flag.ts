@@ -3,7 +3,7 @@
  * of an earlier release would drop it, and run the command in every cluster.
  */
 
-import { locateName, qualifiedName } from '../../core/names/locate.ts';
+import { type LocatedName, locateName, qualifiedName } from '../../core/names/locate.ts';
 import { ClusterName, lowerCase, tidyName } from '../../core/names/names.ts';
 import type { Command } from '../command.ts';
 import { argumentName, type FormField, fieldsOf } from './fields.ts';
@@ -33,10 +33,20 @@ export function applyClusterFlag(
   if (names === null && field.required)
     return { rawArgs, errors: [`${argumentName(field)} must be specified with --cluster`] };
   const located = (names ?? ['']).map((name) => locateName({ focus }, name));
-  if (located.some(({ name }) => /^(?:<?@|[UW][A-Z0-9]{7,20}$)/.test(name)))
-    return { rawArgs, errors: ['--cluster can’t be combined with a user'] };
-  if (located.some(({ cluster = '' }) => lowerCase(cluster) !== focus))
-    return { rawArgs, errors: [`${argumentName(field)} and --cluster specify different clusters`] };
+  const conflict = findConflict(field, located, focus);
+  if (conflict !== undefined) return { rawArgs, errors: [conflict] };
   const qualified = located.map(qualifiedName);
   return { rawArgs: { ...rawArgs, [field.key]: field.isList ? qualified : qualified.join(',') }, errors: [] };
+}
+
+function findConflict(
+  field: FormField,
+  names: readonly LocatedName[],
+  focus: ClusterName,
+): string | undefined {
+  if (names.some(({ name }) => /^(?:<?@|[UW][A-Z0-9]{7,20}$)/.test(name)))
+    return '--cluster can’t be combined with a user';
+  if (names.some(({ cluster = '' }) => lowerCase(cluster) !== focus))
+    return `${argumentName(field)} and --cluster specify different clusters`;
+  return undefined;
 }

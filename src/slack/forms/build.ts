@@ -71,7 +71,6 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     collapsed = [],
   } = Object.groupBy(fields, (field) => sectionOf(field, form));
   const optional = [...usual, ...more];
-  const verb = form.command.name.split(' ').at(-1) ?? '';
   const metadata: FormMetadata = {
     command: storedCommandName(form.command.name, form.rawArgs),
     channel: form.channel,
@@ -82,12 +81,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     callback_id: formCallbackId,
     private_metadata: JSON.stringify(metadata),
     title: plainTextElement(renameCommands([{ command: `/${form.command.name}` }], names), 24),
-    submit: plainTextElement(
-      isDryRun(form.rawArgs)
-        ? 'Show plan'
-        : (submitLabels[form.command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1)),
-      24,
-    ),
+    submit: plainTextElement(submitLabelOf(form), 24),
     close: plainTextElement('Cancel', 24),
     blocks: [
       ...introduction(form, fields, names),
@@ -98,6 +92,12 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
       ...moreOptionsBlocks(collapsed),
     ].slice(0, 100),
   };
+}
+
+function submitLabelOf({ command, rawArgs }: Form): string {
+  if (isDryRun(rawArgs)) return 'Show plan';
+  const verb = command.name.split(' ').at(-1) ?? '';
+  return submitLabels[command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1);
 }
 
 /**

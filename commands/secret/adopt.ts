@@ -63,12 +63,12 @@ export const adopt = defineCommand({
     }),
   positional: ['target', 'property'],
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
-  async handler(context, { target, mount, property, overlap, ...rest }) {
-    const secret = findInCluster(context, targetOfChange(context, { target, mount }), property);
+  async handler(context, { target, mount, property: key, overlap, ...rest }) {
+    const secret = findInCluster(context, targetOfChange(context, { target, mount }), key);
     const state =
       overlap === true
         ? await planDualLoginAdoption(context, { secret, ...rest })
-        : await planAdoption(context, { secret, property, ...rest });
+        : await planAdoption(context, { secret, key, ...rest });
     return { operationCard: await startProposal(context, state) };
   },
 });

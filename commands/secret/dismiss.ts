@@ -79,7 +79,7 @@ export const dismiss = defineCommand({
 async function selectItems(
   context: CommandContext,
   secret: Secret,
-  { properties, kind, path, reopen }: z.infer<typeof args>,
+  { properties: keys, kind, path, reopen }: z.infer<typeof args>,
 ): Promise<readonly WorkItem[]> {
   const { open, dismissed, catalog } = await readWorkOn(context, secret);
   const showStatus = say`To see its items, run ${suggest(`/secret status ${secret.name}`)}.`;
@@ -87,8 +87,8 @@ async function selectItems(
     throw dismissError(secret, `its metadata couldn’t be read (${catalog.why})`, 'Try again.');
   const items = (reopen ? dismissed : open)
     .filter((each) => each.kind === (kind ?? each.kind) && each.path === (path ?? each.path))
-    .filter(({ key }) => properties.length === 0 || properties.some((name) => name === key));
-  if (items.length === 0 || !properties.every((name) => items.some(({ key }) => key === name)))
+    .filter(({ key }) => keys.length === 0 || keys.some((name) => name === key));
+  if (items.length === 0 || !keys.every((name) => items.some(({ key }) => key === name)))
     throw dismissError(secret, `it has no such ${reopen ? 'dismissed' : 'open'} item`, showStatus);
   for (const field of ['kind', 'path'] as const) {
     const different = [...new Set(items.map((each) => String(each[field])))];

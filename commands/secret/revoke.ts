@@ -40,7 +40,8 @@ export const revoke = defineCommand({
     path: pathArgument(),
   }),
   positional: ['target', 'properties'],
-  async handler(context, request) {
+  async handler(context, { properties: keys, ...rest }) {
+    const request = { ...rest, keys };
     const secret = await findSecretToChange(context, { ...request, permission: 'rotate' });
     const state = await planRevocation(context, secret, request);
     checkRevokePermission({ ...context, state });

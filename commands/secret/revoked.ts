@@ -49,10 +49,9 @@ export const revoked = defineCommand({
     path: pathArgument(),
   }),
   positional: ['target', 'properties'],
-  async handler(context, { version, ...request }) {
+  async handler(context, { version, properties: keys, ...request }) {
     const { vault, call, actor, clock } = context;
-    const { properties } = request;
-    const secret = await findSecretToChange(context, { ...request, permission: 'set' });
+    const secret = await findSecretToChange(context, { ...request, keys, permission: 'set' });
     const path = singlePath(secret, vault.mount);
     const metadata = await vault.metadata(path, call);
     const { records, atIssuers } = withOldCredentials(metadata);
@@ -62,10 +61,10 @@ export const revoked = defineCommand({
       version === undefined
         ? pending
         : records.filter((each) => !each.revoked && mayBeInVersion(each, version))
-    ).filter(({ key }) => properties.length === 0 || properties.includes(key));
+    ).filter(({ key }) => keys.length === 0 || keys.includes(key));
     const isClear =
-      chosen.length === Math.max(1, new Set(properties).size) &&
-      properties.every((name) => chosen.some(({ key }) => key === name));
+      chosen.length === Math.max(1, new Set(keys).size) &&
+      keys.every((name) => chosen.some(({ key }) => key === name));
     if (!isClear) throw unclearError(secret.name, pending);
     const word = { revoked: utcDate(clock.now()), by: actor.id };
     const patch = valueRecordsPatch(

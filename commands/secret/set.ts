@@ -79,13 +79,13 @@ export const set = defineCommand({
   positional: ['target', 'properties'],
   async handler(
     context,
-    { target, properties, expires, fromFile, restart, reason, regenerate, replaceEncryptionKey, path },
+    { target, properties: keys, expires, fromFile, restart, reason, regenerate, replaceEncryptionKey, path },
   ) {
     const mode = restartModeOf(restart);
     const date = futureDate(expires, context.clock.now());
     const options: SetOptions = {
       target,
-      properties,
+      keys,
       mode,
       reason,
       regenerate,

@@ -110,7 +110,7 @@ async function startUndo(context: CommandContext, request: UndoRequest): Promise
   const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
   if (path === undefined && overlap !== true)
     assertPathIsClear(context.secrets.identify(target, 'set'), version);
-  const secret = await findSecretToChange(context, { target, permission: 'set', properties: [], path });
+  const secret = await findSecretToChange(context, { target, permission: 'set', keys: [], path });
   const hasLogin = secret.target.dualLogin !== undefined;
   if (overlap === true || (hasLogin && secret.paths.length === 0))
     return switchLoginBack(planning, secret, request);
@@ -123,7 +123,7 @@ function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest
   if ((version ?? from) !== undefined || ownLogin === true) throw loginHasNoVersionsError(secret.name);
   return startRotation(context, {
     secret,
-    properties: [],
+    keys: [],
     overlap: true,
     mode: 'needed',
     reason,
@@ -146,7 +146,7 @@ async function planRestore(context: Planning, secret: Secret, request: UndoReque
   });
   const planned = await planSet(context, {
     target: secret.name,
-    properties: keys,
+    keys,
     mode: 'needed',
     reason,
     regenerate,

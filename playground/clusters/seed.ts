@@ -10,7 +10,7 @@ import { homelab, type SeedSecret, type VaultSeed } from '../vault/seed.ts';
 /** The Vault secret of the app `media/preview`, which runs only in remote clusters. */
 export const previewSecret: SeedSecret = {
   path: 'media/preview',
-  properties: { 'api-key': 'hex' },
+  keys: { 'api-key': 'hex' },
   version: 1,
   custom: { 'chatelaine-locations': 'api-key=vault-only' },
 };

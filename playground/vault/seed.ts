@@ -8,7 +8,7 @@ import type { KvStore } from './kv-store.ts';
 export interface SeedSecret {
   readonly path: string;
   /** The secret's keys, each with the kind of value that the app typically uses. */
-  readonly properties: Readonly<Record<string, 'hex' | 'password' | 'token' | 'key' | 'user'>>;
+  readonly keys: Readonly<Record<string, 'hex' | 'password' | 'token' | 'key' | 'user'>>;
   /** The newest version. Versions are dated three weeks apart. */
   readonly version: number;
   readonly custom?: Readonly<Record<string, string>>;
@@ -33,86 +33,86 @@ function locations(known: Readonly<Record<string, string>>): Readonly<Record<str
 export const homelab: VaultSeed = [
   {
     path: 'media/jellyfin',
-    properties: { 'api-key': 'hex' },
+    keys: { 'api-key': 'hex' },
     version: 7,
     custom: { ...vaultOnly('api-key'), owner: 'media' },
     writtenBy: ['U0ROBIN01', 'U0ADA0001', 'U0ROBIN01'],
   },
   {
     path: 'home/homarr',
-    properties: { 'secret-key': 'hex' },
+    keys: { 'secret-key': 'hex' },
     version: 2,
     custom: vaultOnly('secret-key'),
     writtenBy: ['U0ROBIN01'],
   },
   {
     path: 'sonarr',
-    properties: { SONARR_API_KEY: 'hex', SONARR_DB_PASSWORD: 'password' },
+    keys: { SONARR_API_KEY: 'hex', SONARR_DB_PASSWORD: 'password' },
     version: 3,
     custom: locations({ SONARR_API_KEY: 'vault-only', SONARR_DB_PASSWORD: 'shared' }),
   },
   {
     path: 'radarr',
-    properties: { RADARR_API_KEY: 'hex' },
+    keys: { RADARR_API_KEY: 'hex' },
     version: 2,
     custom: vaultOnly('RADARR_API_KEY'),
   },
   {
     path: 'prowlarr',
-    properties: { PROWLARR_API_KEY: 'hex' },
+    keys: { PROWLARR_API_KEY: 'hex' },
     version: 1,
     custom: vaultOnly('PROWLARR_API_KEY'),
   },
   {
     path: 'home/paperless',
-    properties: { 'db-password': 'password', 'secret-key': 'key' },
+    keys: { 'db-password': 'password', 'secret-key': 'key' },
     version: 4,
     custom: locations({ 'db-password': 'shared', 'secret-key': 'vault-only' }),
     writtenBy: ['U0ADA0001'],
   },
   {
     path: 'home/home-assistant',
-    properties: { 'recorder-key': 'key', 'mqtt-password': 'password' },
+    keys: { 'recorder-key': 'key', 'mqtt-password': 'password' },
     version: 1,
     // `mqtt-password` has no entry here, so the bot doesn't know yet whether its value is also stored outside Vault.
     custom: vaultOnly('recorder-key'),
   },
   {
     path: 'observability/grafana',
-    properties: { 'admin-user': 'user', 'admin-password': 'password' },
+    keys: { 'admin-user': 'user', 'admin-password': 'password' },
     version: 5,
     custom: vaultOnly('admin-password'),
     writtenBy: ['U0ADA0001', 'U0ADA0001'],
   },
   {
     path: 'network/cloudflared',
-    properties: { 'tunnel-token': 'token' },
+    keys: { 'tunnel-token': 'token' },
     version: 1,
     custom: locations({ 'tunnel-token': 'external' }),
   },
   {
     path: 'network/external-dns',
-    properties: { 'api-token': 'token' },
+    keys: { 'api-token': 'token' },
     version: 2,
     custom: locations({ 'api-token': 'external' }),
   },
   {
     path: 'database/postgres',
-    properties: { 'superuser-password': 'password' },
+    keys: { 'superuser-password': 'password' },
     version: 2,
     custom: locations({ 'superuser-password': 'shared' }),
   },
   {
     path: 'media/plex',
-    properties: { 'claim-token': 'token' },
+    keys: { 'claim-token': 'token' },
     version: 1,
     custom: locations({ 'claim-token': 'external' }),
   },
-  { path: 'home/plex', properties: { 'api-key': 'hex' }, version: 1, custom: vaultOnly('api-key') },
-  { path: 'media/tautulli', properties: { 'api-key': 'hex' }, version: 2, custom: vaultOnly('api-key') },
+  { path: 'home/plex', keys: { 'api-key': 'hex' }, version: 1, custom: vaultOnly('api-key') },
+  { path: 'media/tautulli', keys: { 'api-key': 'hex' }, version: 2, custom: vaultOnly('api-key') },
   {
     path: 'security/oauth2-proxy',
-    properties: { 'client-secret': 'token', 'cookie-secret': 'key' },
+    keys: { 'client-secret': 'token', 'cookie-secret': 'key' },
     version: 3,
     custom: locations({ 'client-secret': 'external', 'cookie-secret': 'vault-only' }),
   },
@@ -120,7 +120,7 @@ export const homelab: VaultSeed = [
     // This secret is broken on purpose. Its key `secret-key` was renamed to `session-key`, but the ExternalSecret
     // still reads the old name and therefore fails.
     path: 'home/mealie',
-    properties: { 'session-key': 'key' },
+    keys: { 'session-key': 'key' },
     version: 2,
     custom: vaultOnly('session-key'),
   },
@@ -152,8 +152,8 @@ function timeOfVersion({ version }: SeedSecret, number: number, newest: number):
 }
 
 /** Generates the data of one version. */
-export function generateVersion({ properties }: SeedSecret): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(properties).map(([name, kind]) => [name, generateValue(kind)]));
+export function generateVersion({ keys }: SeedSecret): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(keys).map(([name, kind]) => [name, generateValue(kind)]));
 }
 
 /** Returns the `custom_metadata` of a secret whose newest version was written at `newest`. It may be empty. */
@@ -172,7 +172,7 @@ export function customOf(secret: SeedSecret, newest: number): Readonly<Record<st
   };
 }
 
-function generateValue(kind: SeedSecret['properties'][string]): string {
+function generateValue(kind: SeedSecret['keys'][string]): string {
   if (kind === 'hex') return randomBytes(16).toString('hex');
   if (kind === 'password') return randomBytes(18).toString('base64url');
   if (kind === 'key') return randomBytes(32).toString('base64');

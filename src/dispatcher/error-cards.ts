@@ -155,9 +155,9 @@ function correctionButton(
   typed: readonly string[],
   keys: readonly string[],
 ): readonly Action[] | undefined {
-  const properties = typed.flatMap((name) => closestMatch(name, keys) ?? []);
-  if (properties.length < typed.length) return undefined;
+  const matches = typed.flatMap((name) => closestMatch(name, keys) ?? []);
+  if (matches.length < typed.length) return undefined;
   const [verb, flags] = isReadOnly(command) ? ['Show', undefined] : ['Preview with', { dryRun: true }];
-  const line = typedCommand(command, { ...rawArgs, properties, ...flags });
-  return [{ label: `${verb} ${properties.join(', ')}`, command: line.slice(1) }];
+  const line = typedCommand(command, { ...rawArgs, properties: matches, ...flags });
+  return [{ label: `${verb} ${matches.join(', ')}`, command: line.slice(1) }];
 }

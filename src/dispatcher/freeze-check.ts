@@ -68,13 +68,13 @@ async function touchedBy(
   const given = args as { readonly target?: unknown; readonly properties?: unknown; readonly path?: unknown };
   const { target } = given;
   if (typeof target !== 'string') return undefined;
-  const properties = KeyName.array().safeParse(given.properties).data ?? [];
-  const request = { target, permission, properties, path: VaultPath.safeParse(given.path).data };
+  const keys = KeyName.array().safeParse(given.properties).data ?? [];
+  const request = { target, permission, keys, path: VaultPath.safeParse(given.path).data };
   const narrowed = changesOnePath.includes(permission)
     ? await findSecretToChange(context, request).catch(ignoreTargetError)
     : undefined;
   try {
-    const secret = narrowed ?? context.secrets.find(target, permission, properties);
+    const secret = narrowed ?? context.secrets.find(target, permission, keys);
     return permission === 'sync'
       ? touchedBySync(secret, context)
       : touchedInClusters(touchedOf(secret), context);

@@ -125,7 +125,7 @@ function effectsOnVault({ progress, sources }: ProposalRecord): readonly string[
   if (sources.length === 0) return ['no value is written to Vault'];
   return sources.flatMap((source) => {
     const comment = source.by === 'pair' ? `, comment ${source.recipe.comment}` : '';
-    return describeValueSources([source]).map(({ property, made }) => `write ${property}: ${made}${comment}`);
+    return describeValueSources([source]).map(({ key, made }) => `write ${key}: ${made}${comment}`);
   });
 }
 

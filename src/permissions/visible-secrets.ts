@@ -47,13 +47,13 @@ export interface Secrets {
    * - its Vault path including the mount (`kv/media/jellyfin`)
    * - the name of the Kubernetes Secret that it creates, as shown in pods and events
    *
-   * If the ExternalSecret reads several paths, `properties` selects among them. If that is ambiguous, `paths` has all
+   * If the ExternalSecret reads several paths, `keys` selects among them. If that is ambiguous, `paths` has all
    * candidates, unless `path` names one of them. Throws no-such-secret, ambiguous-secret (with candidates),
    * not-permitted.
    */
-  find(target: string, permission: Permission, properties?: readonly KeyName[], path?: VaultPath): Secret;
+  find(target: string, permission: Permission, keys?: readonly KeyName[], path?: VaultPath): Secret;
   /** Like `find`, but checks the permission only for the namespace. The caller must check it for the path it uses. */
-  identify(target: string, permission: Permission, properties?: readonly KeyName[]): Secret;
+  identify(target: string, permission: Permission, keys?: readonly KeyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
   all(namespace?: QualifiedNamespace): readonly SyncedSecret[];
   /** The workloads that use the Kubernetes Secrets of these ExternalSecrets. */
@@ -97,14 +97,14 @@ export function secretsIn(
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, workloads, permissions } = options;
   const visible = (): readonly SyncedSecret[] => findVisible(options);
-  const identify: Secrets['identify'] = (target, permission, properties = []) => {
+  const identify: Secrets['identify'] = (target, permission, keys = []) => {
     const typed = typedName(target);
     const found = findInClusters(options, typed, permission, visible());
     permissions.require(actor, permission, { namespace: found.namespace });
     // The name includes a cluster only if the user typed one. It appears in suggested commands, which must apply to
     // the same clusters as the user's command.
     const name = typed.cluster === undefined ? formatPlainName(found) : formatObjectName(found);
-    const secret = { ...secretOf(options, found, choosePaths(found, properties, options.mount)), name };
+    const secret = { ...secretOf(options, found, choosePaths(found, keys, options.mount)), name };
     const all = pathsOf(found);
     if (all.length < 2 || target === secret.name) return secret;
     return {
@@ -120,8 +120,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
             (each) => each.namespace === namespace || locate(noFocus, each).namespace === namespace,
           ),
     identify,
-    find(target, permission, properties, only) {
-      const secret = identify(target, permission, properties);
+    find(target, permission, keys, only) {
+      const secret = identify(target, permission, keys);
       const found = secret.target;
       const isNarrowed = only !== undefined && secret.paths.includes(only);
       const paths = isNarrowed ? [only] : secret.paths;
@@ -374,14 +374,10 @@ function findByShortName(typed: TypedName, visible: readonly SyncedSecret[]): Sy
 }
 
 /**
- * Returns the secret's paths that may have all these properties. Returns all of its paths if no properties are given,
+ * Returns the secret's paths that may have all these keys. Returns all of its paths if no keys are given,
  * or if no single path has them all.
  */
-function choosePaths(
-  secret: SyncedSecret,
-  properties: readonly KeyName[],
-  mount: string,
-): readonly VaultPath[] {
+function choosePaths(secret: SyncedSecret, keys: readonly KeyName[], mount: string): readonly VaultPath[] {
   const paths = pathsOf(secret);
   if (paths.length === 0 && secret.staticRoles === undefined && secret.dynamicRoles === undefined) {
     throw new ChatelaineError({
@@ -392,9 +388,9 @@ function choosePaths(
       next: 'This ExternalSecret either uses `dataFrom.find` or reads from another store. Choose one that refers to a specific Vault path.',
     });
   }
-  if (properties.length === 0 || paths.length === 1) return paths;
+  if (keys.length === 0 || paths.length === 1) return paths;
   const holding = paths.filter((path) =>
-    properties.every((key) => secret.reads.some((read) => read.path === path && maySupply(read, key))),
+    keys.every((key) => secret.reads.some((read) => read.path === path && maySupply(read, key))),
   );
   return holding.length === 0 ? paths : holding;
 }
@@ -445,7 +441,7 @@ function consumersOf(workloads: Workloads, reader: SyncedSecret): readonly Consu
     .map((workload) => ({ workload, reader }));
 }
 
-/** Throws ambiguous-secret if the secret reads several paths and the properties didn't decide. */
+/** Throws ambiguous-secret if the secret reads several paths and the keys didn't decide. */
 export function singlePath(secret: Secret, mount: string): VaultPath {
   const [path] = secret.paths;
   if (path !== undefined && secret.paths.length === 1) return path;

@@ -61,7 +61,7 @@ export interface ValueChange {
   readonly readers: readonly SyncedSecret[];
   readonly path: VaultPath;
   /** The keys that change. Absent if any key of the path may change. */
-  readonly properties?: readonly KeyName[];
+  readonly keys?: readonly KeyName[];
 }
 
 /**

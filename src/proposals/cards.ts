@@ -41,8 +41,8 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
 
 /** Describes the change, so that a removal can't be mistaken for an addition: `Remove media/sonarr`. */
 export function describeProposed(progress: ProposalProgress): string {
-  const { change, kind, target, properties } = progress;
-  const names = nameKeys(properties);
+  const { change, kind, target, properties: keys } = progress;
+  const names = nameKeys(keys);
   switch (change) {
     case 'new':
       return `New ${kind === 'Certificate' ? 'certificate' : 'secret'} ${target}`;
@@ -60,13 +60,17 @@ export function describeProposed(progress: ProposalProgress): string {
 }
 
 /** The subject of a sentence about the change: `media/sonarr`, `api-key in media/jellyfin`. */
-export function changedSubject({ change, target, properties }: ProposalProgress): string {
-  return change === 'new' || properties.length === 0 ? target : `${nameKeys(properties)} in ${target}`;
+export function changedSubject({ change, target, properties: keys }: ProposalProgress): string {
+  return change === 'new' || keys.length === 0 ? target : `${nameKeys(keys)} in ${target}`;
 }
 
 /** Picks the verb form that agrees with `changedSubject`, such as `is` or `are`. */
-export function verbFor({ change, properties }: ProposalProgress, one: string, several: string): string {
-  return plural(change === 'new' ? 1 : properties.length, one, several);
+export function verbFor(
+  { change, properties: keys }: ProposalProgress,
+  one: string,
+  several: string,
+): string {
+  return plural(change === 'new' ? 1 : keys.length, one, several);
 }
 
 const participles = {

@@ -44,11 +44,11 @@ export function createFirstValueCheck(
   };
 }
 
-function notApprovedYet({ properties, proposal, target }: ProposalProgress): ChatelaineError {
+function notApprovedYet({ properties: keys, proposal, target }: ProposalProgress): ChatelaineError {
   return new ChatelaineError({
     code: 'not-permitted',
     activity: 'checking the approval',
-    problem: `the initial value for ${listInProse(properties)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
+    problem: `the initial value for ${listInProse(keys)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
     state: 'Nothing was changed.',
     next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
   });

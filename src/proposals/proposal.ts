@@ -288,10 +288,10 @@ export type ApplyState = z.infer<typeof ApplyState>;
  */
 export const defaultApplyTimeoutMs = 15 * 60_000;
 
-/** Returns `api-key in media/jellyfin`, or just `media/jellyfin` if no properties are named. */
+/** Returns `api-key in media/jellyfin`, or just `media/jellyfin` if no keys are named. */
 export function proposalSubject({
-  properties,
+  properties: keys,
   target,
 }: Pick<ProposalProgress, 'properties' | 'target'>): string {
-  return properties.length === 0 ? target : `${listKeys(properties)} in ${target}`;
+  return keys.length === 0 ? target : `${listKeys(keys)} in ${target}`;
 }

@@ -66,7 +66,7 @@ function rotateStages(
 ): Promise<Answer> {
   const {
     target: _target,
-    properties,
+    properties: keys,
     restart,
     reason,
     location,
@@ -76,7 +76,7 @@ function rotateStages(
     path,
     ...format
   } = args;
-  const options = { properties: [...properties], reason, location, overlap, regenerate, rollback, path };
+  const options = { properties: [...keys], reason, location, overlap, regenerate, rollback, path };
   const request = {
     action: 'rotate',
     mode: restartModeOf(restart),
@@ -92,7 +92,7 @@ function rotateStages(
       // one.
       formatCommand: (values: RotateArguments) => context.formatCommand({ ...values, target: args.target }),
     };
-    const secret = await findSecretToChange(inStage, { target, permission: 'rotate', properties, path });
+    const secret = await findSecretToChange(inStage, { target, permission: 'rotate', keys, path });
     return { card: await askLocation(inStage, secret, error, args), facts: () => errorFacts(error) };
   });
 }
@@ -123,10 +123,10 @@ function rollbackNeedsWorker(target: string): ChatelaineError {
 
 async function rotateAsBatch(
   context: RequestContext,
-  { target, properties, reason, location, confirm, before, rollback, ...rest }: RotateArguments,
+  { target, properties: keys, reason, location, confirm, before, rollback, ...rest }: RotateArguments,
 ): Promise<Answer> {
   const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
-  const unusable = [...properties, ...Object.keys(withoutUndefined(rest))];
+  const unusable = [...keys, ...Object.keys(withoutUndefined(rest))];
   if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
     throw invalidBatchArguments(target, unusable);
   return previewOrStartBatch(context, {
@@ -144,10 +144,20 @@ async function rotateOne(
   context: RotateContext,
   args: Omit<RotateArguments, 'confirm' | 'before'>,
 ): Promise<Answer> {
-  const { target, properties, restart, reason, location, overlap, regenerate, rollback, path, ...format } =
-    args;
+  const {
+    target,
+    properties: keys,
+    restart,
+    reason,
+    location,
+    overlap,
+    regenerate,
+    rollback,
+    path,
+    ...format
+  } = args;
   const recipeOptions = withoutUndefined(format);
-  const find = (): Secret => context.secrets.identify(target, 'rotate', properties);
+  const find = (): Secret => context.secrets.identify(target, 'rotate', keys);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
   // Certificates are handled here instead of in src/rotation/kinds/kinds.ts, because cert-manager renews them without Vault or External
   // Secrets.
@@ -161,15 +171,15 @@ async function rotateOne(
       rollback,
       path,
     });
-    const notApplicable = [...properties, ...Object.keys(flags)];
+    const notApplicable = [...keys, ...Object.keys(flags)];
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
-  const secret = await findSecretToChange(context, { target, permission: 'rotate', properties, path });
+  const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
   const mode = restartModeOf(restart);
   try {
     return await startRotation(context, {
       secret,
-      properties,
+      keys,
       recipeOptions,
       location,
       overlap,
@@ -183,7 +193,7 @@ async function rotateOne(
     if (!isKnownError(error, 'location-unknown')) throw error;
     const flags = {
       ...recipeOptions,
-      properties,
+      properties: keys,
       restart,
       reason,
       regenerate,

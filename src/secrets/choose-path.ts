@@ -23,7 +23,7 @@ export interface PathContext {
 interface PathRequest {
   readonly target: string;
   readonly permission: Permission;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /**
    * The path from `--path`. It selects among the paths that may supply the keys. It is refused if the ExternalSecret
    * takes those keys from another path instead.
@@ -37,8 +37,8 @@ interface PathRequest {
  */
 export async function findSecretToChange(context: PathContext, request: PathRequest): Promise<Secret> {
   const { secrets, permissions, actor, vault } = context;
-  const { target, permission, properties } = request;
-  const secret = secrets.identify(target, permission, properties);
+  const { target, permission, keys } = request;
+  const secret = secrets.identify(target, permission, keys);
   const isOpen = secret.paths.length > 1;
   const chosen = request.path ?? (isOpen ? secret.namedPath : undefined);
   if (chosen !== undefined) {
@@ -46,8 +46,8 @@ export async function findSecretToChange(context: PathContext, request: PathRequ
     if (!secret.paths.includes(chosen)) throw wrongPath(secret, chosen, secret.paths, vault.mount);
   }
   const path =
-    isOpen && properties.length > 0 ? await locate(context, secret, { ...request, path: chosen }) : chosen;
-  return secrets.find(target, permission, properties, path);
+    isOpen && keys.length > 0 ? await locate(context, secret, { ...request, path: chosen }) : chosen;
+  return secrets.find(target, permission, keys, path);
 }
 
 /**
@@ -59,11 +59,11 @@ async function locate(
   secret: Secret,
   request: PathRequest,
 ): Promise<VaultPath | undefined> {
-  const { properties, path: chosen } = request;
+  const { keys, path: chosen } = request;
   const { mount } = context.vault;
-  const keys = await readKeys(context, pathsOf(secret.target));
-  const sources = properties.map((name) => sourcesOf(secret.target, name, keys));
-  const missing = properties.filter((_, index) => sources[index]?.length === 0);
+  const keysByPath = await readKeys(context, pathsOf(secret.target));
+  const sources = keys.map((name) => sourcesOf(secret.target, name, keysByPath));
+  const missing = keys.filter((_, index) => sources[index]?.length === 0);
   const isComplete = missing.length === 0;
   if (chosen === undefined && !isComplete && hasRoles(secret)) return undefined;
   // A key that no path has yet doesn't restrict the choice.
@@ -76,8 +76,8 @@ async function locate(
   // value.
   const unknown = missing.filter((name) => secret.target.template?.takes.includes(name) !== true);
   if (unknown.length > 0 && !isDecided(chosen, choices)) throw noSuchKey(context, secret, request, unknown);
-  if (choices.length === 0) throw differentPaths(secret, properties, sources, mount);
-  return pick(secret, chosen, { properties, choices, keys }, mount);
+  if (choices.length === 0) throw differentPaths(secret, keys, sources, mount);
+  return pick(secret, chosen, { keys, choices, keysByPath }, mount);
 }
 
 function isDecided(chosen: VaultPath | undefined, choices: readonly VaultPath[]): boolean {
@@ -97,25 +97,25 @@ function hasRoles({ staticRoles, dynamicRoles }: Secret): boolean {
 }
 
 interface OpenChoice {
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   readonly choices: readonly VaultPath[];
-  readonly keys: KeysByPath;
+  readonly keysByPath: KeysByPath;
 }
 
 function undecided(
   secret: Secret,
-  { properties, choices, keys }: OpenChoice,
+  { keys, choices, keysByPath }: OpenChoice,
   mount: string,
 ): ChatelaineError {
   const unreadable = listPaths(
-    choices.filter((path) => !keys.has(path)),
+    choices.filter((path) => !keysByPath.has(path)),
     mount,
   );
   const note = unreadable === '' ? '' : `, and Chatelaine can’t list the keys of ${unreadable}`;
   return pathQuestion(
     secret,
     choices,
-    `the value of ${listKeys(properties)} could come from ${listPaths(choices, mount)}${note}`,
+    `the value of ${listKeys(keys)} could come from ${listPaths(choices, mount)}${note}`,
   );
 }
 
@@ -205,10 +205,10 @@ function differentPaths(
 function noSuchKey(
   { actor }: PathContext,
   secret: Secret,
-  { permission, properties }: PathRequest,
+  { permission, keys }: PathRequest,
   names: readonly KeyName[],
 ): ChatelaineError {
-  const isHidden = mayBeValue(permission, properties, names);
+  const isHidden = mayBeValue(permission, keys, names);
   return new ChatelaineError({
     code: 'no-such-property',
     activity: `looking for ${secret.name}`,

@@ -44,7 +44,7 @@ async function sample(bundle: string, size: number): Promise<Sample> {
     { length: size },
     (_, index): SeedSecret => ({
       path: syntheticPath(index),
-      properties: { password: 'password', 'api-key': 'hex' },
+      keys: { password: 'password', 'api-key': 'hex' },
       version: 3,
       custom: { 'chatelaine-locations': 'api-key=vault-only', 'chatelaine-every': 'api-key=90d' },
     }),

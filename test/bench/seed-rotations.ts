@@ -20,7 +20,7 @@ export function vaultSeed(count: number): VaultSeed {
     { length: count },
     (_, index): SeedSecret => ({
       path: `bench/${appName(index)}`,
-      properties: { 'api-key': 'hex' },
+      keys: { 'api-key': 'hex' },
       version: 3,
       custom: { 'chatelaine-locations': 'api-key=vault-only' },
     }),

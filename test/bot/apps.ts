@@ -9,7 +9,7 @@ export interface App {
   readonly name: string;
   readonly namespace?: string;
   /** Maps keys to their locations, with `?` for undeclared. Default: a vault-only `api-key`. */
-  readonly properties?: Readonly<Record<string, string>>;
+  readonly keys?: Readonly<Record<string, string>>;
   /** Overrides the default spec of the app's ExternalSecret. */
   readonly spec?: JsonObject;
   readonly uses?: 'env' | 'volume' | 'nothing';
@@ -37,11 +37,11 @@ function pathOf({ name, namespace = 'media' }: App): string {
 }
 
 function secretOf(app: App): SeedSecret {
-  const { properties = usual } = app;
-  const known = Object.entries(properties).filter(([, location]) => location !== '?');
+  const { keys = usual } = app;
+  const known = Object.entries(keys).filter(([, location]) => location !== '?');
   return {
     path: pathOf(app),
-    properties: Object.fromEntries(Object.keys(properties).map((name) => [name, 'password'])),
+    keys: Object.fromEntries(Object.keys(keys).map((name) => [name, 'password'])),
     version: 1,
     custom:
       known.length === 0
@@ -61,7 +61,7 @@ function objectsOf(app: App): readonly Manifest[] {
 
 /** Builds an ExternalSecret for this app, as an admin would apply it. */
 export function externalSecretOf(app: App, namespace: string): Manifest {
-  const { name, properties = usual } = app;
+  const { name, keys = usual } = app;
   return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
@@ -70,7 +70,7 @@ export function externalSecretOf(app: App, namespace: string): Manifest {
       refreshInterval: '1h',
       secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
       target: { name: `${name}-secret` },
-      data: Object.keys(properties).map((property) => ({
+      data: Object.keys(keys).map((property) => ({
         secretKey: property,
         remoteRef: { key: `kv/data/${pathOf(app)}`, property },
       })),

@@ -153,7 +153,7 @@ const pairKinds = keyPairKinds.filter((kind) => !kind.startsWith('rsa'));
 
 const apps: readonly App[] = Object.keys(faults).map((name) => ({
   name,
-  properties: { 'api-key': 'vault-only', other: '?' },
+  keys: { 'api-key': 'vault-only', other: '?' },
 }));
 
 const written: string[] = [];

@@ -57,10 +57,10 @@ export function secretValues({ vault, transcript }: BotWorld): readonly Searched
   const values = new Map<string, string>();
   const publicKeys: string[] = [];
   const note = (name: string, data: unknown): void => {
-    for (const [property, value] of Object.entries((data ?? {}) as Record<string, unknown>)) {
+    for (const [key, value] of Object.entries((data ?? {}) as Record<string, unknown>)) {
       if (typeof value !== 'string') continue;
-      if (property.endsWith('.pub')) publicKeys.push(value);
-      else for (const line of secretLines(value)) values.set(line, `${name} ${property}`);
+      if (key.endsWith('.pub')) publicKeys.push(value);
+      else for (const line of secretLines(value)) values.set(line, `${name} ${key}`);
     }
   };
   for (const path of vault.list()) {

@@ -9,7 +9,7 @@ let world: BotWorld;
 
 beforeAll(async () => {
   world = await startBotWorld(
-    withApps([{ name: 'formed', properties: { first: 'vault-only', second: 'vault-only' } }]),
+    withApps([{ name: 'formed', keys: { first: 'vault-only', second: 'vault-only' } }]),
   );
 });
 

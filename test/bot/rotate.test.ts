@@ -8,10 +8,10 @@ import { ask, cardsOf, press, pressAndSee } from './ask.ts';
 const apps: readonly App[] = [
   { name: 'quiet', alsoReadIn: 'home' },
   { name: 'mounted', uses: 'volume' },
-  { name: 'shapes', properties: { token: 'vault-only' }, uses: 'nothing' },
-  { name: 'reasoned', properties: { first: 'vault-only', second: 'vault-only' }, uses: 'nothing' },
-  { name: 'unsaid', properties: { key: '?' }, uses: 'nothing' },
-  { name: 'database', properties: { password: '?' }, uses: 'nothing' },
+  { name: 'shapes', keys: { token: 'vault-only' }, uses: 'nothing' },
+  { name: 'reasoned', keys: { first: 'vault-only', second: 'vault-only' }, uses: 'nothing' },
+  { name: 'unsaid', keys: { key: '?' }, uses: 'nothing' },
+  { name: 'database', keys: { password: '?' }, uses: 'nothing' },
   { name: 'twice', uses: 'nothing' },
   { name: 'thrice', uses: 'nothing' },
   { name: 'contested' },
@@ -27,8 +27,8 @@ beforeAll(async () => {
 
 afterAll(() => world.close());
 
-function valueOf(path: string, property: string): unknown {
-  return world.vault.read(path)?.data[property];
+function valueOf(path: string, key: string): unknown {
+  return world.vault.read(path)?.data[key];
 }
 
 function generationOf(namespace: string, name: string): number | undefined {

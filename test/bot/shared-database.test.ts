@@ -31,8 +31,8 @@ async function start(custom: object = { owner: 'home' }): Promise<FleetWorld> {
 async function readInStaging(world: FleetWorld): Promise<void> {
   const { kubernetes } = world.staging;
   const reader = structuredClone(kubernetes.object('ExternalSecret', 'media', 'jellyfin'));
-  const property = 'db-password';
-  reader.spec.data = [{ secretKey: property, remoteRef: { key: 'kv/data/home/paperless', property } }];
+  const key = 'db-password';
+  reader.spec.data = [{ secretKey: key, remoteRef: { key: 'kv/data/home/paperless', property: key } }];
   kubernetes.put(reader);
   await untilShown(world, '/secret uses home/paperless db-password', 'staging:media/jellyfin');
 }

@@ -223,7 +223,7 @@ const generated = [
 function vaultSecret(path: string, key = 'token') {
   return {
     path,
-    properties: { [key]: 'hex' as const },
+    keys: { [key]: 'hex' as const },
     version: 1,
     custom: { 'chatelaine-locations': `${key}=vault-only` },
   };

@@ -68,8 +68,8 @@ it('prompts for missing arguments in a searchable form', async (context) => {
   await target.pressSequentially('jelly');
   await dialog.getByRole('option', { name: 'media/jellyfin' }).waitFor();
   await target.press('Enter');
-  const properties = dialog.getByRole('combobox', { name: /^Keys/ });
-  await properties.click();
+  const keys = dialog.getByRole('combobox', { name: /^Keys/ });
+  await keys.click();
   await dialog.getByRole('option', { name: 'api-key' }).click();
   const before = await page.locator('article strong', { hasText: live }).count();
   await dialog.getByRole('button', { name: 'Rotate' }).click();

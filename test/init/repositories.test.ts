@@ -65,7 +65,7 @@ const workload = (namespace: string, name: string, image = 'example.org/app:1') 
     },
   });
 
-const stored = (path: string) => [{ path, version: 1, properties: { token: 'password' as const } }];
+const stored = (path: string) => [{ path, version: 1, keys: { token: 'password' as const } }];
 
 const apps = ['shelf', 'album', 'pad'];
 

@@ -30,10 +30,10 @@ function faultOf(
   target: string,
   actor = admin,
   right: Permission = 'read',
-  properties: readonly string[] = [],
+  keys: readonly string[] = [],
 ): ChatelaineError {
   try {
-    const named = properties.map((name) => KeyName.parse(name));
+    const named = keys.map((name) => KeyName.parse(name));
     singlePath(secretsOf(actor).find(target, right, named), 'kv');
   } catch (error) {
     if (error instanceof ChatelaineError) return error;

@@ -141,8 +141,8 @@ describe('an existing encrypted file', () => {
     readonly person: PersonWithSops;
   }
 
-  async function begin(name: string, properties: string): Promise<Begun> {
-    const card = await asker.ask(`/secret new media/${name} ${properties} --category bootstrap`);
+  async function begin(name: string, keys: string): Promise<Begun> {
+    const card = await asker.ask(`/secret new media/${name} ${keys} --category bootstrap`);
     const told = commandsIn(await card(/waiting for someone to edit the file/));
     const [branching = '', editing = '', pushing = '', ...more] = told;
     expect(more).toEqual([]);
@@ -229,9 +229,9 @@ describe('a key with a user-provided value', () => {
   /** The key is proposed, approved and merged without a value. Flux applies it before anyone provides one. */
   async function merged(
     name: string,
-    ...properties: readonly string[]
+    ...keys: readonly string[]
   ): Promise<{ readonly card: Follow; readonly commit: string }> {
-    const [words, names] = [properties.join(' '), properties.join(', ')];
+    const [words, names] = [keys.join(' '), keys.join(', ')];
     const card = await asker.ask(`/secret new media/${name} ${words} --category application --kind typed`);
     expect(await card(/waiting for approval/)).toContain(
       `ask you to enter ${names}, then write ${names} to kv/media/${name}`,

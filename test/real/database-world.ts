@@ -72,8 +72,8 @@ export async function adoptedManifests(
 ): Promise<readonly [readonly Manifest[], readonly Manifest[]]> {
   const target = { namespace: namespace as Namespace, name: app as ResourceName };
   const folder = `kubernetes/apps/${namespace}/${app}/app`;
-  const property = 'db-password' as KeyName;
-  const reads = [{ secretKey: 'DB_PASSWORD', remoteRef: { key: `home/${app}`, property } }];
+  const key = 'db-password' as KeyName;
+  const reads = [{ secretKey: 'DB_PASSWORD', remoteRef: { key: `home/${app}`, property: key } }];
   const secret = {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
@@ -100,7 +100,7 @@ export async function adoptedManifests(
   const plan = await manifests().adoptPassword(snapshotOf(files), {
     target,
     path: `home/${app}` as VaultPath,
-    property,
+    key,
     user: app,
     label: 'cnpg.io/reload',
     cluster: { ...target, name },

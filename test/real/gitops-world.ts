@@ -83,12 +83,12 @@ ${target}${reads}`;
 }
 
 /** An ExternalSecret that reads keys of its own path by name. */
-export function readsByName(name: string, properties: readonly string[]): string {
-  const entries = properties.map(
-    (property) => `    - secretKey: ${property}
+export function readsByName(name: string, keys: readonly string[]): string {
+  const entries = keys.map(
+    (key) => `    - secretKey: ${key}
       remoteRef:
         key: kv/data/media/${name}
-        property: ${property}
+        property: ${key}
 `,
   );
   return externalSecret(name, '', `  data:\n${entries.join('')}`);

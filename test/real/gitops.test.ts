@@ -57,7 +57,7 @@ async function plannedSecret(
     target: target(name),
     category: 'application',
     path: `media/${name}` as VaultPath,
-    properties: ['api-key', 'USER'].map((property) => ({ property: property as KeyName })),
+    keys: ['api-key', 'USER'].map((key) => ({ key: key as KeyName })),
     how,
   });
 }
@@ -212,7 +212,7 @@ describe('proposed manifests applied by Flux', () => {
     const change = {
       target: target('data'),
       path: 'media/data' as VaultPath,
-      properties: [{ property: 'USER' as KeyName, secretKey: 'LOGIN' }],
+      keys: [{ key: 'USER' as KeyName, secretKey: 'LOGIN' }],
     };
     const before = await object('data');
     await applyPlan(await (await manifests()).addKeys(place(files), change));

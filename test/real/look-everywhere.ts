@@ -33,7 +33,7 @@ export async function versionOf(cluster: RealCluster, name: string): Promise<num
 export async function secretValues({ cluster, names, transcript }: Seen): Promise<readonly SearchedValue[]> {
   const values = new Map<string, string>();
   const note = (name: string, data: Record<string, string>): void => {
-    for (const [property, value] of Object.entries(data)) values.set(value, `${name} ${property}`);
+    for (const [key, value] of Object.entries(data)) values.set(value, `${name} ${key}`);
   };
   for (const name of names) {
     for (let version = await versionOf(cluster, name); version > 0; version -= 1) {

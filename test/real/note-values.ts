@@ -10,7 +10,7 @@ export interface NotedValues {
   /** `mayBeAt` lists the prefixes of other allowed locations. */
   note(name: string, value: string, mayBeAt?: string): void;
   /** Reads and records the value of the latest Vault version, which must be the given version. */
-  inVault(name: string, property: string, version?: number): Promise<string>;
+  inVault(name: string, key: string, version?: number): Promise<string>;
   /** The value in the cluster's Secret, or an empty string if the key is missing. */
   inSecret(name: string, key: string): Promise<string>;
   /** The keys of the cluster's Secret, in order. */
@@ -33,11 +33,11 @@ export function noteValues({ adminApi, vault }: RealCluster): NotedValues {
   return {
     all,
     note,
-    async inVault(name, property, version = 1) {
+    async inVault(name, key, version = 1) {
       const { body } = await asRoot('GET', `kv/data/media/${name}`);
       expect(body.data.metadata.version).toBe(version);
-      const value: string = body.data.data[property];
-      note(`${property} of media/${name}`, value);
+      const value: string = body.data.data[key];
+      note(`${key} of media/${name}`, value);
       return value;
     },
     inSecret: async (name, key) => Buffer.from((await dataOf(name))[key] ?? '', 'base64').toString(),

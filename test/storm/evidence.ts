@@ -70,7 +70,7 @@ export interface Contradiction {
 export interface App {
   /** The shared name of the Vault path, the ExternalSecret and the Deployment, such as `media/storm-001`. */
   readonly name: string;
-  readonly property: string;
+  readonly key: string;
   /** The Secrets that should have its value: `media/storm-001-secret`. */
   readonly secrets: readonly string[];
   /** Whether its Deployment has to be restarted for a new value. */

@@ -95,7 +95,7 @@ function appOf(index: number, traits: Pick<StormApp, 'command' | 'database' | 'f
   return {
     ...traits,
     name: `media/${name}`,
-    property: 'api-key',
+    key: 'api-key',
     secrets: ['media', ...alsoReadIn].map((namespace) => `${namespace}/${name}-secret`),
     isRestarted: uses === 'env',
     seed: { name, uses, alsoReadIn: alsoReadIn[0], hasProbe: traits.flaw !== 'crashes without a probe' },

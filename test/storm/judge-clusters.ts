@@ -34,10 +34,10 @@ function earlyRestarts(app: App, stage: EarlierStage, evidence: Evidence): reado
     .filter(({ workload }) => workload === app.name)
     .filter(({ at }) => {
       const value = evidence.delivered.findLast(
-        (each) => each.secret === app.secrets[0] && each.key === app.property && each.at <= at,
+        (each) => each.secret === app.secrets[0] && each.key === app.key && each.at <= at,
       )?.value;
       const isRestored = automaticRestores(app, evidence).some(
-        ({ data, restoredAt = at }) => data[app.property] === value && restoredAt <= at,
+        ({ data, restoredAt = at }) => data[app.key] === value && restoredAt <= at,
       );
       if (isRestored) return false;
       if (findDoubt(app, value, at, 'settled', { ...evidence, ...stage }) !== undefined) return true;

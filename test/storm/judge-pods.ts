@@ -54,7 +54,7 @@ function possibleClaims(
   if (card.rollback !== undefined) {
     return evidence.versions
       .filter(({ path, version }) => path === app.name && version === card.rollback?.version)
-      .map(({ data }) => ({ at: askedAt('undo'), value: String(data[app.property]) }));
+      .map(({ data }) => ({ at: askedAt('undo'), value: String(data[app.key]) }));
   }
   const all = writes.filter(({ path }) => path === app.name);
   const own = all.filter(({ requestId }) => requestId === card.requestId);
@@ -91,7 +91,7 @@ function findFault(claim: Claim, card: Card, app: App, evidence: Evidence): stri
 }
 
 function secretValues(secret: string | undefined, app: App, { delivered }: Evidence): readonly Held[] {
-  return delivered.filter((each) => each.secret === secret && each.key === app.property);
+  return delivered.filter((each) => each.secret === secret && each.key === app.key);
 }
 
 /**
@@ -106,7 +106,7 @@ export function podValues(app: App, evidence: Evidence): readonly Held[] {
     return { at: readyAt, value: inSecret.findLast((each) => each.at <= at + evidence.toleranceMs)?.value };
   });
   const [initial] = evidence.versions.filter(({ path, version }) => path === app.name && version === 1);
-  return [{ at: 0, value: initial && String(initial.data[app.property]) }, ...restarted];
+  return [{ at: 0, value: initial && String(initial.data[app.key]) }, ...restarted];
 }
 
 /** A batch may only move on to the next app once the previous app's pods have their new value. */
@@ -134,7 +134,7 @@ export function earlyDeletions(evidence: Evidence): readonly Contradiction[] {
     const held = podValues(app, evidence).findLast((each) => each.at <= at + evidence.toleranceMs);
     return evidence.versions
       .filter(({ path, version }) => path === app.name && deleted.includes(version))
-      .filter(({ data }) => data[app.property] === held?.value)
+      .filter(({ data }) => data[app.key] === held?.value)
       .map(({ version }) => ({
         what: `v${version} of ${app.name} was deleted while its pods had it`,
         evidence: timeOf(at),

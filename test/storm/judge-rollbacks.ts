@@ -51,8 +51,8 @@ function deniesRollback({ text }: Card, { name }: App): boolean {
   return new RegExp(`didn’t roll back \\S*${name} automatically`).test(text);
 }
 
-function claimsRecovery({ text, isReply }: Card, { name, property }: App): boolean {
-  return !isReply && new RegExp(`Rolled back ${property} in \\S*${name}, because`).test(text);
+function claimsRecovery({ text, isReply }: Card, { name, key }: App): boolean {
+  return !isReply && new RegExp(`Rolled back ${key} in \\S*${name}, because`).test(text);
 }
 
 /** With the worker, a card that ends with a crash must say why the bot left the value in place. */
@@ -98,7 +98,7 @@ function doubtRecovery(app: App, write: Write, at: number, evidence: Evidence): 
   const { delivered, passwords, runs = [] } = evidence;
   const restore = automaticRestores(app, evidence).find(({ version }) => version - 1 === write.version);
   if (restore === undefined) return 'nothing was restored';
-  const old = restore.data[app.property];
+  const old = restore.data[app.key];
   // In a cluster whose turn never came, the new value never arrived.
   const wentBack = (history: readonly { readonly at: number; readonly value: string }[]): boolean => {
     const values = history.filter((each) => each.at <= at).map(({ value }) => value);
@@ -109,7 +109,7 @@ function doubtRecovery(app: App, write: Write, at: number, evidence: Evidence): 
   const never = Number.POSITIVE_INFINITY;
   return firstThatHolds({
     'a Secret did not have the old value': !app.secrets.every((name) =>
-      wentBack(delivered.filter(({ secret, key }) => secret === name && key === app.property)),
+      wentBack(delivered.filter(({ secret, key }) => secret === name && key === app.key)),
     ),
     'its database did not have the old password': !wentBack(
       passwords.filter((each) => each.app === app.name),

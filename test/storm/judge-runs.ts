@@ -109,7 +109,7 @@ function verifiedMarks({ received, apps, versions }: Evidence): readonly FinalSt
       what: `v${marked} of ${app.name} was marked as verified`,
       at,
       path: app.name,
-      value: data?.[app.property],
+      value: data?.[app.key],
     };
   });
 }

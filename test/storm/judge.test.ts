@@ -13,7 +13,7 @@ const good: Evidence = {
   apps: [
     {
       name: 'media/app',
-      property: 'key',
+      key: 'key',
       secrets: ['media/app-secret'],
       isRestarted: true,
       command: 'rotate',

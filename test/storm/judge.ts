@@ -137,7 +137,7 @@ function falseDelivery(
   const claimed = /(?<=\bVersion )\d+(?= is live\b)|(?<=\bSynced v)\d+\b/.exec(card.title)?.[0];
   if (app === undefined || claimed === undefined) return [];
   const value = versions.find(({ path, version }) => path === app.name && version === Number(claimed))?.data[
-    app.property
+    app.key
   ];
   return app.secrets
     .filter(
@@ -163,10 +163,9 @@ function outdatedApp(
     .filter(({ path }) => path === app.name)
     .toSorted((a, b) => b.version - a.version)[0];
   if (newest === undefined || newest.isRollback) return [];
-  const value = String(newest.data[app.property]);
+  const value = String(newest.data[app.key]);
   const behind = app.secrets.filter(
-    (secret) =>
-      delivered.findLast((each) => each.secret === secret && each.key === app.property)?.value !== value,
+    (secret) => delivered.findLast((each) => each.secret === secret && each.key === app.key)?.value !== value,
   );
   if (behind.length === 0) return [];
   const writer = writes.find((each) => each.value === value)?.requestId;
@@ -297,9 +296,9 @@ function values({
   const mayBeAt = ({ at }: { readonly at: string }): boolean =>
     /^vault(?:-\d)? body (?:PATCH|POST|PUT) \/v1\/kv\/data\//.test(at);
   for (const { path, version, data } of versions)
-    for (const [property, value] of Object.entries(data))
+    for (const [key, value] of Object.entries(data))
       searchedValues.set(String(value), {
-        name: `${property} of ${path} v${version}`,
+        name: `${key} of ${path} v${version}`,
         value: String(value),
         mayBeAt,
       });

@@ -51,9 +51,9 @@ export function misbehave(
   hangMs: number,
 ): void {
   const flaws = new Map(apps.map(({ name, flaw }) => [name, flaw]));
-  for (const { name, seed, property, flaw } of apps) {
-    const initial = kubernetes.secretValue('media', `${seed.name}-secret`, property);
-    if (flaw !== undefined) kubernetes.setBehavior(name, behaviorOf(flaw, property, initial));
+  for (const { name, seed, key, flaw } of apps) {
+    const initial = kubernetes.secretValue('media', `${seed.name}-secret`, key);
+    if (flaw !== undefined) kubernetes.setBehavior(name, behaviorOf(flaw, key, initial));
   }
   const { stuckRollouts } = kubernetes.faults;
   kubernetes.onChange(({ object: { kind, metadata }, previous }) => {
@@ -69,14 +69,14 @@ export function misbehave(
   });
 }
 
-function behaviorOf(flaw: Flaw, property: string, initial: string | undefined): AppBehavior {
+function behaviorOf(flaw: Flaw, key: string, initial: string | undefined): AppBehavior {
   if (flaw === 'hangs') return {};
   if (flaw === 'is reverted') return { revertsRestarts: true };
   if (flaw === 'stops slowly') return { terminationMs: 6_000 };
   const seen = [initial];
   return {
     crashAfterMs: crashAfterMs[flaw],
-    crashes({ [property]: value }) {
+    crashes({ [key]: value }) {
       if (!seen.includes(value)) seen.push(value);
       return seen.indexOf(value) % 2 === 1;
     },

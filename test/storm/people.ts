@@ -64,13 +64,13 @@ export class Person {
   async rotate(apps: readonly App[]): Promise<void> {
     const [first] = apps;
     if (first === undefined) return;
-    const { name, command, database, property } = first;
+    const { name, command, database, key } = first;
     const names = apps.map((app) => app.name);
     const ask = (what: Asked['what'], text: string): Promise<Answer> =>
       this.#insist(what, names, `/secret ${text} --reason "found in a log"`);
     if (command === 'batch') await ask(command, `rotate ${names.join(',')} --confirm`);
     else if (command === 'leaked') await ask(command, `leaked ${names.join(' ')} --confirm`);
-    else await ask('rotate', database === 'static-role' ? `rotate ${name}` : `rotate ${name} ${property}`);
+    else await ask('rotate', database === 'static-role' ? `rotate ${name}` : `rotate ${name} ${key}`);
     // The first version is named, because the bot doesn't know that a seeded version ever ran everywhere.
     if (command !== 'undo' || Date.now() >= this.#common.end) return;
     const newest = this.#stage.newestVersion?.(name);

@@ -27,7 +27,7 @@ export function recordRuns(kubernetes: KubernetesStandIn, apps: readonly App[]):
     if (app === undefined) return undefined;
     const run = {
       workload: app.name,
-      value: kubernetes.secretValue(metadata.namespace, `${name}-secret`, app.property),
+      value: kubernetes.secretValue(metadata.namespace, `${name}-secret`, app.key),
       hasProbe: spec.containers[0]?.readinessProbe !== undefined,
       startedAt: Date.now(),
     };

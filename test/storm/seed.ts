@@ -18,28 +18,28 @@ export function seedOf(apps: readonly StormApp[]): { objects: readonly Manifest[
       if (app?.database === 'static-role') return [];
       if (app?.command !== 'schedule') return secret;
       // Seeded versions are several days old, so this policy is overdue.
-      const policy = { 'chatelaine-every': `${app.property}=1d|${people.admin}` };
+      const policy = { 'chatelaine-every': `${app.key}=1d|${people.admin}` };
       return { ...secret, custom: { ...secret.custom, ...policy } };
     }),
   };
 }
 
-function withDatabase({ seed, database, property }: StormApp): SeedApp {
+function withDatabase({ seed, database, key }: StormApp): SeedApp {
   if (database === undefined) return seed;
   if (database === 'static-role') {
     const remoteRef = { key: `static-creds/${seed.name}`, property: 'password' };
     const secretStoreRef = { kind: 'ClusterSecretStore', name: 'vault-database' };
-    return { ...seed, spec: { secretStoreRef, data: [{ secretKey: property, remoteRef }] } };
+    return { ...seed, spec: { secretStoreRef, data: [{ secretKey: key, remoteRef }] } };
   }
   const template = {
     type: 'kubernetes.io/basic-auth',
     metadata: { labels: { 'cnpg.io/reload': 'true' } },
-    data: { username: seed.name, password: '{{ .password }}', [property]: '{{ .password }}' },
+    data: { username: seed.name, password: '{{ .password }}', [key]: '{{ .password }}' },
   };
-  const data = [{ secretKey: 'password', remoteRef: { key: `media/${seed.name}`, property } }];
+  const data = [{ secretKey: 'password', remoteRef: { key: `media/${seed.name}`, property: key } }];
   return {
     ...seed,
-    properties: { [property]: 'shared' },
+    keys: { [key]: 'shared' },
     spec: { target: { name: `${seed.name}-secret`, template }, data },
   };
 }

@@ -169,7 +169,7 @@ function summariseMatches(listing: Listing): Summary {
 function overdueLine(each: OverdueRotation, now: number): Text {
   const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
   return [
-    `${each.property === undefined ? '' : `${each.property} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))} (due every ${each.days === 1 ? 'day' : `${each.days} days`}). Last rotated on ${each.last.slice(0, 10)}`,
+    `${each.key === undefined ? '' : `${each.key} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))} (due every ${each.days === 1 ? 'day' : `${each.days} days`}). Last rotated on ${each.last.slice(0, 10)}`,
     ...by,
     ...(each.isPaused ? ['. Automatic rotation is paused after a rollback'] : []),
   ];

@@ -45,9 +45,9 @@ export function listFacts(listing: Listing): ResultFacts {
       reason: each.reason,
     })),
     ...(request.overdue === true && {
-      overdue: overdueIn(listing).map(({ path, property, days, last, due }) => ({
+      overdue: overdueIn(listing).map(({ path, key, days, last, due }) => ({
         path,
-        key: property,
+        key,
         everyDays: days,
         lastRotatedAt: last,
         dueAt: due,

@@ -12,7 +12,7 @@ type NewSecretArguments = Readonly<Record<string, string | number | readonly str
 /** Each button repeats the command with one of the paths. */
 export function choosePathCard(
   { candidates = [], problem }: ChatelaineError,
-  { target, properties, reason, ...flags }: NewSecretArguments,
+  { target, properties: keys, reason, ...flags }: NewSecretArguments,
 ): Card {
   const flagWords = Object.entries<NewSecretArguments[string]>({ ...flags, path: undefined }).flatMap(
     ([name, value]) => [value].flat().flatMap((each) => (each === undefined ? [] : [`--${name} ${each}`])),
@@ -20,10 +20,10 @@ export function choosePathCard(
   // `--reason` consumes every word up to the next flag. So it comes last, with quotes and leading dashes removed.
   const text = (reason ?? '').replace(/["“”„]|(?<=^|\s)[-–—]+(?=\p{L})/gu, '');
   const why = text === '' ? [] : [`--reason ${text}`];
-  const words = [target, ...properties, ...flagWords];
+  const words = [target, ...keys, ...flagWords];
   return {
     state: 'info',
-    title: `Which Vault path of ${target} should store ${properties.join(', ')}?`,
+    title: `Which Vault path of ${target} should store ${keys.join(', ')}?`,
     lines: [`${problem}.`, 'Nothing has changed yet.'],
     actions: candidates.slice(0, 5).map((path) => ({
       label: path,

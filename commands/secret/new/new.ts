@@ -214,7 +214,7 @@ export const newSecret = defineCommand({
     const {
       target: _typed,
       mount: _mount,
-      properties,
+      properties: keys,
       category,
       dns,
       path,
@@ -227,7 +227,7 @@ export const newSecret = defineCommand({
     const request: NewSecretRequest = {
       target,
       category,
-      sources: withLocations(valueSources(properties, sourceOptions), { location, database }),
+      sources: withLocations(valueSources(keys, sourceOptions), { location, database }),
       dnsNames: dns,
       path,
       database,
@@ -248,7 +248,7 @@ export const newSecret = defineCommand({
       if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
       // The bot can't change an existing encrypted file, so the requester edits it.
-      const edit = await planEdit(context, { target, properties: keyNamesOf(request.sources), reason });
+      const edit = await planEdit(context, { target, keys: keyNamesOf(request.sources), reason });
       if (edit === undefined) throw error;
       const state = withCardNotes(edit, [...notes, ...unusedFormatLines(sourceOptions)]);
       return { operationCard: await startProposal(context, state) };

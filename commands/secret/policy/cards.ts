@@ -120,13 +120,13 @@ export function describeSchedule(
 
 /** A reminder for the whole secret doesn't replace the policies of its keys, which may rotate them automatically. */
 export function keptPolicyLines(target: string, metadata: SecretMetadata, every: string): readonly Text[] {
-  return readRotationPolicies(metadata).flatMap(({ property, ...policy }) =>
-    property === undefined
+  return readRotationPolicies(metadata).flatMap(({ key, ...policy }) =>
+    key === undefined
       ? []
       : [
           [
-            `The key ${quoteIfWord(property)} keeps its own policy: ${describeSchedule(policy)}. To change it, run `,
-            { command: `/secret policy ${target} ${property} --every ${every}` },
+            `The key ${quoteIfWord(key)} keeps its own policy: ${describeSchedule(policy)}. To change it, run `,
+            { command: `/secret policy ${target} ${key} --every ${every}` },
           ],
         ],
   );

@@ -42,7 +42,7 @@ export interface PathChange extends Policy {
   readonly path: VaultPath;
   readonly tree: KeyTree;
   readonly metadata: SecretMetadata;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** Repeats the request with `--confirm`. */
   readonly confirmCommand: string;
   readonly confirm?: boolean | undefined;
@@ -63,13 +63,13 @@ export async function planLocation(
   readonly shared?: SharedDatabases | undefined;
 }> {
   const { secretSync, workloads, permissions, actor } = context;
-  const { path, properties, location, confirm, confirmCommand } = change;
+  const { path, keys, location, confirm, confirmCommand } = change;
   if (location === undefined) return {};
   permissions.require(actor, 'policy', { namespace, path });
   const { custom } = change.metadata;
-  const stored = readLocations(custom, properties);
-  const marked = properties.filter((name) => stored.get(name) === 'encryption-key');
-  const suspected = findSuspectedEncryptionKeys({ secretSync, workloads }, path, properties).filter(
+  const stored = readLocations(custom, keys);
+  const marked = keys.filter((name) => stored.get(name) === 'encryption-key');
+  const suspected = findSuspectedEncryptionKeys({ secretSync, workloads }, path, keys).filter(
     (name) => (location === 'vault-only' || confirm === true) && !isConfirmedRotatable(custom, name),
   );
   const names = location === 'encryption-key' ? [] : [...new Set([...marked, ...suspected])];
@@ -78,9 +78,9 @@ export async function planLocation(
       question: encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand }),
     };
   }
-  const changes = new Map(properties.map((name) => [name, location]));
+  const changes = new Map(keys.map((name) => [name, location]));
   const shared = await findSharedDatabases(context, change);
-  const withdrawn = location === 'vault-only' ? [] : properties;
+  const withdrawn = location === 'vault-only' ? [] : keys;
   const patch = {
     ...locationsPatch(custom, changes, names),
     ...sharedDatabasesPatch(custom, shared ?? new Map(), withdrawn),
@@ -98,7 +98,7 @@ async function findSharedDatabases(
 ): Promise<SharedDatabases | undefined> {
   if (change.sharedDatabase !== true) return undefined;
   const found = await Promise.all(
-    change.properties.map(async (key) => [key, await findConfirmableClusters(context, change, key)] as const),
+    change.keys.map(async (key) => [key, await findConfirmableClusters(context, change, key)] as const),
   );
   return new Map(found);
 }
@@ -154,31 +154,31 @@ export async function saveRolePolicy(
 export async function planInterval(
   { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker }: CommandContext,
   { name, target }: Secret,
-  { path, tree, metadata, properties, every, auto }: PathChange,
+  { path, tree, metadata, keys, every, auto }: PathChange,
 ): Promise<MetadataPatch> {
   if (every === undefined) return {};
   if (every !== 'never') {
-    const secrets = secretKeysAmong(metadata.custom, properties);
-    const settings = properties.filter((key) => !secrets.includes(key));
+    const secrets = secretKeysAmong(metadata.custom, keys);
+    const settings = keys.filter((key) => !secrets.includes(key));
     assertNoRefusal(
       settings.map((key) => ({ code: 'not-secret', target: name, key })),
       `scheduling the rotation of ${name}`,
     );
   }
-  if (auto !== true) return rotationPolicyPatch(metadata, properties, parseDays(every));
+  if (auto !== true) return rotationPolicyPatch(metadata, keys, parseDays(every));
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
   // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
   // instead of covering the whole path, where it would also apply to keys that someone else adds later.
-  const candidates = properties.length === 0 ? findLeaves(tree).names : properties;
+  const candidates = keys.length === 0 ? findLeaves(tree).names : keys;
   const {
     replaceable: names,
     lockedOut,
     protections,
   } = await findReplaceable(
     { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker },
-    { target: name, path, custom: metadata.custom, tree, properties: candidates },
+    { target: name, path, custom: metadata.custom, tree, keys: candidates },
   );
-  if (names.length === 0 || properties.length > 0)
+  if (names.length === 0 || keys.length > 0)
     assertNoRefusal(protections.values(), `scheduling the rotation of ${name}`);
   if (names.length === 0) throw notAutomaticError(name, candidates, lockedOut);
   return rotationPolicyPatch(metadata, names, parseDays(every), actor.id);
@@ -190,12 +190,12 @@ export function planExpiry(
   secret: Secret,
   change: PathChange,
 ): MetadataPatch {
-  const { path, tree, metadata, properties, expires, renewUrl } = change;
+  const { path, tree, metadata, keys: named, expires, renewUrl } = change;
   if ((expires ?? renewUrl) === undefined) return {};
   const existing = findLeaves(tree).names;
   const keys = chooseKeys({
     secret,
-    properties,
+    keys: named,
     existing,
     where: `${vault.mount}/${path}`,
     action: 'rotate',

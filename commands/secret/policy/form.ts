@@ -51,13 +51,13 @@ function describeKey({ key, role, policy, location, expires }: KeyRow, now: numb
 function sharedPolicy(rows: readonly KeyRow[]): RawArguments {
   const variants = new Set(
     rows.map(({ path, policy }) =>
-      JSON.stringify([path, policy?.days, policy?.autoBy, policy?.isPaused, policy?.property === undefined]),
+      JSON.stringify([path, policy?.days, policy?.autoBy, policy?.isPaused, policy?.key === undefined]),
     ),
   );
   const policy = rows[0]?.policy;
   if (policy === undefined || policy.isPaused || variants.size > 1) return {};
   return {
-    properties: rows.flatMap((row) => row.policy?.property ?? []),
+    properties: rows.flatMap((row) => row.policy?.key ?? []),
     every: `${policy.days}d`,
     ...(policy.autoBy !== undefined && { auto: true }),
   };

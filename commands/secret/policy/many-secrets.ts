@@ -76,12 +76,12 @@ async function planItem(
 
 async function findAutomatic(
   item: ScopePath | ScopeRole,
-  properties: readonly KeyName[],
+  keys: readonly KeyName[],
 ): Promise<readonly KeyName[]> {
-  if ('role' in item || properties.length === 0) return properties;
+  if ('role' in item || keys.length === 0) return keys;
   const { context, target, path, facts } = item;
   const tree = await existingKeys(context.vault, path, context.call);
-  return (await findReplaceable(context, { target, path, custom: facts.metadata.custom, tree, properties }))
+  return (await findReplaceable(context, { target, path, custom: facts.metadata.custom, tree, keys }))
     .replaceable;
 }
 

@@ -35,14 +35,14 @@ export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metad
 
 export async function changeOneSecret(context: CommandContext, request: PolicyRequest): Promise<Answer> {
   const { vault, call } = context;
-  const { target, properties, location, every, auto, expires, renewUrl, sharedDatabase } = request;
+  const { target, keys, location, every, auto, expires, renewUrl, sharedDatabase } = request;
   const secret = await findSecretToChange(context, {
     target,
     permission: 'policy',
-    properties,
+    keys,
     path: request.path,
   });
-  const roles = selectedRoles(secret, properties);
+  const roles = selectedRoles(secret, keys);
   if (roles.length > 0) return { card: await saveRolePolicy(context, secret, roles, request) };
   const path = singlePath(secret, vault.mount);
   const tree = await readKeyTree(vault, path, call);
@@ -76,13 +76,13 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     {
       action: 'save-metadata',
       name: `${vault.mount}/${path}`,
-      keys: properties.map((name) => ({ name })),
+      keys: keys.map((name) => ({ name })),
       settings,
     },
   ]);
   await vault.annotate(path, patch, call);
   const { outcome, ...card } = describeChange(context, secret.name, change, shared);
-  const rotate = `secret rotate ${secret.name} ${properties.join(' ')}${request.path === undefined ? '' : ` --path ${path}`}`;
+  const rotate = `secret rotate ${secret.name} ${keys.join(' ')}${request.path === undefined ? '' : ` --path ${path}`}`;
   return {
     outcome,
     card: { ...card, actions: location === 'vault-only' ? [{ label: 'Rotate', command: rotate }] : [] },
@@ -95,9 +95,9 @@ function describeChange(
   change: PathChange,
   shared: SharedDatabases | undefined,
 ): Card & Pick<Answer, 'outcome'> {
-  const { path, tree, metadata, properties, location, every, auto } = change;
-  const unknown = properties.filter((key) => !hasKey(tree, key));
-  const isWhole = properties.length === 0;
+  const { path, tree, metadata, keys, location, every, auto } = change;
+  const unknown = keys.filter((key) => !hasKey(tree, key));
+  const isWhole = keys.length === 0;
   const warnings = [
     ...(unknown.length === 0
       ? []
@@ -109,7 +109,7 @@ function describeChange(
   ];
   return {
     ...judgePolicy(warnings, shared),
-    title: policyTitle(isWhole ? name : `${listKeys(properties)} in ${name}`, change),
+    title: policyTitle(isWhole ? name : `${listKeys(keys)} in ${name}`, change),
     lines: [
       ...warnings,
       ...sharedDatabaseLines(shared),

@@ -125,6 +125,7 @@ export const policy = defineCommand({
     const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
     const request = {
       ...values,
+      keys: values.properties,
       confirmCommand: typedCommand(policy, { ...values, confirm: true }).slice(1),
     };
     if (values.auto !== true || context.actor.surface === 'slack') return change(context, request);

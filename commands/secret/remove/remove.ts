@@ -63,15 +63,14 @@ export const remove = defineCommand({
   moreOptions: ['category'],
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'remove' }),
   async handler(context, { confirm = false, reason, category: given, ...request }) {
-    const named = { ...request, target: targetOfChange(context, request), reason };
+    const { path, properties: keys } = request;
+    const named = { ...request, keys, target: targetOfChange(context, request), reason };
     const removal = await (given === 'application'
       ? planRemovalByName(context, named)
       : planRemoval(context, { ...named, category: given }));
-    const { path, properties } = request;
     const { category } = removal.state.progress;
     const isInVault = isStoredInVault(category);
-    const isPathUsed =
-      path === undefined || path === removal.state.path || (isInVault && properties.length > 0);
+    const isPathUsed = path === undefined || path === removal.state.path || (isInVault && keys.length > 0);
     const planned = withCardNotes(removal.state, [
       ...unusedMountLines({ ...request, category }),
       ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),

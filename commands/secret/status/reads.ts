@@ -98,7 +98,7 @@ export async function readPath(
         path,
         version: metadata.currentVersion,
         verifiedVersion: proven,
-        keys: keys,
+        keys,
         missingKeys: missing,
       },
     };
@@ -225,13 +225,13 @@ function missingKeys({ target }: Secret, path: VaultPath, keys: readonly KeyName
   return [...new Set(named.filter((each) => !keys.includes(each)))];
 }
 
-function dueField({ property, days, last, by, due, isPaused, autoBy }: RotationPolicy, now: number): Field {
+function dueField({ key, days, last, by, due, isPaused, autoBy }: RotationPolicy, now: number): Field {
   const left = Date.parse(due) - now;
   const when = left > 0 ? `due in ${describeDuration(left)}` : `overdue for ${describeDuration(-left)}`;
   const mode = autoBy === undefined ? 'Reminder only' : 'Rotates automatically';
   const who = by === undefined ? '' : ` by ${by}`;
   return {
-    label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
+    label: key === undefined ? 'Rotation' : `Rotation of ${key}`,
     value: mentionActor(
       by,
       `every ${days === 1 ? 'day' : `${days} days`}, ${when}. Last rotated on ${last.slice(0, 10)}${who}. ${isPaused ? 'Automatic rotation is paused after a rollback' : mode}`,

@@ -34,7 +34,7 @@ interface Source {
 }
 
 export interface Usage {
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   readonly sources: readonly Source[];
   readonly planned: readonly ReaderProgress[];
   readonly others: readonly OtherHolder[];
@@ -54,9 +54,9 @@ export interface VisibleUsage extends Usage {
 
 function readersInUse(
   { readers }: Pick<Secret, 'readers'>,
-  { properties, planned }: Pick<Usage, 'properties' | 'planned'>,
+  { keys, planned }: Pick<Usage, 'keys' | 'planned'>,
 ): readonly SyncedSecret[] {
-  return readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
+  return readers.filter((reader) => keys.length === 0 || isPlanned(reader, planned));
 }
 
 /** Removes the objects that the requester may not see, and counts them. */
@@ -80,11 +80,11 @@ export function visibleUsage(
 }
 
 export function usesCard(secret: Pick<Secret, 'name' | 'dynamicRoles'>, usage: VisibleUsage): Card {
-  const { properties, planned, startupNotes, staleCacheNotes } = usage;
+  const { keys, planned, startupNotes, staleCacheNotes } = usage;
   const { readers, others, databaseUsers, consumers, hidden } = usage;
   const scope = hidden === 0 ? '' : ' that you have access to';
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
-  const subject = properties.length === 0 ? secret.name : `${listKeys(properties)} in ${secret.name}`;
+  const subject = keys.length === 0 ? secret.name : `${listKeys(keys)} in ${secret.name}`;
   return {
     state: 'info',
     title:

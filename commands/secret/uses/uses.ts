@@ -31,13 +31,13 @@ export const uses = defineCommand({
   repeatsPerStage: true,
   args: z.object({ target: secretTarget(), properties: keyArguments().default([]) }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties }) {
-    const secret = context.secrets.find(target, 'read', properties);
+  async handler(context, { target, properties: keys }) {
+    const secret = context.secrets.find(target, 'read', keys);
     const changes = await Promise.all(
       secret.paths.map(async (path) => {
-        const named = properties.length > 0 ? properties : await context.vault.keys(path, context.call);
+        const named = keys.length > 0 ? keys : await context.vault.keys(path, context.call);
         const recipients = await recipientsOfKeys(context, { path, keys: named });
-        const change = { readers: recipients.readers, path, properties: named };
+        const change = { readers: recipients.readers, path, keys: named };
         return { ...change, recipients, databases: await findDatabaseUsage(context, change, context.call) };
       }),
     );
@@ -72,7 +72,7 @@ export const uses = defineCommand({
     const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
     const sources = plans.map(({ source }) => source);
     const all = {
-      properties,
+      keys,
       sources,
       planned,
       others,
@@ -86,7 +86,7 @@ export const uses = defineCommand({
       card: usesCard(secret, usage),
       facts: () => ({
         unchecked: uncheckedSources(context.cluster),
-        paths: changes.map(({ path, properties: keys }) => ({ mount, path, keys })),
+        paths: changes.map((each) => ({ mount, path: each.path, keys: each.keys })),
         ...usageFacts(secret, usage),
       }),
     };

@@ -43,8 +43,8 @@ function assertNoPrivateKey({ name, type, labels }: PlainSecret): void {
 }
 
 function secretToTree({ name, namespace, substituted = false, type, labels, values }: PlainSecret): Branch {
-  const entries = [...values].map(([property, value]): [string, Leaf] => [
-    property,
+  const entries = [...values].map(([key, value]): [string, Leaf] => [
+    key,
     { ...text(substituted ? toBase64(value.open()) : value.open()), secret: true },
   ]);
   return branch({

@@ -40,7 +40,7 @@ export async function findConfirmableClusters(
   if (clusters.length === 0) return [];
   const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
   const unchecked = findUncheckedClusters(context, recipients);
-  const change = { readers: recipients.readers, path, properties: [key] };
+  const change = { readers: recipients.readers, path, keys: [key] };
   if (!isSetInAnyDatabase(key, await findDatabaseUsage(context, change, context.call))) return [];
   return clusters.filter((name) => !unchecked.includes(name));
 }
@@ -57,7 +57,7 @@ export async function findClustersThatOnlyRead(
   const usages = await Promise.all(
     [...byCluster].map(async ([cluster, readers]) => ({
       cluster,
-      usage: await findDatabaseUsage(context, { readers, path, properties: [key] }, context.call),
+      usage: await findDatabaseUsage(context, { readers, path, keys: [key] }, context.call),
     })),
   );
   // An untrusted database doesn't speak for its cluster, unless there is no other.

@@ -9,7 +9,7 @@ import { secretsEverywhere, viewOfTarget } from '../routing/fleet-secrets.ts';
 import { fieldsOf } from './fields.ts';
 import { refusalForPastedKeys } from './raw.ts';
 
-/** Suggests secrets from the cache, and properties from the cache and Vault. */
+/** Suggests secrets from the cache, and keys from the cache and Vault. */
 export async function findChoices(request: ChoicesRequest, home: View): Promise<readonly Choice[]> {
   if (refusalForPastedKeys({ ...request.rawArgs, typed: request.typed }) !== undefined) return [];
   const field = fieldsOf(request.command).find((each) => each.key === request.field);

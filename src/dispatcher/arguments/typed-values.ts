@@ -59,8 +59,8 @@ function misplacedWords(command: Command, rawArgs: RawArguments): readonly strin
   );
 }
 
-function keysIn({ properties = [] }: RawArguments): readonly string[] {
-  return [properties].flat().map(String);
+function keysIn({ properties: keys = [] }: RawArguments): readonly string[] {
+  return [keys].flat().map(String);
 }
 
 /** Whether the arguments may hold a value that only Vault can tell from a key, so that no button may repeat them. */

@@ -10,7 +10,7 @@ import { keyNamesOf, locationsOf, type ValueSource } from '../../secrets/values/
 
 export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {
   const { progress, files, edit, sources } = state;
-  const { kind, target, secret, change, properties, sharedWith = [] } = progress;
+  const { kind, target, secret, change, properties: keys, sharedWith = [] } = progress;
   const object: PlanStep = {
     action: change === 'remove' ? 'prune' : 'apply',
     kind,
@@ -21,7 +21,7 @@ export function stepsOfProposal(state: ProposeState, view: View): readonly PlanS
     keys:
       progress.where === undefined && sources.length > 0
         ? sources.flatMap(keysOf)
-        : properties.map((name) => ({ name })),
+        : keys.map((name) => ({ name })),
   };
   const byHand: PlanStep = { action: 'manual', name: progress.file, message: 'you edit this file with sops' };
   return [

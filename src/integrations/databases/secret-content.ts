@@ -62,7 +62,7 @@ export function vaultKeysIn(
   { data, isCopied }: SecretContent,
   key: string,
   { reads }: SyncedSecret,
-  { path, properties }: ValueChange,
+  { path, keys }: ValueChange,
 ): readonly KeyName[] {
   // Look only at own properties. Threat: someone with write access to one namespace names a key `constructor`, which
   // a plain lookup would find on `Object.prototype`.
@@ -73,10 +73,10 @@ export function vaultKeysIn(
     .filter((read) => read.path === path && (read.how === 'data' ? isUsed(used, read.secretKey) : true))
     .flatMap((read) => {
       if (read.how === 'data') return read.property ?? [];
-      const names = properties ?? (used ?? []).flatMap((name) => KeyName.safeParse(name).data ?? []);
+      const names = keys ?? (used ?? []).flatMap((name) => KeyName.safeParse(name).data ?? []);
       return names.filter((name) => isUsed(used, extractedAs(read, name)[0]));
     });
-  return [...new Set(found)].filter((name) => properties?.includes(name) ?? true);
+  return [...new Set(found)].filter((name) => keys?.includes(name) ?? true);
 }
 
 /** Whether a key of the Secret may be built from the path in a way that `vaultKeysIn` doesn't follow. */

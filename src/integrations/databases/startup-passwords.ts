@@ -67,10 +67,10 @@ async function findStartupPasswordsOf(
 /** The names that the changed values may have in the Secret. */
 function possibleKeys(
   { reads, templateKeys = [], renamedInTemplate = [] }: SyncedSecret,
-  { properties = [] }: ValueChange,
+  { keys = [] }: ValueChange,
 ): readonly string[] {
   return [
-    ...properties,
+    ...keys,
     ...reads.flatMap(({ secretKey }) => secretKey ?? []),
     ...templateKeys,
     ...renamedInTemplate.map(({ to }) => to),

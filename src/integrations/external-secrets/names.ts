@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 
 /*
- * Every change to an object repeats the same few thousand paths and properties, so each is validated and
+ * Every change to an object repeats the same few thousand paths and keys, so each is validated and
  * stored only once.
  */
 const paths = new LRUCache<string, { readonly path?: VaultPath }>({ max: 4_000 });
@@ -18,13 +18,13 @@ export function parsePath(text: string): VaultPath | undefined {
   return path;
 }
 
-const properties = new LRUCache<string, { readonly property?: KeyName }>({ max: 2_000 });
+const keys = new LRUCache<string, { readonly key?: KeyName }>({ max: 2_000 });
 
-/** The property, if it is a plain name. */
+/** The key, if it is a plain name. */
 export function parseKey(text: string): KeyName | undefined {
-  const cached = properties.get(text);
-  if (cached !== undefined) return cached.property;
-  const property = KeyName.safeParse(text).data;
-  properties.set(text, property === undefined ? {} : { property });
-  return property;
+  const cached = keys.get(text);
+  if (cached !== undefined) return cached.key;
+  const key = KeyName.safeParse(text).data;
+  keys.set(text, key === undefined ? {} : { key });
+  return key;
 }

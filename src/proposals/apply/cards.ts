@@ -111,9 +111,9 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
  * Returns the buttons for the final card. A bootstrap secret gets no Status button, because its status would only say
  * that Flux or Argo CD has applied it.
  */
-function actionsOf({ change, kind, target, properties, live }: ProposalProgress): readonly Action[] {
+function actionsOf({ change, kind, target, properties: keys, live }: ProposalProgress): readonly Action[] {
   if (change === 'adopt' && live?.state === 'done')
-    return [{ label: 'Rotate', command: `secret rotate ${target} ${properties.join(' ')}` }];
+    return [{ label: 'Rotate', command: `secret rotate ${target} ${keys.join(' ')}` }];
   if (change === 'overlap' && live?.state === 'done')
     return [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }];
   return change === 'remove' || kind === 'Secret'
@@ -189,18 +189,18 @@ const maxKeysShown = 3;
 
 /** Shows the `env` snippet that an app needs to use the new value. */
 function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
-  const { change, kind, properties, secret } = progress;
+  const { change, kind, properties: keys, secret } = progress;
   const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
   if ((change !== 'new' && change !== 'add') || !isReadByApps || secret === undefined) return [];
   const snippets =
-    properties.length > maxKeysShown
+    keys.length > maxKeysShown
       ? [`envFrom: [{ secretRef: { name: ${secret} } }]`]
-      : properties.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
+      : keys.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
   const first = isUnused
     ? 'No app uses this secret yet. To use it, add this to your app’s env: '
-    : `To use ${plural(properties.length, 'it', 'them')}, add this to your app’s env: `;
+    : `To use ${plural(keys.length, 'it', 'them')}, add this to your app’s env: `;
   return snippets.map((code, index) => [
-    index === 0 ? first : `For the “${properties[index]}” key, add: `,
+    index === 0 ? first : `For the “${keys[index]}” key, add: `,
     { code },
   ]);
 }

@@ -33,14 +33,14 @@ export async function findChangeAt(
 }
 
 function compareFiles(
-  { object, progress: { change, properties } }: Omit<MergedChange, 'commit'>,
+  { object, progress: { change, properties: keys } }: Omit<MergedChange, 'commit'>,
   merged: string,
   now: string,
 ): Presence {
   const isRemoval = change === 'remove';
   if (change === 'edit') return encryptedAt(now) < encryptedAt(merged) ? 'reverted' : 'unknown';
   if (!['new', 'add', 'remove'].includes(change)) return 'unknown';
-  const names = change === 'new' || properties.length === 0 ? [object.name] : properties;
+  const names = change === 'new' || keys.length === 0 ? [object.name] : keys;
   const traces = names.filter((name) => mentions(merged, name) !== isRemoval);
   if (traces.length === 0) return 'unknown';
   return traces.every((name) => mentions(now, name) !== isRemoval) ? 'present' : 'reverted';

@@ -166,8 +166,8 @@ async function checkGone(
   if (!context.cluster.health().ready) return 'not-yet';
   const secret = context.secretSync.externalSecret({ namespace, name });
   if (secret === undefined) return { state: 'done', text: `${label} is gone` };
-  const { properties } = context.state.progress;
-  return properties.length === 0 ? 'not-yet' : checkKeysGone(secret, context.state);
+  const { properties: keys } = context.state.progress;
+  return keys.length === 0 ? 'not-yet' : checkKeysGone(secret, context.state);
 }
 
 /**

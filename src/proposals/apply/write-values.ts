@@ -195,7 +195,7 @@ export async function recordApproved(context: StepContext<ApplyState>): Promise<
     reason: progress.reason,
     path,
     write,
-    properties: keyNamesOf(generated),
+    keys: keyNamesOf(generated),
     moreMetadata: (custom) => valueSourcesPatch(custom, generated),
   });
   if (reason === undefined) return;

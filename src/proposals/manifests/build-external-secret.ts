@@ -11,7 +11,7 @@ export interface ExternalSecretParts {
   readonly secret: string;
   readonly key: string;
   readonly how: 'data' | 'extract';
-  readonly properties: readonly RequestedKey[];
+  readonly keys: readonly RequestedKey[];
 }
 
 /** Builds the minimal form of the ExternalSecret, omitting fields that have their default in the CRD schema. */
@@ -20,7 +20,7 @@ export function buildShortExternalSecret(
   { store, refreshInterval }: ManifestSettings,
   { hasInterval = false, policies }: Pick<Conventions, 'hasInterval' | 'policies'>,
 ): Readonly<Record<string, unknown>> {
-  const { name, namespace, how, secret, key, properties } = parts;
+  const { name, namespace, how, secret, key, keys } = parts;
   const interval = goDuration(refreshInterval);
   return {
     apiVersion: 'external-secrets.io/v1',
@@ -32,10 +32,10 @@ export function buildShortExternalSecret(
       target: {
         name: secret,
         ...policies,
-        ...(how === 'extract' && { template: { data: templateData(properties) } }),
+        ...(how === 'extract' && { template: { data: templateData(keys) } }),
       },
       ...(how === 'data'
-        ? { data: properties.map((each) => dataEntry(key, each, false)) }
+        ? { data: keys.map((each) => dataEntry(key, each, false)) }
         : { dataFrom: [{ extract: { key } }] }),
     },
   };
@@ -63,7 +63,7 @@ export function buildExternalSecret(
         ...templateField(parts),
       },
       ...(how === 'data'
-        ? { data: parts.properties.map((each) => dataEntry(parts.key, each)) }
+        ? { data: parts.keys.map((each) => dataEntry(parts.key, each)) }
         : { dataFrom: [{ extract: remoteRef(parts.key) }] }),
     },
   };
@@ -84,36 +84,34 @@ function goDuration(duration: string): string {
  * Returns the `template` field, which only `extract` needs. `extract` reads every key at the Vault path, and the
  * template limits the Secret to the requested keys.
  */
-function templateField({ how, properties }: ExternalSecretParts): object {
+function templateField({ how, keys }: ExternalSecretParts): object {
   if (how === 'data') return {};
-  const data = templateData(properties);
+  const data = templateData(keys);
   // External Secrets adds empty metadata when it rewrites the object. Including it here avoids drift.
   return { template: { engineVersion: 'v2', mergePolicy: 'Replace', metadata: {}, data } };
 }
 
-function templateData(properties: readonly RequestedKey[]): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    properties.map((each) => [each.secretKey ?? each.property, keyTemplate(each.property)]),
-  );
+function templateData(keys: readonly RequestedKey[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(keys.map((each) => [each.secretKey ?? each.key, keyTemplate(each.key)]));
 }
 
 /** Returns a Go template that renders one key. */
-export function keyTemplate(property: string): string {
-  return isGoIdentifier(property) ? `{{ .${property} }}` : `{{ index . "${property}" }}`;
+export function keyTemplate(key: string): string {
+  return isGoIdentifier(key) ? `{{ .${key} }}` : `{{ index . "${key}" }}`;
 }
 
 /**
  * Whether a key can be written as `.name` in a template. That form is preferred because it fails if the key is
  * missing, whereas the alternative, `index . "name"`, renders an empty string.
  */
-export function isGoIdentifier(property: string): boolean {
-  return /^[A-Za-z_]\w*$/.test(property);
+export function isGoIdentifier(key: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(key);
 }
 
 /** Builds one entry of `spec.data`. */
 export function dataEntry(
   key: string,
-  { property, secretKey }: RequestedKey,
+  { key: property, secretKey }: RequestedKey,
   writesDefaults = true,
 ): Readonly<Record<string, unknown>> {
   return {
@@ -133,8 +131,8 @@ function remoteRef(key: string, property?: string): Readonly<Record<string, unkn
 }
 
 /** Throws bad-argument if these keys can't form a valid Secret. */
-export function checkRequestedKeys(properties: NewExternalSecret['properties']): void {
-  const problem = keysProblem(properties);
+export function checkRequestedKeys(keys: NewExternalSecret['keys']): void {
+  const problem = keysProblem(keys);
   if (problem === undefined) return;
   throw planRefused({
     code: 'bad-argument',
@@ -145,16 +143,16 @@ export function checkRequestedKeys(properties: NewExternalSecret['properties']):
   });
 }
 
-function keysProblem(properties: NewExternalSecret['properties']): string | undefined {
-  if (properties.length === 0) return 'no key was given';
-  if (properties.length > 100) return `${properties.length} keys were given, but the limit is 100`;
-  const names = properties.map(({ property }) => property);
-  const keys = properties.map(({ property, secretKey }) => secretKey ?? property);
+function keysProblem(keys: NewExternalSecret['keys']): string | undefined {
+  if (keys.length === 0) return 'no key was given';
+  if (keys.length > 100) return `${keys.length} keys were given, but the limit is 100`;
+  const names = keys.map(({ key }) => key);
+  const secretKeys = keys.map(({ key, secretKey }) => secretKey ?? key);
   const twice =
     names.find((each, at) => names.indexOf(each) !== at) ??
-    keys.find((each, at) => keys.indexOf(each) !== at);
+    secretKeys.find((each, at) => secretKeys.indexOf(each) !== at);
   if (twice !== undefined) return `the key “${twice}” is listed twice`;
-  const problem = keys.find((each) => !isSecretKey(each));
+  const problem = secretKeys.find((each) => !isSecretKey(each));
   return problem === undefined ? undefined : 'one of the names isn’t a valid Secret key';
 }
 

@@ -34,11 +34,10 @@ export function commitMessage(facts: CommitFacts): string {
   );
 }
 
-function proposalTitle({ change, cluster, target, properties, category }: ProposalFacts): string {
+function proposalTitle({ change, cluster, target, keys, category }: ProposalFacts): string {
   const name = formatFullName({ focus: cluster }, target);
-  const [first, ...more] = properties ?? [];
-  const named =
-    first === undefined ? '' : `${first.property}${more.length > 0 ? ` and ${more.length} more` : ''}`;
+  const [first, ...more] = keys ?? [];
+  const named = first === undefined ? '' : `${first.key}${more.length > 0 ? ` and ${more.length} more` : ''}`;
   if (change === 'new') return `Add the ${category === 'certificate' ? 'certificate' : 'secret'} ${name}`;
   if (change === 'add') return `Add ${named} to the secret ${name}`;
   if (change === 'overlap') return `Switch ${name} to two alternating database users`;
@@ -96,12 +95,9 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return [line(head), `|${head.map(() => '---').join('|')}|`, ...rows.map(line)].join('\n');
 }
 
-function keyTable({ properties = [] }: ProposalFacts): readonly string[] {
-  if (properties.length === 0) return [];
-  const rows = properties.map(({ property, made }) => [
-    inCode(property),
-    made === undefined ? '' : escapeMarkdown(made),
-  ]);
+function keyTable({ keys = [] }: ProposalFacts): readonly string[] {
+  if (keys.length === 0) return [];
+  const rows = keys.map(({ key, made }) => [inCode(key), made === undefined ? '' : escapeMarkdown(made)]);
   return [table(['Key', 'Source of the value'], rows)];
 }
 

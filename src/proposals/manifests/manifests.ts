@@ -145,7 +145,7 @@ export interface RepositoryReader {
 
 export interface NewExternalSecret extends NewObject {
   readonly path: VaultPath;
-  readonly properties: readonly RequestedKey[];
+  readonly keys: readonly RequestedKey[];
   /** 'data' writes one entry per key. 'extract' reads the whole path and selects the keys with a template. */
   readonly how?: 'data' | 'extract';
 }
@@ -157,8 +157,8 @@ export interface NewObject {
 }
 
 export interface RequestedKey {
-  readonly property: KeyName;
-  /** Its key in the Kubernetes Secret, if that isn't the property's name. */
+  readonly key: KeyName;
+  /** Its key in the Kubernetes Secret, if that differs from its key in Vault. */
   readonly secretKey?: string;
   /** True if the value will still be missing when the pull request is merged. */
   readonly isValuePending?: boolean;
@@ -244,13 +244,13 @@ export function appliedObject({ kind, target }: ObjectInGit): AppliedObject {
 export interface KeyChange {
   readonly target: PlainObjectName;
   readonly path: VaultPath;
-  readonly properties: readonly RequestedKey[];
+  readonly keys: readonly RequestedKey[];
   /** The existing Vault keys at each path that the ExternalSecret reads. Used to detect name collisions. */
   readonly existing?: ReadonlyMap<string, readonly KeyName[]>;
 }
 
-export interface AdoptedPassword extends Omit<KeyChange, 'properties'> {
-  readonly property: KeyName;
+export interface AdoptedPassword extends Omit<KeyChange, 'keys'> {
+  readonly key: KeyName;
   /** The database username. */
   readonly user: string;
   /** The label that the Secret needs for the operator to notice changes. */
@@ -323,7 +323,7 @@ export interface ProposalFacts {
   readonly reason?: string;
   /** The Vault path of the values. Absent if they aren't stored in Vault. */
   readonly path?: VaultPath;
-  readonly properties?: readonly ProposedKey[];
+  readonly keys?: readonly ProposedKey[];
   /** The ExternalSecrets that already read the path. */
   readonly readers?: readonly ObjectName[];
   readonly dnsNames?: readonly string[];

@@ -51,7 +51,7 @@ export async function planAddition(
   const { vault, call, actor, permissions } = context;
   const { reason, category } = request;
   const target = parseTarget(request.target, context.view);
-  const properties = keyNamesOf(request.sources);
+  const keys = keyNamesOf(request.sources);
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
   assertIssuedKeysEntered(context, path, request);
@@ -71,31 +71,31 @@ export async function planAddition(
     assertCanAdd(context, secret, path),
   ]);
   const isRepeated = await isRepeatedRequest(context, { target, path, sources });
-  if (!isRepeated) assertNoneExists(properties, existing, where, request.target);
-  if (properties.some((name) => name.includes('.')))
-    assertNoneHidesNested(await existingKeys(vault, path, call), properties, `adding to ${request.target}`);
-  assertNotAwaitingValue(properties, await approvedValues(context, call), {
+  if (!isRepeated) assertNoneExists(keys, existing, where, request.target);
+  if (keys.some((name) => name.includes('.')))
+    assertNoneHidesNested(await existingKeys(vault, path, call), keys, `adding to ${request.target}`);
+  assertNotAwaitingValue(keys, await approvedValues(context, call), {
     target,
     path,
     view: context.view,
     fleet: context.fleet,
   });
-  const requested = properties.map((property) => ({
-    property,
-    isValuePending: userProvided.includes(property),
+  const requested = keys.map((key) => ({
+    key,
+    isValuePending: userProvided.includes(key),
   }));
   const plan = await gitops.manifests.addKeys(base.snapshot, {
     target,
     path,
-    properties: requested,
+    keys: requested,
     existing: await keysRead(context, secret),
   });
-  if (plan.files.length === 0) assertNoneExists(properties, existing, where, request.target);
+  if (plan.files.length === 0) assertNoneExists(keys, existing, where, request.target);
   if (plan.files.length === 0 && plan.notes.length > 0) {
     const { currentVersion: before } = await vault.metadata(path, call);
-    throw nothingToApprove(plan, commandByHand({ mount: vault.mount, path, before }, properties));
+    throw nothingToApprove(plan, commandByHand({ mount: vault.mount, path, before }, keys));
   }
-  const login = await loginForNewPassword(context, request.database, { target, path, properties });
+  const login = await loginForNewPassword(context, request.database, { target, path, keys });
   const all = login === undefined ? plan : await planLogin(context, base.snapshot, login, plan);
   const wholePathReaders = readers.filter((reader) =>
     reader.reads.some((read) => readsWholePath(read, path)),
@@ -107,7 +107,7 @@ export async function planAddition(
     plan: { ...all, notes: [...all.notes, ...wholePathNotes(wholePathReaders, where)] },
     path,
     readers,
-    properties: describeValueSources(sources),
+    keys: describeValueSources(sources),
     reason,
   };
   const written = plannedWrite(sources, where);

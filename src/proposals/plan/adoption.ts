@@ -18,7 +18,7 @@ import { proposalText, stateForChange } from './state.ts';
 
 export interface AdoptionRequest {
   readonly secret: Secret;
-  readonly property: KeyName;
+  readonly key: KeyName;
   /** The Cluster and user to declare, if no database declares the user yet. */
   readonly database?: string | undefined;
   readonly user?: string | undefined;
@@ -36,15 +36,15 @@ export async function planAdoption(
 ): Promise<ProposeState> {
   const gitops = requireProposalServices(context.gitops);
   const { vault, permissions, actor } = context;
-  const { secret, property, reason } = request;
+  const { secret, key, reason } = request;
   const path = singlePath(secret, vault.mount);
   const known = await existingKeyNames(vault, path, context.call);
   // The key must exist in Vault. Threat: a template renders a missing key as an empty string, and the database sets
   // that as the password.
-  if (!known.includes(property)) {
+  if (!known.includes(key)) {
     throw loginRefused(secret.name, {
-      problem: `${vault.mount}/${path} has no key named ${quoteIfWord(property)}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
-      next: say`Enter the current password with ${suggest(`/secret set ${secret.name} ${property}`)}.`,
+      problem: `${vault.mount}/${path} has no key named ${quoteIfWord(key)}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
+      next: say`Enter the current password with ${suggest(`/secret set ${secret.name} ${key}`)}.`,
       argument: 'property',
     });
   }
@@ -55,7 +55,7 @@ export async function planAdoption(
     readBase(context, gitops, target),
     keysRead(context, reader),
   ]);
-  const plan = await planLogin(context, snapshot, { ...found, target, path, property, existing });
+  const plan = await planLogin(context, snapshot, { ...found, target, path, key, existing });
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
       problem: `the settings that ${found.database.operator} needs are already in Git, but haven’t been deployed yet`,
@@ -68,7 +68,7 @@ export async function planAdoption(
     category: 'application',
     plan,
     path,
-    properties: [{ property, made: 'stays as it is' }],
+    keys: [{ key, made: 'stays as it is' }],
     reason,
   };
   const progress = { where: `${vault.mount}/${path}`, database: formatObjectName(found.database) };
@@ -87,23 +87,23 @@ async function findLogin(
   path: VaultPath,
 ): Promise<FoundLogin> {
   const { secretSync, databases, call } = context;
-  const { secret, property, user } = request;
+  const { secret, key, user } = request;
   // Ignore ExternalSecrets in other clusters, because the pull request changes only this cluster's manifests.
   const own = secretSync.readersOf(path).filter((each) => isInFocus(context.view, each));
   const readers = await readersForDatabases(context, { path, readers: own });
-  const { users: taken } = await databases.databaseUsers({ readers, path, properties: [property] }, call);
+  const { users: taken } = await databases.databaseUsers({ readers, path, keys: [key] }, call);
   const done = taken.find(
-    ({ password, updateBlocker }) => updateBlocker === undefined && password.includes(property),
+    ({ password, updateBlocker }) => updateBlocker === undefined && password.includes(key),
   );
   if (done !== undefined) {
     throw loginRefused(secret.name, {
       problem: `${done.operator} already sets this password for user ${done.user} in ${done.server}`,
-      next: say`To rotate it, run ${suggest(`/secret rotate ${secret.name} ${property}`)}.`,
+      next: say`To rotate it, run ${suggest(`/secret rotate ${secret.name} ${key}`)}.`,
     });
   }
   const declared = await findDeclared(
     context,
-    readers.filter((each) => readsVaultKey(each, path, property)),
+    readers.filter((each) => readsVaultKey(each, path, key)),
   );
   if (declared !== undefined) return declared;
   const database = await findCluster(context, manifestName(secret.target), request.database);

@@ -43,7 +43,7 @@ export interface Login {
   /** The ExternalSecret that reads the password. */
   readonly target: PlainObjectName;
   readonly path: VaultPath;
-  readonly property: KeyName;
+  readonly key: KeyName;
   readonly existing: ReadonlyMap<string, readonly KeyName[]>;
 }
 
@@ -74,7 +74,7 @@ export async function planLogin(
   first?: Plan,
 ): Promise<Plan> {
   const { manifests } = requireProposalServices(context.gitops);
-  const { database, path, property, existing, user, isDeclared } = login;
+  const { database, path, key, existing, user, isDeclared } = login;
   const { label } = database;
   const { namespace, name } = manifestName(database);
   context.permissions.require(context.actor, 'propose', { namespace, path });
@@ -86,7 +86,7 @@ export async function planLogin(
     .adoptPassword(withPlanned(snapshot, files), {
       target,
       path,
-      property,
+      key,
       existing,
       user,
       label,
@@ -117,14 +117,14 @@ interface Reader extends Pick<Plan, 'files' | 'notes'> {
 async function planReader(
   context: LoginContext,
   snapshot: RepositorySnapshot,
-  { database, target, path, property }: Login,
+  { database, target, path, key }: Login,
   first: Plan | undefined,
 ): Promise<Reader> {
   const { files, notes } = first ?? { files: [], notes: [] };
   const { namespace, name } = manifestName(database);
   if (namespace === target.namespace) return { target, made: first, files, notes };
   const own = { namespace, name: ResourceName.parse(`${name}-${target.name}`) };
-  const request = { target: own, category: 'infrastructure' as const, path, properties: [{ property }] };
+  const request = { target: own, category: 'infrastructure' as const, path, keys: [{ key }] };
   await assertNameIsFree(context, snapshot, { kind: 'ExternalSecret', target: own });
   const { manifests } = requireProposalServices(context.gitops);
   const made = await manifests.newExternalSecret(withPlanned(snapshot, files), request);
@@ -149,13 +149,13 @@ function loginNotes(
 /** If the bot can't edit a file safely, the error includes the snippet to add by hand. */
 function manualEditError(
   error: ChatelaineError,
-  { database, user, path, property, isDeclared }: Login,
+  { database, user, path, key, isDeclared }: Login,
   { target, made }: Reader,
   known: SyncedSecret | undefined,
 ): ChatelaineError {
   const { code, activity, problem, state } = error;
-  const key = known?.reads.find((read) => read.path === path && read.property === property)?.secretKey;
-  const expression = keyTemplate(key ?? property);
+  const secretKey = known?.reads.find((read) => read.path === path && read.property === key)?.secretKey;
+  const expression = keyTemplate(secretKey ?? key);
   const password = error instanceof HelmRefusal ? escapeSnippet(expression) : expression;
   const template = `template: { mergePolicy: Merge, metadata: { labels: { ${database.label}: "true" } }, data: { username: ${user}, password: '${password}' } }`;
   const secret = known?.targetSecret ?? made?.object.secret ?? target.name;
@@ -182,17 +182,17 @@ export async function loginForNewPassword(
   {
     target,
     path,
-    properties,
+    keys,
   }: Pick<Login, 'target'> & {
     readonly path: VaultPath | undefined;
-    readonly properties: readonly KeyName[];
+    readonly keys: readonly KeyName[];
   },
 ): Promise<Login | undefined> {
   if (named === undefined || path === undefined) return undefined;
-  const [property, another] = properties;
-  if (property === undefined || another !== undefined) {
+  const [key, another] = keys;
+  if (key === undefined || another !== undefined) {
     throw loginRefused(formatObjectName(target), {
-      problem: `a database user has only one password, but you requested ${properties.length} keys`,
+      problem: `a database user has only one password, but you requested ${keys.length} keys`,
       next: 'Request the password on its own, then request the other keys without `--database`.',
       argument: 'properties',
     });
@@ -202,12 +202,12 @@ export async function loginForNewPassword(
   if (!user.success) {
     throw loginRefused(formatObjectName(target), {
       problem: `the database user would be named ${target.name}, and CloudNativePG can’t manage a user with that name`,
-      next: say`Run the command without \`--database\`. After the merge, specify the database user: ${commandExample(`/secret adopt ${formatObjectName(target)} ${property} --user NAME`)}.`,
+      next: say`Run the command without \`--database\`. After the merge, specify the database user: ${commandExample(`/secret adopt ${formatObjectName(target)} ${key} --user NAME`)}.`,
       argument: 'database',
     });
   }
-  const existing = new Map([[path, properties]]);
-  return { database, user: user.data, isDeclared: false, target, path, property, existing };
+  const existing = new Map([[path, keys]]);
+  return { database, user: user.data, isDeclared: false, target, path, key, existing };
 }
 
 /**

@@ -18,7 +18,7 @@ export interface EditRequest {
   /** The secret's namespace and name, such as `flux-system/github`. */
   readonly target: string;
   /** The keys to add or change. */
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   readonly reason?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface EditRequest {
  */
 export async function planEdit(
   context: ProposalContext,
-  { target: name, properties, reason }: EditRequest,
+  { target: name, keys, reason }: EditRequest,
 ): Promise<ProposeState | undefined> {
   const gitops = requireProposalServices(context.gitops);
   const host = requireGitHost(context);
@@ -50,7 +50,7 @@ export async function planEdit(
     target,
     category: 'bootstrap' as const,
     plan,
-    properties: properties.map((property) => ({ property })),
+    keys: keys.map((key) => ({ key })),
     reason,
   };
   const state = stateForChange(context, { facts, commit, progress: {} });

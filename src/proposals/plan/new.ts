@@ -72,7 +72,7 @@ export async function planNewSecret(
   }
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
-  const properties = keyNamesOf(request.sources);
+  const keys = keyNamesOf(request.sources);
   const finish = await checkPath(context, { target, path, sources: request.sources });
   // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
   // error should say that it exists.
@@ -81,7 +81,7 @@ export async function planNewSecret(
   // Values for an encrypted file are generated now, and are kept only until they are encrypted.
   const newValues =
     request.category === 'bootstrap' ? await createValues(request.sources, randomBytes, provided) : undefined;
-  const login = await loginForNewPassword(context, request.database, { target, path, properties });
+  const login = await loginForNewPassword(context, request.database, { target, path, keys });
   const files = await planFiles(gitops, snapshot, { request, target, path, newValues });
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planLogin(context, snapshot, login, files);
@@ -221,11 +221,11 @@ function planFiles(
   const { category, sources, dnsNames } = request;
   if (path !== undefined) {
     const entered = userProvidedNames(sources);
-    const requested = keyNamesOf(sources).map((property) => ({
-      property,
-      isValuePending: entered.includes(property),
+    const requested = keyNamesOf(sources).map((key) => ({
+      key,
+      isValuePending: entered.includes(key),
     }));
-    return gitops.manifests.newExternalSecret(snapshot, { target, category, path, properties: requested });
+    return gitops.manifests.newExternalSecret(snapshot, { target, category, path, keys: requested });
   }
   if (newValues !== undefined)
     return planEncryptedFile(gitops, snapshot, { target, values: newValues.values });
@@ -297,7 +297,7 @@ function stateForNewSecret(
     requestId,
     operation: requestId,
     generatedBy: gitops.generatedBy,
-    properties: describeValueSources(sources),
+    keys: describeValueSources(sources),
     path,
     reason,
     ...(category === 'certificate' ? { dnsNames } : {}),

@@ -26,7 +26,7 @@ export interface RemovalRequest {
   readonly target: string;
   readonly category: Category;
   /** If empty, the whole secret is removed. */
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** The Vault path that contains the keys. Only needed if the ExternalSecret reads from more than one path. */
   readonly path?: VaultPath;
   readonly reason?: string;
@@ -48,16 +48,16 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     namespace: target.namespace,
     path: ownPath,
   });
-  if (ownPath !== undefined && request.properties.length > 0)
+  if (ownPath !== undefined && request.keys.length > 0)
     assertReaderEditable(secretSync.externalSecret(target), `removing keys from ${request.target}`);
   const base = await readBase(context, gitops, target);
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)
     throw refused(`nothing in Git would change. ${filePlan.notes.map(describeNote).join(' ')}`.trim());
   // The Vault path is deleted only if the whole secret is removed. Otherwise its remaining keys are still in use.
-  const isWhole = request.properties.length === 0;
+  const isWhole = request.keys.length === 0;
   const readingClusters = otherClustersReading(context, request, ownPath);
-  const isOwn = request.properties.length + readingClusters.length === 0;
+  const isOwn = request.keys.length + readingClusters.length === 0;
   const path =
     ownPath !== undefined && isOwn && (await isReadInGit(base.snapshot, filePlan, ownPath))
       ? ownPath
@@ -81,7 +81,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     target,
     category,
     plan,
-    properties: request.properties.map((property) => ({ property })),
+    keys: request.keys.map((key) => ({ key })),
     path,
     reason,
   };
@@ -119,10 +119,10 @@ async function assertCanDelete(
  */
 function otherClustersReading(
   { secretSync, view }: RequestContext,
-  { properties }: RemovalRequest,
+  { keys }: RemovalRequest,
   path: VaultPath | undefined,
 ): readonly string[] {
-  const readers = path === undefined || properties.length > 0 ? [] : secretSync.readersOf(path);
+  const readers = path === undefined || keys.length > 0 ? [] : secretSync.readersOf(path);
   return [
     ...new Set(
       readers.filter((each) => !isInFocus(view, each)).flatMap((each) => locate(view, each).cluster ?? []),
@@ -148,8 +148,8 @@ function findOwnPath(
   const secret = secretSync.externalSecret(target);
   if (secret === undefined) return undefined;
   const configured = gitops.pathFor(target);
-  if (request.properties.length > 0)
-    return vaultPathOf(secret, configured, request.path ?? pathReadFor(secret, request.properties));
+  if (request.keys.length > 0)
+    return vaultPathOf(secret, configured, request.path ?? pathReadFor(secret, request.keys));
   const paths = pathsOf(secret);
   if (paths.length === 1) return paths[0];
   return paths.includes(configured) ? configured : undefined;
@@ -184,8 +184,8 @@ async function planFiles(
   { target, request, path }: ParsedRequest & { readonly path: VaultPath | undefined },
 ): Promise<Plan> {
   const { manifests } = requireProposalServices(context.gitops);
-  const { category, properties } = request;
-  if (properties.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
+  const { category, keys } = request;
+  if (keys.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
   if (kindByCategory[category] !== 'ExternalSecret')
     throw refused(
       'keys can only be removed from an ExternalSecret. A certificate or an encrypted file must be removed as a whole',
@@ -198,7 +198,7 @@ async function planFiles(
   return manifests.removeKeys(snapshot, {
     target,
     path,
-    properties: properties.map((property) => ({ property })),
+    keys: keys.map((key) => ({ key })),
     existing: await keysRead(context, secret),
   });
 }
@@ -253,7 +253,7 @@ async function holderNotes(
 }
 
 function vaultNotes(
-  { properties, category }: RemovalRequest,
+  { keys, category }: RemovalRequest,
   ownPath: VaultPath | undefined,
   readingClusters: readonly string[],
 ): readonly string[] {
@@ -262,7 +262,7 @@ function vaultNotes(
       `The values will not be deleted from Vault, because they are also used in ${plural(readingClusters.length, 'cluster', 'clusters')} ${listInProse(readingClusters)}.`,
     ];
   if (kindByCategory[category] !== 'ExternalSecret') return [];
-  if (properties.length > 0)
+  if (keys.length > 0)
     return [
       `The value will not be deleted from Vault. To delete it, ask someone with write access to ${ownPath ?? 'its path'}.`,
     ];

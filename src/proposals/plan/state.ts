@@ -34,13 +34,13 @@ export function stateForChange(
     readonly progress: Partial<ProposalProgress>;
   },
 ): ProposeState {
-  const { change, target, category, plan, properties = [], reason } = facts;
+  const { change, target, category, plan, keys = [], reason } = facts;
   return {
     progress: {
       target: formatFullName(view, target),
       category,
       change,
-      properties: properties.map(({ property }) => property),
+      properties: keys.map(({ key }) => key),
       kind: plan.object.kind,
       file: plan.object.path,
       secret: plan.object.secret,

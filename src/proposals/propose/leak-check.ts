@@ -59,8 +59,11 @@ export function assertNotPublished(
  * Whether finding this value in a text would show a leak. It wouldn't if the value is short, or is part of the
  * secret's names, as `jellyfin` is part of `media/jellyfin`.
  */
-function isSearchable(value: SecretValue, { target, where = '', properties }: ProposalProgress): boolean {
-  const names = [target, where, ...properties].join(' ');
+function isSearchable(
+  value: SecretValue,
+  { target, where = '', properties: keys }: ProposalProgress,
+): boolean {
+  const names = [target, where, ...keys].join(' ');
   return !value.isShorterThan(minSearchableLength) && !value.appearsIn(names);
 }
 

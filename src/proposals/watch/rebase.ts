@@ -182,8 +182,8 @@ async function planAgain(
       return keys.length === 0 ? await manifests.remove(snapshot, { kind, target }) : undefined;
     if (path === undefined) return undefined;
     const existing = new Map([[path, await existingKeyNames(vault, path, call)]]);
-    const requested = keys.map((property) => ({ property }));
-    return await manifests.addKeys(snapshot, { target, path, properties: requested, existing });
+    const requested = keys.map((key) => ({ key }));
+    return await manifests.addKeys(snapshot, { target, path, keys: requested, existing });
   } catch (error) {
     if (!isKnownError(error) || !error.code.startsWith('manifest-')) throw error;
     return undefined;

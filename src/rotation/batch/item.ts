@@ -60,12 +60,12 @@ export async function planItem(
 ): Promise<PlannedRotation> {
   const request = await requestFor(context, item, options);
   const { target } = item;
-  const { properties } = request;
+  const { keys } = request;
   // The planner calls `assertApproved` only for keys that don't exist in Vault. A batch selects existing keys, so
   // such a key must have been removed in the meantime. Refuse it, because a batch only replaces values and never
   // creates them.
   const assertApproved = async (): Promise<void> => {
-    throw new RefusalError({ code: 'key-removed', target, keys: properties }, `rotating ${target}`);
+    throw new RefusalError({ code: 'key-removed', target, keys }, `rotating ${target}`);
   };
   const kind = batchKindFor(request, context);
   return { kind, state: await kind.plan({ ...context, assertApproved }, request) };
@@ -79,11 +79,11 @@ async function requestFor(
   // After a leak every workload restarts, because an app that mounts the value may have read it only at startup.
   const common = { mode: isLeak ? 'all' : 'needed', reason } as const;
   if (!isRoleItem(item)) {
-    const { target, path, properties } = item;
+    const { target, path, properties: keys } = item;
     // The roles are left out, so that a key with the same name as a role is still rotated as a key.
-    const secret = { ...context.secrets.find(target, 'rotate', properties), paths: [path], staticRoles: [] };
-    const hasIssuer = issuerEntriesAt(context, path, properties).length > 0;
-    return { ...common, secret, properties, ...(hasIssuer ? { isLeak, revokeFirst } : { location }) };
+    const secret = { ...context.secrets.find(target, 'rotate', keys), paths: [path], staticRoles: [] };
+    const hasIssuer = issuerEntriesAt(context, path, keys).length > 0;
+    return { ...common, secret, keys, ...(hasIssuer ? { isLeak, revokeFirst } : { location }) };
   }
   // Rotating a role requires permission for that role only, regardless of what else the secret reads.
   const secret = context.secrets.find(item.target, 'read');
@@ -91,7 +91,7 @@ async function requestFor(
   // them to the other role first.
   const login = await readActiveLogin(context, secret.target);
   const overlap = login !== undefined && credentialsPath(login.active.role) === credentialsPath(item.role);
-  return { ...common, secret, properties: [], role: item.role, overlap };
+  return { ...common, secret, keys: [], role: item.role, overlap };
 }
 
 /** The item's result if its value was already replaced after `since`; undefined if it still has to be rotated. */

@@ -319,12 +319,12 @@ async function planPath(
       path,
       custom,
       tree,
-      properties: existing,
+      keys: existing,
     });
-    const properties = [...found.replaceable];
+    const keys = [...found.replaceable];
     const left = await Promise.all(
       existing
-        .filter((name) => !properties.includes(name))
+        .filter((name) => !keys.includes(name))
         .map(async (name): Promise<PlannedManualStep> => {
           const what = `${quoteIfWord(name)} in ${target}`;
           const protection = found.protections.get(name);
@@ -350,9 +350,9 @@ async function planPath(
       left.push({ what: `${count(unnamed, 'unsupported key')} in ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
-    const groups = splitByIssuer(context, path, properties);
+    const groups = splitByIssuer(context, path, keys);
     const [first = { left: [] }, ...rest] = await Promise.all(
-      groups.map((keys) => planKeys(context, request, { path, target, properties: keys }, metadata)),
+      groups.map((group) => planKeys(context, request, { path, target, properties: group }, metadata)),
     );
     return [{ ...first, left: [...first.left, ...left] }, ...rest];
   } catch (error) {
@@ -370,12 +370,12 @@ async function planKeys(
   metadata: SecretMetadata,
 ): Promise<ItemPlan> {
   const { isLeak, before: since } = request;
-  const { target, path, properties } = item;
-  if (since !== undefined && isReplaced(metadata, properties, { since, isLeak })) return { left: [] };
+  const { target, path, properties: keys } = item;
+  if (since !== undefined && isReplaced(metadata, keys, { since, isLeak })) return { left: [] };
   const { work, refusal } = await planOrExplain(context, item, request);
   if (refusal !== undefined) return { left: [{ what: target, next: refusal }] };
   const isRetry = since !== undefined && isWrittenSince(metadata, since);
-  const unknownFormats = properties
+  const unknownFormats = keys
     .filter(
       (name) =>
         readRecipe(metadata.custom, name) === undefined && !managedKeysAt(context, path).includes(name),
@@ -386,7 +386,7 @@ async function planKeys(
     isRetry,
     unknownFormats,
     work,
-    rotation: { target, path, properties, state: 'waiting' },
+    rotation: { target, path, properties: keys, state: 'waiting' },
   };
 }
 

@@ -77,7 +77,7 @@ function describePath(metadata: SecretMetadata, names: readonly KeyName[]): Path
     (key): KeyFacts => ({
       key,
       ...lastChangeOf(metadata, key),
-      policy: isSetting(key) ? undefined : byDue.find(({ property = key }) => property === key),
+      policy: isSetting(key) ? undefined : byDue.find((policy) => (policy.key ?? key) === key),
       location: locations.get(key),
       expires: readExpiry(metadata, key),
       renewUrl: readRenewalLink(metadata.custom, key)?.url,

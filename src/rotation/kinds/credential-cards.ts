@@ -11,9 +11,9 @@ import { describeSubject } from '../../secrets/write/state.ts';
 import type { CredentialRotationState } from './credential-state.ts';
 
 export function credentialCard(state: CredentialRotationState, status: OperationStatus): Card {
-  const { properties, credentials = [], expiries = [], recorded, reverted } = state;
+  const { properties: keys, credentials = [], expiries = [], recorded, reverted } = state;
   const issuer = credentials.map((each) => each.issuer).join();
-  const recipe = properties[0]?.recipe;
+  const recipe = keys[0]?.recipe;
   if (reverted?.state === 'written' && status.fault !== undefined)
     return {
       state: 'failure',

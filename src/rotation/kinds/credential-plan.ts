@@ -31,13 +31,13 @@ export async function planCredentialRotation(
   const plan = await planVersion(context, {
     ...request,
     path,
-    properties: keysOfEntry(entry),
+    keys: keysOfEntry(entry),
     action: 'rotate',
     issuers: [entry],
   });
   const { custom, tree } = plan;
   const structure = { target: secret.name, path, tree, custom, readers: context.secretSync.readersOf(path) };
-  const keys = plan.properties.map((name) => chooseKey(tree, name));
+  const keys = plan.keys.map((name) => chooseKey(tree, name));
   const generated =
     method === 'apply'
       ? keys.map((key) => ({ ...key, recipe: chooseRecipe(structure, key.name, recipeOptions) }))
@@ -65,14 +65,11 @@ function expiriesOf(
 }
 
 /** A request needn't name a key if the path has no other secret. */
-async function chooseEntry(
-  context: VersionContext,
-  { secret, properties }: RotationRequest,
-): Promise<IssuerEntry> {
+async function chooseEntry(context: VersionContext, { secret, keys }: RotationRequest): Promise<IssuerEntry> {
   const { vault, call, actor } = context;
   const target = secret.name;
   const path = singlePath(secret, vault.mount);
-  const [entry] = issuerEntriesAt(context, path, properties);
+  const [entry] = issuerEntriesAt(context, path, keys);
   if (entry === undefined) throw new Error(`no issuer manages ${path}`);
   const { issuer, secretKey } = entry;
   const own = keysOfEntry(entry);
@@ -83,10 +80,10 @@ async function chooseEntry(
     `rotating ${target}`,
   );
   const wanted =
-    properties.length > 0 ? properties : secretKeysAmong((await vault.metadata(path, call)).custom, existing);
+    keys.length > 0 ? keys : secretKeysAmong((await vault.metadata(path, call)).custom, existing);
   if (wanted.every((key) => own.includes(key))) return entry;
   // This throws if the request names no key, or an unknown one.
-  chooseKeys({ secret, properties, existing, where: `${vault.mount}/${path}`, action: 'rotate', actor });
+  chooseKeys({ secret, keys, existing, where: `${vault.mount}/${path}`, action: 'rotate', actor });
   throw new RefusalError({ code: 'managed-by-issuer', target, key: secretKey, issuer }, `rotating ${target}`);
 }
 

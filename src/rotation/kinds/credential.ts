@@ -31,8 +31,8 @@ import { checkRotatePermission, finishVersionInBatch } from './kv.ts';
 type Context = StepContext<CredentialRotationState>;
 
 export const credentialRotation = defineRotation({
-  applies: ({ secret: { paths }, properties }, ports) =>
-    paths.length === 1 && issuerEntriesAt(ports, paths[0], properties).length > 0,
+  applies: ({ secret: { paths }, keys }, ports) =>
+    paths.length === 1 && issuerEntriesAt(ports, paths[0], keys).length > 0,
   plan: planCredentialRotation,
   locks: ({ path }) => [path],
   sharedInBatch: ({ credentials = [] }) => credentials.map(({ issuer }) => `Issuer ${issuer}`),
@@ -59,8 +59,8 @@ export const credentialRotation = defineRotation({
   },
 });
 
-function recipesOf({ properties }: CredentialRotationState): Map<KeyName, Recipe> {
-  return new Map(properties.flatMap(({ name, recipe }) => (recipe ? [[name, recipe]] : [])));
+function recipesOf({ properties: keys }: CredentialRotationState): Map<KeyName, Recipe> {
+  return new Map(keys.flatMap(({ name, recipe }) => (recipe ? [[name, recipe]] : [])));
 }
 
 async function replace(context: Context): Promise<void> {
@@ -118,7 +118,7 @@ async function revert(context: Context): Promise<void> {
   const { write } = restore.state;
   if (write.state !== 'written') return;
   await annotateIfPossible(context, credentialRecordsPatch(password.secretKey, [before]));
-  await recordAuthor(context, { path, write, properties: [], action: 'rollback', restores: before });
+  await recordAuthor(context, { path, write, keys: [], action: 'rollback', restores: before });
   // A periodic refresh may have picked up the password that doesn't work.
   await syncReaders(context);
 }

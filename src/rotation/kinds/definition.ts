@@ -24,7 +24,7 @@ import type { BatchNote } from './batch-notes.ts';
 export interface RotationRequest {
   readonly secret: Secret;
   /** The arguments after the secret's name: KV keys, or the name of a database role. */
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** The static role, if the caller has already chosen one. */
   readonly role?: StaticRole;
   /** Whether the apps should switch to the other user of a dual login. */

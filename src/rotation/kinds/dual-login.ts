@@ -51,8 +51,8 @@ export const DualLoginState = z.strictObject({
 export type DualLoginState = z.infer<typeof DualLoginState>;
 
 /** Whether the user asked for a switch, or named a secret that has nothing but a dual login. */
-function isSwitchRequested({ secret, properties, role, overlap }: RotationRequest): boolean {
-  const isWholeSecret = role === undefined && properties.length === 0 && secret.paths.length === 0;
+function isSwitchRequested({ secret, keys, role, overlap }: RotationRequest): boolean {
+  const isWholeSecret = role === undefined && keys.length === 0 && secret.paths.length === 0;
   return overlap ?? (isWholeSecret && secret.target.dualLogin !== undefined);
 }
 
@@ -60,7 +60,7 @@ function isSwitchRequested({ secret, properties, role, overlap }: RotationReques
  * Finds everything that a switch to the other login will affect, or throws if the switch is refused. Changes nothing.
  */
 async function planSwitch(context: PlanContext, request: RotationRequest): Promise<DualLoginState> {
-  assertNoValueOptions(request, request.properties);
+  assertNoValueOptions(request, request.keys);
   const { secret, mode, reason, regenerate, isUndo = false, warnings = [] } = request;
   const { vault, call } = context;
   const target = secret.name;

@@ -64,7 +64,7 @@ async function planDynamicRoleRotation(
  * during the restart.
  */
 export const dynamicRoleRotation = defineRotation({
-  applies: ({ secret, properties }) => isDynamicRoleRequested(secret, properties),
+  applies: ({ secret, keys }) => isDynamicRoleRequested(secret, keys),
   plan: planDynamicRoleRotation,
   // Lock by the ExternalSecret's name instead of `target`. `target` depends on whether the user typed a cluster, so
   // two requests for the same secret could get different locks.

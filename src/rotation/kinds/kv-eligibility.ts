@@ -36,42 +36,42 @@ export async function findReplaceable(
     path,
     custom,
     tree,
-    properties: all,
+    keys: all,
     location,
   }: {
     readonly target: string;
     readonly path: VaultPath;
     readonly custom: SecretMetadata['custom'];
     readonly tree: KeyTree;
-    readonly properties: readonly KeyName[];
+    readonly keys: readonly KeyName[];
     /** The location to assume for keys that don't have one yet. */
     readonly location?: Location | undefined;
   },
 ): Promise<Replaceable> {
   const managed = managedKeysAt(context, path).filter((name) => all.includes(name));
-  const properties = all.filter((name) => !managed.includes(name));
-  const change = { readers: context.secretSync.readersOf(path), path, properties };
+  const keys = all.filter((name) => !managed.includes(name));
+  const change = { readers: context.secretSync.readersOf(path), path, keys };
   const databases = await findDatabaseUsage(context, change, context.call);
-  const locations = knownLocations(custom, properties, location);
-  const lockedOut = properties.filter((name) => locksOut(name, databases));
-  const stored = readLocations(custom, properties);
+  const locations = knownLocations(custom, keys, location);
+  const lockedOut = keys.filter((name) => locksOut(name, databases));
+  const stored = readLocations(custom, keys);
   // Objects often mix settings with secrets (`smtp.host`), so a location that is given for many keys at once doesn't
   // apply to nested keys.
-  const unanswered = properties.filter(
+  const unanswered = keys.filter(
     (name) => isNestedKey(tree, name) && !stored.has(name) && !isSetInDatabase(name, databases),
   );
   const structure = { target, path, tree, readers: change.readers };
-  const parsed = properties.flatMap((name) => {
+  const parsed = keys.flatMap((name) => {
     const refusal = checkNotParsed(structure, name);
     return refusal === undefined ? [] : [[name, refusal] as const];
   });
   const protections = new Map<KeyName, Refusal>([
     ...unanswered.map((name) => [name, { code: 'nested-key-unconfirmed', target, key: name }] as const),
-    ...findProtections(context, { target, path, custom, properties }),
+    ...findProtections(context, { target, path, custom, keys }),
     ...parsed,
-    ...findStructuredKeys(structure, properties, 'rotate'),
+    ...findStructuredKeys(structure, keys, 'rotate'),
   ]);
-  const replaceable = properties.filter(
+  const replaceable = keys.filter(
     (name) =>
       findKeyPair(custom, name) === undefined &&
       !protections.has(name) &&

@@ -89,8 +89,8 @@ export function checkRotatePermission({
 
 /** Generates the values. After a crash it generates new ones, because values are never journaled. */
 function write(context: StepContext<KvRotationState>): Promise<void> {
-  const { properties } = context.state;
-  const values = new Map(properties.map(({ name, recipe }) => [name, generate(recipe, randomBytes)]));
+  const { properties: keys } = context.state;
+  const values = new Map(keys.map(({ name, recipe }) => [name, generate(recipe, randomBytes)]));
   return writeVersion(context, values);
 }
 
@@ -102,9 +102,9 @@ function metadataOfRotation(state: KvRotationState, custom: CustomMetadata): Met
 /** Returns the metadata patch that saves the requester's `--location` for the keys that have no location yet. */
 function newLocationsPatch(
   custom: Readonly<Record<string, string>>,
-  { properties, location }: Pick<KvRotationState, 'properties' | 'location'>,
+  { properties: keys, location }: Pick<KvRotationState, 'properties' | 'location'>,
 ): MetadataPatch {
-  const all = properties.map(({ name }) => name);
+  const all = keys.map(({ name }) => name);
   const known = readLocations(custom, all);
   const names = all.filter((name) => !known.has(name));
   return location === undefined || names.length === 0
@@ -118,11 +118,11 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
   const path = singlePath(secret, context.vault.mount);
   const hasFormat = recipeOptions.kind !== undefined;
   const plan = await planVersion(context, { ...request, path, action: 'rotate', hasFormat });
-  const { properties, custom, tree } = plan;
+  const { keys, custom, tree } = plan;
   const structure = { target: secret.name, path, tree, custom, readers: context.secretSync.readersOf(path) };
   const state: KvRotationState = {
     ...plan.state,
-    properties: properties.map((name) => ({
+    properties: keys.map((name) => ({
       ...chooseKey(tree, name),
       recipe: chooseRecipe(structure, name, recipeOptions),
     })),
@@ -143,7 +143,7 @@ export async function finishVersionInBatch(
   isLeak: boolean,
   planning: PlanContext,
 ): Promise<BatchResult> {
-  const { path, properties, readers, consumers, write, unrecorded } = context.state;
+  const { path, properties: keys, readers, consumers, write, unrecorded } = context.state;
   const unsaved: BatchNote | undefined = unrecorded
     ? { code: 'metadata-not-saved', error: unrecorded }
     : undefined;
@@ -155,7 +155,7 @@ export async function finishVersionInBatch(
     return notVerified({ state: 'unverified', notes: [{ code: 'response-lost' }] });
   const rotation = {
     path,
-    rotated: properties.map(({ name }) => name),
+    rotated: keys.map(({ name }) => name),
     written: write.version,
     verified: readers,
     restarted: consumers.filter(({ state }) => state === 'ready').map(formatWorkload),

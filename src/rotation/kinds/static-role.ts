@@ -219,22 +219,22 @@ async function waitForRotation(
   });
 }
 
-function namedRole({ secret, properties }: RotationRequest): StaticRole | undefined {
-  const word: string | undefined = properties.length === 1 ? properties[0] : undefined;
+function namedRole({ secret, keys }: RotationRequest): StaticRole | undefined {
+  const word: string | undefined = keys.length === 1 ? keys[0] : undefined;
   return secret.staticRoles.find(({ name }) => name === word);
 }
 
 /** If a secret has both a static role and KV keys, arguments that don't name the role are keys. */
 function isStaticRoleRequested(request: RotationRequest): boolean {
-  const { secret, properties, role = namedRole(request) } = request;
-  const areKeysNamed = secret.paths.length > 0 && properties.length > 0;
+  const { secret, keys, role = namedRole(request) } = request;
+  const areKeysNamed = secret.paths.length > 0 && keys.length > 0;
   return role !== undefined || (secret.staticRoles.length > 0 && !areKeysNamed);
 }
 
 /** Returns the named role, or the secret's only role if it reads nothing else. Throws ambiguous-secret. */
 function chooseRole(request: RotationRequest): StaticRole {
   const { name, paths, staticRoles, target } = request.secret;
-  const isOnly = staticRoles.length === 1 && paths.length === 0 && request.properties.length === 0;
+  const isOnly = staticRoles.length === 1 && paths.length === 0 && request.keys.length === 0;
   const chosen = isOnly ? staticRoles[0] : namedRole(request);
   if (chosen !== undefined) return chosen;
   const names = staticRoles.map((role) => role.name);

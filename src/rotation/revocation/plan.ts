@@ -26,7 +26,7 @@ import { isBehind } from '../../secrets/workload-values.ts';
 import type { RevocationState } from './state.ts';
 
 interface RevocationRequest {
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   readonly confirm?: boolean | undefined;
   readonly force?: boolean | undefined;
   readonly regenerate?: boolean | undefined;
@@ -36,13 +36,13 @@ interface RevocationRequest {
 export async function planRevocation(
   context: PlanContext,
   secret: Secret,
-  { properties, confirm, force, regenerate }: RevocationRequest,
+  { keys: named, confirm, force, regenerate }: RevocationRequest,
 ): Promise<RevocationState> {
   const { vault, call } = context;
   const target = secret.name;
   const path = singlePath(secret, vault.mount);
   const metadata = await vault.metadata(path, call);
-  const credentials = issuerEntriesAt(context, path, properties).flatMap((entry) => {
+  const credentials = issuerEntriesAt(context, path, named).flatMap((entry) => {
     const replaced = unrevokedCredentials(metadata, entry.secretKey).map(({ version }) => version);
     const isLeak = replaced.some((version) => mayHaveLeaked(metadata.custom, version));
     return replaced.length === 0 || entry.method !== 'issue'
@@ -50,7 +50,7 @@ export async function planRevocation(
       : { ...plannedCredential(entry, isLeak), replaced };
   });
   const keys = credentials.flatMap(keysOfEntry);
-  if (keys.length === 0 || properties.some((key) => !keys.includes(key))) throw nothingToRevoke(target, keys);
+  if (keys.length === 0 || named.some((key) => !keys.includes(key))) throw nothingToRevoke(target, keys);
   const recipients = await recipientsOfKeys(context, { path, keys });
   const activity = `revoking the old credential of ${target}`;
   assertNoRefusal([checkPasswordsSet(context, { target, path }, metadata)], activity);

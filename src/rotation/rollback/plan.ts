@@ -76,7 +76,7 @@ function planDelivery(
   return planVersion(planning, {
     secret,
     path,
-    properties: keys,
+    keys,
     mode,
     action: 'set',
     isRestore: true,

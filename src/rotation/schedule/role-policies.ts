@@ -102,7 +102,7 @@ export function roleRotationPolicy(
   const last = Date.parse(lastRotation);
   if (Number.isNaN(last)) return undefined;
   return {
-    property: role.name,
+    key: role.name,
     days,
     last: new Date(last).toISOString(),
     due: new Date(last + days * dayMs).toISOString(),

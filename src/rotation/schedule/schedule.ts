@@ -127,7 +127,7 @@ async function claimDueRotations(
 
 /** Builds the initial state of the batch for a night's due rotations. */
 export function scheduledBatchState(
-  due: readonly ((PlannedPath & { readonly property: KeyName }) | PlannedRole)[],
+  due: readonly ((PlannedPath & { readonly key: KeyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,
   ports: WorkerPort = {},
 ): BatchState {
@@ -141,11 +141,11 @@ export function scheduledBatchState(
       splitByIssuer(
         ports,
         path,
-        all.map(({ property }) => property),
-      ).map((properties) => ({
+        all.map(({ key }) => key),
+      ).map((keys) => ({
         path,
         target: all[0]?.target ?? path,
-        properties,
+        properties: keys,
         state: 'waiting' as const,
       })),
     ),
@@ -172,7 +172,7 @@ export async function startDueRotations(
       ? {
           path: VaultPath.parse(each.path),
           target: preferredReader(each),
-          property: KeyName.parse(each.property),
+          key: KeyName.parse(each.key),
         }
       : { role, target: preferredReader(each) },
   );

@@ -174,7 +174,7 @@ function waitingLines(
  * `--regenerate`, so that the user is asked again.
  */
 function continueAction({ request }: StagedState, { target }: StoredStage): Action {
-  const { action, properties, recipeOptions, path, overlap, mode } = request;
+  const { action, properties: keys, recipeOptions, path, overlap, mode } = request;
   const flags = Object.entries({ ...recipeOptions, path }).flatMap(([name, value]) =>
     value === undefined ? [] : `--${name} ${value}`,
   );
@@ -183,7 +183,7 @@ function continueAction({ request }: StagedState, { target }: StoredStage): Acti
     'secret',
     action,
     target,
-    ...properties,
+    ...keys,
     ...flags,
     ...restart,
     ...(overlap ? ['--overlap'] : []),

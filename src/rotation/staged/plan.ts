@@ -22,17 +22,16 @@ export async function planStage(
   target: string,
   staged: StagedRequest,
 ): Promise<StageWork> {
-  const { action, path, ...options } = staged;
+  const { action, path, properties: keys, ...options } = staged;
   if (action === 'sync')
     return { kind: sync.kind, state: await planSync(context, context.secrets.find(target, 'sync'), options) };
-  const { properties } = options;
-  const secret = await findSecretToChange(context, { target, permission: 'rotate', properties, path });
+  const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
   // Refuse to generate a key that has no value yet. A first value may need an approval, which the bot can't check
   // when it plans a later cluster in the middle of the operation.
-  const assertApproved = async (_path: unknown, keys: readonly KeyName[]): Promise<void> => {
-    throw new RefusalError({ code: 'no-first-value', reader: target, keys }, `rotating ${target}`);
+  const assertApproved = async (_path: unknown, created: readonly KeyName[]): Promise<void> => {
+    throw new RefusalError({ code: 'no-first-value', reader: target, keys: created }, `rotating ${target}`);
   };
-  const request = { ...options, secret, path };
+  const request = { ...options, secret, keys, path };
   const kind = kindFor(request, context);
   return { kind: kind.operation.kind, state: await kind.plan({ ...context, assertApproved }, request) };
 }

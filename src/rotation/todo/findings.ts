@@ -117,17 +117,17 @@ export function findOverdueKeys({ policies, facts }: Subject, now: number): read
   return policies
     .filter(({ due }) => Date.parse(due) <= now)
     .map((policy) => {
-      const location = facts?.keys.find(({ key }) => key === policy.property)?.location;
-      const hasIssuer = wasRotatedAtIssuer(facts?.metadata.custom ?? {}, policy.property ?? '');
+      const location = facts?.keys.find(({ key }) => key === policy.key)?.location;
+      const hasIssuer = wasRotatedAtIssuer(facts?.metadata.custom ?? {}, policy.key ?? '');
       const next = location === 'external' && !hasIssuer ? 'set' : 'rotate';
-      return { key: policy.property, occurrence: policy.due, date: policy.due, policy, next };
+      return { key: policy.key, occurrence: policy.due, date: policy.due, policy, next };
     });
 }
 
 export function findPaused({ policies }: Subject): readonly WorkFinding[] {
   return policies
     .filter(({ isPaused }) => isPaused)
-    .map((policy) => ({ key: policy.property, occurrence: policy.last, policy, next: 'resume' }));
+    .map((policy) => ({ key: policy.key, occurrence: policy.last, policy, next: 'resume' }));
 }
 
 export function findFailingSync({ failure }: Subject): readonly WorkFinding[] {

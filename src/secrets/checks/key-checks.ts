@@ -49,8 +49,8 @@ function keysNeedingLocation({ keys, metadata, location, databases }: KvWrite): 
 }
 
 function checkUnprotected({ target, source }: KeyRotation, context: PlanContext): Refusal | undefined {
-  const { path, metadata, keys: properties, existing, hasFormat } = source;
-  const query = { target, path, custom: metadata.custom, properties, existing, hasFormat };
+  const { path, metadata, keys, existing, hasFormat } = source;
+  const query = { target, path, custom: metadata.custom, keys, existing, hasFormat };
   const [first] = findProtections(context, query).values();
   return first;
 }
@@ -169,7 +169,7 @@ function checkLocations({ target, source }: KeyRotation): Refusal | undefined {
 function checkNotInKeyPair({ target, source: { keys, metadata } }: KeyRotation): Refusal | undefined {
   for (const key of keys) {
     const pair = findKeyPair(metadata.custom, key);
-    if (pair !== undefined) return { code: 'half-of-key-pair', target, key, pair: pair.properties };
+    if (pair !== undefined) return { code: 'half-of-key-pair', target, key, pair: pair.keys };
   }
   return undefined;
 }

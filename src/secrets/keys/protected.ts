@@ -13,8 +13,8 @@ export interface ProtectionQuery {
   readonly target: string;
   readonly path: VaultPath;
   readonly custom: CustomMetadata;
-  readonly properties: readonly KeyName[];
-  /** The keys that Vault has. Default: all of `properties`. */
+  readonly keys: readonly KeyName[];
+  /** The keys that Vault has. Default: all of `keys`. */
   readonly existing?: readonly KeyName[];
   /** Whether the request specifies a format, so that the stored recipe isn't needed. */
   readonly hasFormat?: boolean | undefined;
@@ -22,9 +22,9 @@ export interface ProtectionQuery {
 
 export function findProtections(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
-  { target, path, custom, properties, existing = properties, hasFormat = false }: ProtectionQuery,
+  { target, path, custom, keys, existing = keys, hasFormat = false }: ProtectionQuery,
 ): ReadonlyMap<KeyName, Refusal> {
-  const stored = readLocations(custom, properties);
+  const stored = readLocations(custom, keys);
   const suspected = findSuspectedEncryptionKeys(ports, path, existing);
   const protectionOf = (name: KeyName): Refusal | undefined => {
     const location = stored.get(name);
@@ -44,7 +44,7 @@ export function findProtections(
       : undefined;
   };
   return new Map(
-    properties.flatMap((name): [KeyName, Refusal][] => {
+    keys.flatMap((name): [KeyName, Refusal][] => {
       const protection = protectionOf(name);
       return protection === undefined ? [] : [[name, protection]];
     }),

@@ -63,7 +63,7 @@ export function keysUsedByTemplates(readers: readonly SyncedSecret[], path: Vaul
 
 interface KeySelection {
   readonly secret: Secret;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** The keys that exist in the path. */
   readonly existing: readonly KeyName[];
   /** Keys that don't exist yet but may also be written. */
@@ -85,10 +85,10 @@ export const actionWording = {
  * no-such-property, with all existing and expected keys as candidates.
  */
 export function chooseKeys(choice: KeySelection): readonly KeyName[] {
-  const { properties, existing, expected = [], secret, action } = choice;
+  const { keys, existing, expected = [], secret, action } = choice;
   const all = [...new Set([...existing, ...expected])];
-  const unknown = properties.filter((name) => !all.includes(name));
-  const chosen = properties.length === 0 && all.length === 1 ? all : properties;
+  const unknown = keys.filter((name) => !all.includes(name));
+  const chosen = keys.length === 0 && all.length === 1 ? all : keys;
   if (unknown.length === 0 && chosen.length > 0) return [...new Set(chosen)];
   const { problem, next } = unknown.length > 0 ? unknownKeys(choice, unknown, all) : noneNamed(choice, all);
   throw new ChatelaineError({
@@ -117,14 +117,14 @@ export function adviceIfValue(actor: Actor): string {
 }
 
 function unknownKeys(
-  { secret, where, action, actor, properties }: KeySelection,
+  { secret, where, action, actor, keys }: KeySelection,
   unknown: readonly KeyName[],
   all: readonly KeyName[],
 ): MissingChoice {
-  if (mayBeValue(action, properties, unknown)) {
-    const known = properties.filter((name) => all.includes(name));
+  if (mayBeValue(action, keys, unknown)) {
+    const known = keys.filter((name) => all.includes(name));
     return {
-      problem: `${where} has no key with ${properties.length === 1 ? 'that name' : 'one of those names'}`,
+      problem: `${where} has no key with ${keys.length === 1 ? 'that name' : 'one of those names'}`,
       next: say`${suggestKeys(unknown, all)}${adviceIfValue(actor)} To enter a value, run ${suggest(`/secret set ${[secret.name, ...known].join(' ')}`)}. To add a new key, run ${suggestNewKey(secret, action, 'KEY')}`,
     };
   }

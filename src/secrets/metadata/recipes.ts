@@ -26,15 +26,15 @@ import {
 export function findKeyPair(
   custom: CustomMetadata,
   key: KeyName,
-): { readonly kind: KeyPairKind | 'unknown kind'; readonly properties: readonly KeyName[] } | undefined {
+): { readonly kind: KeyPairKind | 'unknown kind'; readonly keys: readonly KeyName[] } | undefined {
   for (const [name, text] of readList(custom, keyPairRecipeKey).map(splitEntry)) {
     const kind = keyPairKinds.find((each) => each === text);
     const base = KeyName.safeParse(name);
     if (kind !== undefined && base.success) {
-      const properties = keyPairNames(kind, base.data);
-      if (properties.includes(key)) return { kind, properties };
+      const keys = keyPairNames(kind, base.data);
+      if (keys.includes(key)) return { kind, keys };
     } else if (!base.success || key === name || key.startsWith(`${name}.`)) {
-      return { kind: 'unknown kind', properties: [key] };
+      return { kind: 'unknown kind', keys: [key] };
     }
   }
   return undefined;

@@ -19,7 +19,7 @@ const recordTimeoutMs = 20_000;
 export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason'> {
   readonly path: VaultPath;
   readonly write: WriteProgress;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** The version of which this one is a copy. */
   readonly restores?: number | undefined;
   /** The version that it replaces, and the workloads that had that one. */
@@ -34,7 +34,7 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason'> 
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, properties, action, reason, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
+  { path, write, keys, action, reason, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
   const record = {
@@ -54,15 +54,15 @@ export async function recordAuthor(
       ...versionRecordPatch(metadata.custom, record),
       ...changePatch(metadata, record.version, {
         action,
-        keys: properties,
+        keys,
         restores,
         isAfterLeak,
         requestedBy,
         reason,
       }),
       ...(restores === undefined
-        ? lastRotationPatch(metadata, properties, record)
-        : restorePatch(metadata, { version: record.version, restores, keys: properties })),
+        ? lastRotationPatch(metadata, keys, record)
+        : restorePatch(metadata, { version: record.version, restores, keys })),
       // A version that is being rolled back can look healthy, for example while an old pod still serves.
       ...(replaces &&
         restores === undefined &&

@@ -26,7 +26,7 @@ export const maxDays = 3650;
 /** How often to rotate, and when the next rotation is due. */
 export interface RotationPolicy {
   /** Absent if the policy is for the whole secret. */
-  readonly property?: string;
+  readonly key?: string;
   readonly days: number;
   /** The last known rotation, ISO 8601. */
   readonly last: string;
@@ -48,7 +48,7 @@ export function parseDays(text: string): number | undefined {
 }
 
 /**
- * Sets the policy of these keys, or of the whole secret if `properties` is empty. Removes the policy if `days` is
+ * Sets the policy of these keys, or of the whole secret if `keys` is empty. Removes the policy if `days` is
  * undefined. `autoBy` is the ID of the actor who enables automatic rotation.
  */
 export function rotationPolicyPatch(
@@ -85,12 +85,12 @@ export function findScheduled(
   metadata: SecretMetadata,
   keys: readonly string[],
 ): { readonly property: string; readonly days: number }[] {
-  return readRotationPolicies(metadata).flatMap(({ property, days, autoBy }) =>
-    property !== undefined && autoBy !== undefined && keys.includes(property) ? { property, days } : [],
+  return readRotationPolicies(metadata).flatMap(({ key, days, autoBy }) =>
+    key !== undefined && autoBy !== undefined && keys.includes(key) ? { property: key, days } : [],
   );
 }
 
-/** Records who rotated these properties, and when. Safe to repeat. */
+/** Records who rotated these keys, and when. Safe to repeat. */
 export function lastRotationPatch(
   metadata: SecretMetadata,
   keys: readonly KeyName[],
@@ -139,9 +139,7 @@ export function readRotationPolicies(metadata: SecretMetadata): readonly Rotatio
     if (name === wholeSecret) return [{ days, ...last, due }];
     // With a malformed actor ID the policy still applies, but automatic rotation has no permissions to run with.
     const autoBy = /^[UW][A-Z0-9]{2,30}$/.test(by) ? by : undefined;
-    return [
-      { property: name, days, ...last, due, autoBy, ...(rest[1] === pausedField && { isPaused: true }) },
-    ];
+    return [{ key: name, days, ...last, due, autoBy, ...(rest[1] === pausedField && { isPaused: true }) }];
   });
 }
 

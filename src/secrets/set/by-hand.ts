@@ -55,7 +55,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(context.state.write)) return;
   for (;;) {
     await retryWhileUnavailable(context.clock, context.call, () => context.lock([]));
-    const { before, path, lock: key, target, properties } = context.state;
+    const { before, path, lock: key, target, properties: keys } = context.state;
     if (!(await awaitVersion(context))) throw nobodyWrote(context.state);
     await lockWithRetry(context, { key, what: `delivering the new version of ${target}` }, lockTimeoutMs);
     const { currentVersion: version, custom } = await retryWhileUnavailable(context.clock, context.call, () =>
@@ -65,7 +65,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
     if (!written.every((each) => recorded.has(each))) return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
-    const names = properties.map(({ name }) => name);
+    const names = keys.map(({ name }) => name);
     const command = commandByHand({ ...context.state, before: version }, names);
     await context.save({ before: version, command: renderShellCommand(command) });
   }

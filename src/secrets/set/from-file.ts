@@ -30,7 +30,7 @@ export async function setFromFile(
   if (key === undefined || second !== undefined)
     throw valueFileError('--from-file sets one key', 'Run the command once for each key.');
   const values = new Map([[key, await valueFiles.read(file, call)]]);
-  const state = await planEnteredValues(context, { ...options, properties: [key], values });
+  const state = await planEnteredValues(context, { ...options, keys: [key], values });
   const lock = vaultLock(vault, state.path, `setting ${state.target}`);
   void valueFiles.pendingValues.add(requestId, values);
   try {

@@ -29,7 +29,7 @@ import { SetState } from './state.ts';
 
 export interface SetOptions extends Pick<VersionRequest, 'issuers'> {
   readonly target: string;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
   readonly regenerate?: boolean | undefined;
@@ -71,7 +71,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const approved = (await context.approved(context.call)).filter((each) => isApprovedFor(named, each));
   const { secret, path } = await resolvePath(context, options, approved);
   if (options.path !== undefined && options.path !== path) throw pathChanged(secret.name, options.path, path);
-  const { state, properties, existing, custom, databases, tree } = await planVersion(context, {
+  const { state, keys, existing, custom, databases, tree } = await planVersion(context, {
     ...options,
     secret,
     path,
@@ -83,15 +83,15 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const readers = context.secretSync.readersOf(path);
   if (options.values !== undefined)
     assertValuesFit({ target: secret.name, path, tree, readers }, options.values);
-  const replaced = properties.filter((each) => existing.includes(each));
+  const replaced = keys.filter((each) => existing.includes(each));
   if (options.isRestore !== true) assertReplaceable(custom, replaced, { ...options, target: secret.name });
   // A restore also replaces the keys inside objects.
   const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
   const suspected = findSuspectedEncryptionKeys(context, path, changed);
   return {
     ...state,
-    properties: properties.map((name) => chooseKey(tree, name)),
-    ...issuedValues({ custom, currentVersion: state.before }, { properties, replaced }, options),
+    properties: keys.map((name) => chooseKey(tree, name)),
+    ...issuedValues({ custom, currentVersion: state.before }, { keys, replaced }, options),
     warnings: [
       ...encryptionWarnings(custom, changed, suspected),
       ...locationWarnings(
@@ -100,17 +100,17 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
         replaced.filter((key) => !managedKeysAt(context, path).includes(key)),
       ),
       ...(options.isRestore ? [] : substitutionWarnings(state)),
-      ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
+      ...decodingWarnings(keys.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
 }
 
 function issuedValues(
   metadata: Versioned,
-  { properties, replaced }: Readonly<Record<'properties' | 'replaced', readonly KeyName[]>>,
+  { keys, replaced }: Readonly<Record<'keys' | 'replaced', readonly KeyName[]>>,
   { isRestore, expiryOf }: SetOptions,
 ): ReturnType<typeof planIssuedValues> {
-  const expiries = properties.flatMap((key) => {
+  const expiries = keys.flatMap((key) => {
     const date = expiryOf?.(key);
     return date === undefined ? [] : { key, date };
   });
@@ -196,21 +196,21 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
  */
 async function resolvePath(
   context: SetContext,
-  { target, properties, chosenPath, path: shown, isRestore }: SetOptions,
+  { target, keys, chosenPath, path: shown, isRestore }: SetOptions,
   approved: readonly ApprovedKeys[],
 ): Promise<{ readonly secret: Secret; readonly path: VaultPath }> {
   const { vault, actor, permissions, secrets } = context;
-  const match = approved.find(({ names }) => properties.some((each) => names.includes(each)));
+  const match = approved.find(({ names }) => keys.some((each) => names.includes(each)));
   if (match !== undefined && (chosenPath ?? match.path) === match.path) {
-    const secret = secrets.find(target, 'set', properties, match.path);
+    const secret = secrets.find(target, 'set', keys, match.path);
     permissions.require(actor, 'set', { namespace: secret.target.namespace, path: match.path });
     return { secret, path: match.path };
   }
   // A restore replaces a whole path, so don't use its keys to choose the path. Other paths may have the same keys.
-  const keys = isRestore ? [] : properties;
-  const { paths } = secrets.identify(target, 'set', keys);
+  const deciding = isRestore ? [] : keys;
+  const { paths } = secrets.identify(target, 'set', deciding);
   const path = chosenPath ?? paths.find((each) => each === shown);
-  const secret = await findSecretToChange(context, { target, permission: 'set', properties: keys, path });
+  const secret = await findSecretToChange(context, { target, permission: 'set', keys: deciding, path });
   return { secret, path: singlePath(secret, vault.mount) };
 }
 

@@ -72,13 +72,13 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
   return async ({ request, values, expiries }, call) => {
     const { actor, requestId, replyTo } = request;
     const id = writeOperationId(request);
-    const setOptions = parseStored(SetRequest, request.state);
+    const { properties: keys, ...setOptions } = parseStored(SetRequest, request.state);
     const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
     const expiryOf = (key: KeyName): string | undefined =>
       expiries?.has(key) ? expiries.get(key) : request.subject.expires || undefined;
     const state = await planEnteredValues(
       { ...options, actor, call, secrets },
-      { ...setOptions, values, expiryOf },
+      { ...setOptions, keys, values, expiryOf },
     );
     const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
     const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));

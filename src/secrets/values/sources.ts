@@ -235,25 +235,25 @@ export function generatedSources(sources: readonly ValueSource[]): readonly Valu
 }
 
 export interface ProposedKey {
-  readonly property: KeyName;
+  readonly key: KeyName;
   /** `password, 32 characters, alphanumeric (190 bits)`, `entered manually`. */
   readonly made?: string;
 }
 
 export function describeValueSources(sources: readonly ValueSource[]): readonly ProposedKey[] {
   return sources.flatMap((each): readonly ProposedKey[] => {
-    if (each.by === 'person') return [{ property: each.name, made: 'entered manually' }];
-    if (each.by === 'recipe') return [{ property: each.name, made: describeRecipe(each.recipe) }];
+    if (each.by === 'person') return [{ key: each.name, made: 'entered manually' }];
+    if (each.by === 'recipe') return [{ key: each.name, made: describeRecipe(each.recipe) }];
     const { kind } = each.recipe;
     const [secret, other] = keyPairNames(kind, each.name);
     return kind === 'htpasswd'
       ? [
-          { property: secret, made: describeRecipe(createRecipe({})) },
-          { property: other, made: `htpasswd entry (bcrypt) for ${each.recipe.user}` },
+          { key: secret, made: describeRecipe(createRecipe({})) },
+          { key: other, made: `htpasswd entry (bcrypt) for ${each.recipe.user}` },
         ]
       : [
-          { property: secret, made: `private key of a pair (${kind})` },
-          { property: other, made: 'its public key' },
+          { key: secret, made: `private key of a pair (${kind})` },
+          { key: other, made: 'its public key' },
         ];
   });
 }

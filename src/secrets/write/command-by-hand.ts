@@ -21,11 +21,11 @@ export function commandByHand(
     before,
     properties: keys = [],
   }: Pick<SetState, 'mount' | 'path' | 'before'> & Partial<Pick<SetState, 'properties'>>,
-  properties: readonly KeyName[],
+  names: readonly KeyName[],
 ): ShellCommand {
   if (keys.some(({ isNested }) => isNested))
     return nestedPatchCommand(`-cas=${before} -mount=${mount} ${path}`, keys);
-  return withPrompts(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, properties);
+  return withPrompts(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, names);
 }
 
 /** Returns a command that creates a new version with the contents of an earlier version. */

@@ -34,19 +34,19 @@ export interface VersionRequest extends Pick<KvWrite, 'action' | 'location' | 'h
   readonly secret: Secret;
   readonly path: VaultPath;
   /** The keys to write. If empty, the path must have exactly one key, and that key is written. */
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** Keys of a merged proposal. They may be written even if nothing in the cluster reads them yet. */
   readonly approved?: readonly KeyName[];
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
   readonly regenerate?: boolean | undefined;
-  /** The whole path goes back to an earlier version, so `properties` are its top-level keys, objects included. */
+  /** The whole path goes back to an earlier version, so `keys` are its top-level keys, objects included. */
   readonly isRestore?: true;
 }
 
 export interface VersionPlan {
   readonly state: Omit<VersionState, 'properties' | 'issued' | 'expiries'>;
-  readonly properties: readonly KeyName[];
+  readonly keys: readonly KeyName[];
   /** The keys that already exist in Vault. */
   readonly existing: readonly KeyName[];
   readonly tree: KeyTree;
@@ -64,20 +64,20 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const target = secret.name;
   const activity = `${actionWording[action].activity} ${target}`;
   const { metadata, tree } = await readPath(context, path, request.isRestore);
-  const existing = request.isRestore ? request.properties : findLeaves(tree).names;
+  const existing = request.isRestore ? request.keys : findLeaves(tree).names;
   const readers = secretSync.readersOf(path);
   const assertPlain = (names: readonly KeyName[]): void => {
     if (request.isRestore) return;
     assertNoRefusal(findStructuredKeys({ target, path, tree, readers }, names, action).values(), activity);
   };
-  assertPlain(request.properties);
+  assertPlain(request.keys);
   const expected = [
     ...approved,
     ...keysNamedByReaders(readers, path, existing),
-    ...keysUsedByTemplates(readers, path).filter((name) => request.properties.includes(name)),
+    ...keysUsedByTemplates(readers, path).filter((name) => request.keys.includes(name)),
   ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
   const where = `${vault.mount}/${path}`;
-  const properties = chooseKeys({
+  const keys = chooseKeys({
     ...request,
     existing: keysToChooseFrom(request, metadata.custom, existing),
     expected,
@@ -85,22 +85,22 @@ export async function planVersion(context: VersionContext, request: VersionReque
     actor: context.actor,
   });
   // Check again: if the request named no key, `chooseKeys` has only just selected it.
-  assertPlain(properties);
-  const created = properties.filter((name) => !existing.includes(name));
+  assertPlain(keys);
+  const created = keys.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
   // A restore may bring back keys that the current version lacks.
-  const keys = request.isRestore ? [...properties, ...expected] : properties;
-  const recipients = await recipientsOfKeys(context, { path, keys, tree });
+  const affected = request.isRestore ? [...keys, ...expected] : keys;
+  const recipients = await recipientsOfKeys(context, { path, keys: affected, tree });
   const { issuers } = request;
   const rules = { mode, ...(issuers && { isOtherLogin: true }) };
   const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders, deniedRestarts] = await Promise.all([
-    findDatabaseUsage(context, { readers: recipients.readers, path, properties }, context.call),
+    findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),
     findOtherHolders(context, recipients.locations),
     findDeniedRestarts(context, recipients, rules),
   ]);
   const isRestore = request.isRestore === true;
-  const facts = { path, keys: properties, existing, tree, metadata, databases, unchecked, issuers };
+  const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
   const delivery = await planChange(context, {
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
@@ -123,16 +123,16 @@ export async function planVersion(context: VersionContext, request: VersionReque
     ...delivery,
     lastProvenVersion: readVerifiedVersion(metadata.custom),
   };
-  return { state, properties, existing, tree, custom: metadata.custom, databases };
+  return { state, keys, existing, tree, custom: metadata.custom, databases };
 }
 
 /** A rotation that names no key is about the secrets in the path, not about its settings. */
 function keysToChooseFrom(
-  { action, properties }: VersionRequest,
+  { action, keys }: VersionRequest,
   custom: SecretMetadata['custom'],
   existing: readonly KeyName[],
 ): readonly KeyName[] {
-  const secrets = action === 'rotate' && properties.length === 0 ? secretKeysAmong(custom, existing) : [];
+  const secrets = action === 'rotate' && keys.length === 0 ? secretKeysAmong(custom, existing) : [];
   return secrets.length === 0 ? existing : secrets;
 }
 

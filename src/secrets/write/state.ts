@@ -59,8 +59,8 @@ export function describeSubject(state: Pick<VersionState, 'properties' | 'target
 }
 
 /** `api-key`, `“user” and password`, `5 values`. */
-export function describeKeys({ properties }: Pick<VersionState, 'properties'>): string {
-  return nameKeys(properties.map(({ name }) => name));
+export function describeKeys({ properties: keys }: Pick<VersionState, 'properties'>): string {
+  return nameKeys(keys.map(({ name }) => name));
 }
 
 /** Everything that the operation changes, so that it can be checked against freezes. */
@@ -69,7 +69,7 @@ export function touchedByVersion(state: VersionState): Touched {
 }
 
 export function versionFacts(state: VersionState): ResultFacts {
-  const { mount, path, write, before, properties } = state;
+  const { mount, path, write, before, properties: keys } = state;
   const written = {
     mount,
     path,
@@ -77,7 +77,7 @@ export function versionFacts(state: VersionState): ResultFacts {
     version: write.version,
     previousVersion: before,
     restoredVersion: state.restores,
-    keys: properties.map(({ name }) => name),
+    keys: keys.map(({ name }) => name),
   };
   return { ...deliveryFacts(state), paths: [written] };
 }

@@ -29,7 +29,7 @@ export function versionSteps<State extends VersionState>(
   return deliverySteps<State>({
     write: [write],
     isPending: (state) => state.write.state === 'waiting',
-    written: ({ path, properties }) => ({ path, keys: properties.map(({ name }) => name) }),
+    written: ({ path, properties: keys }) => ({ path, keys: keys.map(({ name }) => name) }),
     duringSync: (context) =>
       recordVersion(context, action, (custom) => moreMetadata?.(context.state, custom) ?? {}),
     onVerified: recordVerified,
@@ -60,8 +60,8 @@ export function writeVersion(
   context: StepContext<VersionState>,
   values: SecretValues | undefined,
 ): Promise<void> {
-  const { target, path, before, properties } = context.state;
-  return writeValues(context, values, { target, path, expected: before, keys: properties });
+  const { target, path, before, properties: keys } = context.state;
+  return writeValues(context, values, { target, path, expected: before, keys });
 }
 
 async function recordVersion(
@@ -69,12 +69,12 @@ async function recordVersion(
   action: VersionChange['action'],
   moreMetadata: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
-  const { path, write, properties, databaseUsers, restores, before, consumers, reason } = context.state;
-  const names = properties.map(({ name }) => name);
+  const { path, write, properties: keys, databaseUsers, restores, before, consumers, reason } = context.state;
+  const names = keys.map(({ name }) => name);
   const unrecorded = await recordAuthor(context, {
     path,
     write,
-    properties: names,
+    keys: names,
     // An undo by hand runs as a `set`.
     action: action === 'set' && restores !== undefined ? 'undo' : action,
     reason,

@@ -16,7 +16,7 @@ export function trackValues(
   const { state } = context;
   const {
     write: { version, state: progress },
-    properties,
+    properties: keys,
     command,
   } = state;
   if (version === undefined || isOtherVersion(state)) return {};
@@ -25,7 +25,7 @@ export function trackValues(
       ...state,
       version,
       isGenerated,
-      keys: properties.map(({ name }) => name),
+      keys: keys.map(({ name }) => name),
     });
     // An unconfirmed restore counts, or the list would ask to revoke a value that is probably back in use.
     if (

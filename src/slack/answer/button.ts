@@ -106,7 +106,7 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
 
 /**
  * Updates a form after "More options", or after a choice that other fields depend on. Choosing another secret clears
- * the selected properties.
+ * the selected keys.
  */
 async function updateForm(
   context: SlackContext,

@@ -129,7 +129,7 @@ function stillWorking(card: Card): Card {
 
 /**
  * Refuses unknown arguments. Threat: an agent sends `property` instead of `properties`, and the whole secret is rotated
- * instead of one property.
+ * instead of one key.
  */
 function refuseUnknown(command: Command, rawArgs: RawArguments): Card | undefined {
   const known = fieldsOf(command).map(({ key }) => key);

@@ -59,7 +59,7 @@ describe.each<[string, string, Record<string, string>, string]>([
     const due = {
       target: 'flows/app',
       path: VaultPath.parse('flows/app'),
-      property: KeyName.parse(key),
+      key: KeyName.parse(key),
     };
     const settings = {
       rotationsPerDay: 5,

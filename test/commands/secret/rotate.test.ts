@@ -45,10 +45,10 @@ describe('secret rotate', () => {
   test('refuses to rotate one half of a key pair', async () => {
     const harness = openHarness();
     harness.vault.put('media/jellyfin', { id: 'a', 'id.pub': 'b' }, { 'chatelaine-key-pairs': 'id=ssh' });
-    for (const property of ['id', 'id.pub']) {
-      const card = await harness.ask(`secret rotate media/jellyfin ${property} --location vault-only`);
+    for (const key of ['id', 'id.pub']) {
+      const card = await harness.ask(`secret rotate media/jellyfin ${key} --location vault-only`);
       expect(card.state).toBe('failure');
-      expect(wordsOf(card)).toContain(`${property} is half of a key pair (id and id.pub)`);
+      expect(wordsOf(card)).toContain(`${key} is half of a key pair (id and id.pub)`);
     }
     expect(harness.vault.writes).toEqual([]);
   });

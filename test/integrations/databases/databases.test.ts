@@ -194,7 +194,7 @@ function startWorld({
   const change: ValueChange = {
     readers: secrets.all(),
     path: VaultPath.parse('home/paperless'),
-    properties: ['db-password', 'db-user'].map((each) => KeyName.parse(each)),
+    keys: ['db-password', 'db-user'].map((each) => KeyName.parse(each)),
   };
   return { databases, change };
 }
@@ -217,9 +217,9 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     const { databases, change } = startWorld({ objects: { [kind]: object }, data });
     const reads = [{ path: change.path, how: 'extract' as const, selector: 'db' }];
     const readers = change.readers.map((reader) => ({ ...reader, reads }));
-    const properties = [KeyName.parse('db.db-password')];
-    const [found] = (await databases.databaseUsers({ ...change, readers, properties }, call())).users;
-    expect(found?.password).toEqual(properties);
+    const keys = [KeyName.parse('db.db-password')];
+    const [found] = (await databases.databaseUsers({ ...change, readers, keys }, call())).users;
+    expect(found?.password).toEqual(keys);
   });
 
   test('suggests a line to add if it would not notice a new password', async () => {

@@ -25,8 +25,8 @@ function notReady(): readonly string[] {
 
 test('the homelab matches its Vault, so everything syncs except the intended failures', async () => {
   const vault = new SyncedVault();
-  for (const { path, properties, version } of homelab) {
-    const data = Object.fromEntries(Object.keys(properties).map((name) => [name, `value of ${name}`]));
+  for (const { path, keys, version } of homelab) {
+    const data = Object.fromEntries(Object.keys(keys).map((name) => [name, `value of ${name}`]));
     for (let count = 0; count < version; count += 1) vault.write(path, data);
   }
   kubernetes = await startKubernetes({ vault, seed: seedHomelab(), timing: quick });

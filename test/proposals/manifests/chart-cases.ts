@@ -50,7 +50,7 @@ export const add: Change = (planner, snapshot) => planner.addKeys(snapshot, requ
 export const adopt: Change = (planner, snapshot) =>
   planner.adoptPassword(snapshot, {
     ...requestFor(),
-    property: 'token' as KeyName,
+    key: 'token' as KeyName,
     user: 'jellyfin',
     label: 'cnpg.io/reload',
   });

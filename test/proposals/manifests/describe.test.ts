@@ -28,9 +28,9 @@ const facts: ProposalFacts = {
   operation: 'propose-7f3a9c',
   reason: 'Jellyfin needs a key for its plugins',
   path: 'media/jellyfin' as VaultPath,
-  properties: [
-    { property: 'api-key' as KeyName, made: 'password, 32 characters, alphanumeric (190 bits)' },
-    { property: 'token' as KeyName },
+  keys: [
+    { key: 'api-key' as KeyName, made: 'password, 32 characters, alphanumeric (190 bits)' },
+    { key: 'token' as KeyName },
   ],
   readers: [],
   generatedBy: '0.1.0',
@@ -46,11 +46,8 @@ describe('proposal text', () => {
 
   test.each<[Partial<ProposalFacts>, string]>([
     [{ change: 'add' }, 'Add api-key and 1 more to the secret media/jellyfin'],
-    [
-      { change: 'add', properties: facts.properties?.slice(1) ?? [] },
-      'Add token to the secret media/jellyfin',
-    ],
-    [{ change: 'remove', properties: [] }, 'Remove the secret media/jellyfin'],
+    [{ change: 'add', keys: facts.keys?.slice(1) ?? [] }, 'Add token to the secret media/jellyfin'],
+    [{ change: 'remove', keys: [] }, 'Remove the secret media/jellyfin'],
     [{ change: 'remove' }, 'Remove api-key and 1 more from the secret media/jellyfin'],
     [{ category: 'certificate' }, 'Add the certificate media/jellyfin'],
   ])('title for %j', (changed, title) => {

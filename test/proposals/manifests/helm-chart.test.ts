@@ -63,7 +63,7 @@ test('changes nothing when the escaped line is already there', async () => {
   const once = textIn(await planIn(chartWith(manifestWith(escaped)), add), chartFile);
   const request = {
     ...requestFor(),
-    properties: requestFor('KEY').properties.map((each) => ({ ...each, secretKey: 'KEY' })),
+    keys: requestFor('KEY').keys.map((each) => ({ ...each, secretKey: 'KEY' })),
   };
   const again = await planIn(chartWith(once), (planner, snapshot) => planner.addKeys(snapshot, request));
   expect(again.files).toEqual([]);

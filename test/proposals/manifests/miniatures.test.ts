@@ -51,10 +51,10 @@ function compare({ objects: before }: Cluster, { objects: after }: Cluster): rea
 }
 
 const adding =
-  (name: string, path: string, property = 'TOKEN'): Planning =>
+  (name: string, path: string, key = 'TOKEN'): Planning =>
   (made, snapshot) =>
     made.addKeys(snapshot, {
-      ...requestFor(property),
+      ...requestFor(key),
       target: objectName(name),
       path: path as VaultPath,
     });

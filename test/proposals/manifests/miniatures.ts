@@ -67,7 +67,7 @@ spec:
 }
 
 /** The most common homelab style: extracts a whole path, and has a template. */
-function externalSecret(name: string, path: string, property: string): string {
+function externalSecret(name: string, path: string, key: string): string {
   return `---
 apiVersion: external-secrets.io/v1
 kind: ExternalSecret
@@ -81,7 +81,7 @@ spec:
     name: ${name}-secret
     template:
       data:
-        ${property}: "{{ .${property} }}"
+        ${key}: "{{ .${key} }}"
   dataFrom:
     - extract:
         key: ${path}

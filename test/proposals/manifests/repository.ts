@@ -93,12 +93,12 @@ export function snapshotOf(
 export const jellyfin = { namespace: 'media' as Namespace, name: 'jellyfin' as ResourceName };
 export const folder = 'kubernetes/apps/media/jellyfin/app';
 
-export function requestFor(...properties: readonly string[]) {
+export function requestFor(...keys: readonly string[]) {
   return {
     target: jellyfin,
     category: 'application' as const,
     path: 'media/jellyfin' as VaultPath,
-    properties: properties.map((property) => ({ property: property as KeyName })),
+    keys: keys.map((key) => ({ key: key as KeyName })),
   };
 }
 

@@ -90,7 +90,7 @@ async function plan(forge: GitHost): Promise<Plan> {
     target: { namespace: 'space-3' as Namespace, name: 'app-4' as ResourceName },
     category: 'application',
     path: 'space-3/app-4' as VaultPath,
-    properties: [{ property: 'api-key' as KeyName }],
+    keys: [{ key: 'api-key' as KeyName }],
   });
 }
 

@@ -8,8 +8,8 @@ import { writesBesideLeakRecords } from '../../support/read-card.ts';
 const paths = ['apps/a', 'apps/b', 'apps/c'];
 
 function runSchedule({ operations }: Harness) {
-  const property = KeyName.parse('token');
-  const due = paths.map((target) => ({ target, path: VaultPath.parse(target), property }));
+  const key = KeyName.parse('token');
+  const due = paths.map((target) => ({ target, path: VaultPath.parse(target), key }));
   const settings = {
     rotationsPerDay: 5,
     pauseSeconds: 0,

@@ -103,7 +103,7 @@ test('a delivery that was held back from a later cluster counts as failed', () =
 describe('scheduled rotation', () => {
   const due = paths.map((path) => ({
     path,
-    property: 'token',
+    key: 'token',
     names: [path],
     autoBy: path,
     days: 1,

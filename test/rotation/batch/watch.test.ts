@@ -136,7 +136,7 @@ test.each([
 ])('an app that crashes %s ends the night’s scheduled rotations with an alert', async (_when, when) => {
   const harness = withApps({ schedule: { hours: { from: 0, to: 0, zone: 'UTC' }, mention: [mediaPerson] } });
   changePods(harness, 'a', when(harness));
-  const due = paths.map((path) => ({ path, property: 'token', names: [path], days: 1, last: '', due: '' }));
+  const due = paths.map((path) => ({ path, key: 'token', names: [path], days: 1, last: '', due: '' }));
   const request = { actor: admin, requestId: 'ab12cd34', replyTo: { surface: 'test' }, fleet: layoutOfOne };
   const context = { ...request, operations: harness.operations, clock: systemClock, settings };
   expect(await startDueRotations(context as never, due)).toBe('stopped');

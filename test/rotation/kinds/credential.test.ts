@@ -295,7 +295,7 @@ describe('a batch', () => {
     const due = ['other', 's3-key'].map((key) => ({
       path: VaultPath.parse(path),
       target: path,
-      property: KeyName.parse(key),
+      key: KeyName.parse(key),
     }));
     expect(scheduledBatchState(due, {} as never, { worker }).rotations).toMatchObject([
       { properties: ['id', 's3-key'] },

@@ -78,7 +78,7 @@ describe('the metadata cache', () => {
     expect(await both.overdue([...secrets, externalSecret('home/b', ['media/a#key'])], call)).toMatchObject({
       checked: 2,
       unreadable: 0,
-      overdue: [{ names: ['media/a', 'home/b'], property: 'key', days: 7 }],
+      overdue: [{ names: ['media/a', 'home/b'], key: 'key', days: 7 }],
     });
     vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
     const sealed = new MetadataCache({ vault, clock: systemClock, records });

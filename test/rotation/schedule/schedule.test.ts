@@ -43,7 +43,7 @@ test('due secrets are rotated once, in sequence, during the window', async () =>
       hours: { from: 2, to: 5, zone: 'UTC' },
       rotate: async (due, by, night) => {
         rotated.push(
-          ...due.map((each) => `${night} ${each.property} of ${preferredReader(each)} for ${by}`).toSorted(),
+          ...due.map((each) => `${night} ${each.key} of ${preferredReader(each)} for ${by}`).toSorted(),
         );
         return 'continue';
       },
@@ -83,9 +83,9 @@ test('due values and database passwords are rotated as the user who scheduled th
   const harness = openHarness();
   const role = { mount: VaultMount.parse('database'), name: RoleName.parse('linkding') };
   harness.cluster.add(externalSecret('home/linkding', [], { staticRoles: [role] }));
-  const [property, path] = [KeyName.parse('api-key'), VaultPath.parse('media/jellyfin')];
+  const [key, path] = [KeyName.parse('api-key'), VaultPath.parse('media/jellyfin')];
   const due = [
-    { path, property, target: 'media/jellyfin' },
+    { path, key, target: 'media/jellyfin' },
     { role, target: 'home/linkding' },
   ];
   const settings = {
@@ -137,7 +137,7 @@ test('an unreadable role policy is reported and kept, and affects no other role'
   });
   const call = { signal: new AbortController().signal, requestId: 'test' };
   expect(await metadataCache.overdue(harness.cluster.externalSecrets(), call)).toMatchObject({
-    overdue: [{ property: 'mealie' }],
+    overdue: [{ key: 'mealie' }],
     unreadable: 1,
   });
 });

@@ -4,9 +4,9 @@ import { KeyName } from '../../../src/core/names/names.ts';
 import { entriesPatch, readEntries } from '../../../src/secrets/metadata/lists.ts';
 import { expectKept, merge } from './merge-metadata.ts';
 
-const property = fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,40}$/).map((text) => KeyName.parse(text));
+const key = fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,40}$/).map((text) => KeyName.parse(text));
 const entries = fc
-  .array(fc.tuple(property, fc.stringMatching(/^[a-z0-9=:|é-]{1,60}$/)), { maxLength: 40 })
+  .array(fc.tuple(key, fc.stringMatching(/^[a-z0-9=:|é-]{1,60}$/)), { maxLength: 40 })
   .map((pairs) => new Map<string, string>(pairs));
 
 describe('lists in custom_metadata', () => {

@@ -80,7 +80,7 @@ describe('a rotation policy', () => {
     };
     expect(readRotationPolicies(metadataOf(custom))).toEqual([
       {
-        property: 'api-key',
+        key: 'api-key',
         days: 30,
         last: '2026-02-01T00:00:00Z',
         by: 'U1',
@@ -120,7 +120,7 @@ describe('a rotation policy', () => {
     for (const policy of [setNow, setBefore]) {
       const custom = [2, 3, 4, 5, 6].reduce(rotateSibling, policy);
       expect(readRotationPolicies(metadataOf(custom, 6, 5))).toMatchObject([
-        { property: 'api-key', last: '2026-01-01T00:00:00.000Z' },
+        { key: 'api-key', last: '2026-01-01T00:00:00.000Z' },
       ]);
       const byHand = readRotationPolicies(metadataOf(custom, 7, 6));
       expect(byHand).toMatchObject([{ last: '2026-07-01T00:00:00.000Z' }]);
@@ -134,7 +134,7 @@ describe('a rotation policy', () => {
       30,
     );
     const one = rotationPolicyPatch(metadataOf(both), [name('a')], undefined);
-    expect(readRotationPolicies(metadataOf(one)).map(({ property }) => property)).toEqual([undefined, 'b']);
+    expect(readRotationPolicies(metadataOf(one)).map(({ key }) => key)).toEqual([undefined, 'b']);
   });
 
   test.each([['x=90'], ['a=soon,*=-1d'], ['='], ['*']])('ignores hand-written %j', (text) => {

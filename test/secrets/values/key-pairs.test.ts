@@ -258,8 +258,8 @@ describe('a requested key pair', () => {
       Object.assign(custom, keyPairsPatch(custom, new Map([[name, kind]])));
     }
     for (const kind of keyPairKinds) {
-      const properties = keyPairNames(kind, KeyName.parse(`of-${kind}`));
-      for (const property of properties) expect(findKeyPair(custom, property)).toEqual({ kind, properties });
+      const keys = keyPairNames(kind, KeyName.parse(`of-${kind}`));
+      for (const key of keys) expect(findKeyPair(custom, key)).toEqual({ kind, keys });
     }
     expect(findKeyPair(custom, KeyName.parse('of-ssh.key'))).toBeUndefined();
     expect(findKeyPair({ 'chatelaine-key-pairs': 'x=nonsense' }, base)).toBeUndefined();

@@ -54,13 +54,13 @@ async function play(
   options: Partial<WriteOptions>,
   {
     blows = [],
-    properties = { other: 'x' },
+    keys = { other: 'x' },
     isEntered = false,
     electingMs = 0,
   }: {
     readonly blows?: readonly InjectedFault[];
     /** The path's initial contents, or undefined if it doesn't exist. */
-    readonly properties?: Record<string, string> | undefined;
+    readonly keys?: Record<string, string> | undefined;
     /** If set, only the first bot pod has the values. */
     readonly isEntered?: boolean;
     /** The duration of an election, during which standbys answer reads and no write succeeds. */
@@ -68,7 +68,7 @@ async function play(
   } = {},
 ): Promise<ScenarioResult> {
   const vault = new FakeVault(Date.now);
-  if (Object.keys(properties).length > 0) vault.put(path, properties);
+  if (Object.keys(keys).length > 0) vault.put(path, keys);
   const clock = sleepingClock();
   const calls: string[] = [];
   let saved: State = {};
@@ -145,7 +145,7 @@ const describeBlows = (blows: readonly InjectedFault[]): string =>
 
 describe('a key change', () => {
   test('is one save, one PATCH and one save', async () => {
-    const told = await play({ expected: 7 }, { properties: { 'api-key': 'before' } });
+    const told = await play({ expected: 7 }, { keys: { 'api-key': 'before' } });
     expect(told.calls).toEqual(['save', 'patch', 'save']);
     expect(told.state.write).toMatchObject({ state: 'written', version: 8 });
   });
@@ -154,16 +154,13 @@ describe('a key change', () => {
     ['ten seconds', 10_000, {}],
     ['five minutes, if there is the patience', 300_000, { timeoutMs: 600_000 }],
   ])('survives an election of %s that only affects its writes', async (_, electingMs, patience) => {
-    const told = await play(
-      { expected: 7, ...patience },
-      { electingMs, properties: { 'api-key': 'before' } },
-    );
+    const told = await play({ expected: 7, ...patience }, { electingMs, keys: { 'api-key': 'before' } });
     expect(told.state.write).toMatchObject({ state: 'written', version: 8 });
   });
 
   test('creates one version despite any fault, and never claims one that may be someone else’s', async () => {
     for (const blows of blowsWithin(6)) {
-      const told = await play({ expected: 7 }, { blows, properties: { 'api-key': 'before' } });
+      const told = await play({ expected: 7 }, { blows, keys: { 'api-key': 'before' } });
       const context = describeBlows(blows);
       const [state, written] = [told.state.write?.state, ours(told).length];
       expect(written, context).toBeLessThanOrEqual(1);
@@ -183,10 +180,7 @@ describe('a key change', () => {
 
   test('that a person entered is written, or reported as lost', async () => {
     for (const blows of blowsWithin(6)) {
-      const told = await play(
-        { expected: 7 },
-        { blows, isEntered: true, properties: { 'api-key': 'before' } },
-      );
+      const told = await play({ expected: 7 }, { blows, isEntered: true, keys: { 'api-key': 'before' } });
       const context = describeBlows(blows);
       expect(ours(told).length, context).toBeLessThanOrEqual(1);
       if (told.error === undefined) continue;
@@ -196,7 +190,7 @@ describe('a key change', () => {
   });
 
   test('creates a path that doesn’t exist yet', async () => {
-    const told = await play({ expected: 0 }, { properties: {} });
+    const told = await play({ expected: 0 }, { keys: {} });
     expect(told.state.write).toMatchObject({ state: 'written', version: 1 });
     expect(told.vault.writes).toEqual(['create media/jellyfin']);
   });
@@ -206,25 +200,22 @@ describe('a new key', () => {
   test.each([
     ['of a path that is there', { other: 'x' }],
     ['of a path that isn’t', {}],
-  ])(
-    '%s goes live with the bot’s value despite any fault, and other keys are unchanged',
-    async (_, properties) => {
-      for (const blows of blowsWithin(7)) {
-        const told = await play({}, { blows, properties });
-        const context = describeBlows(blows);
-        expect(told.error, context).toBeUndefined();
-        expect(told.state.write?.state, context).toBe('written');
-        const newest = versionsOf(told).at(-1);
-        expect(newest?.get('api-key'), context).toMatch('ours');
-        const overtaken = blows.filter(
-          ({ trouble, call }) => trouble === 'is overtaken' && call <= told.calls.length,
-        );
-        expect(newest?.has('sibling'), context).toBe(overtaken.length > 0);
-        const doubts = blows.filter(({ trouble }) => trouble !== 'is overtaken').length;
-        expect(ours(told).length, context).toBeLessThanOrEqual(1 + doubts);
-      }
-    },
-  );
+  ])('%s goes live with the bot’s value despite any fault, and other keys are unchanged', async (_, keys) => {
+    for (const blows of blowsWithin(7)) {
+      const told = await play({}, { blows, keys });
+      const context = describeBlows(blows);
+      expect(told.error, context).toBeUndefined();
+      expect(told.state.write?.state, context).toBe('written');
+      const newest = versionsOf(told).at(-1);
+      expect(newest?.get('api-key'), context).toMatch('ours');
+      const overtaken = blows.filter(
+        ({ trouble, call }) => trouble === 'is overtaken' && call <= told.calls.length,
+      );
+      expect(newest?.has('sibling'), context).toBe(overtaken.length > 0);
+      const doubts = blows.filter(({ trouble }) => trouble !== 'is overtaken').length;
+      expect(ours(told).length, context).toBeLessThanOrEqual(1 + doubts);
+    }
+  });
 
   test('that would hide a nested key is not written', async () => {
     const vault = new FakeVault(Date.now);
@@ -239,7 +230,7 @@ describe('a new key', () => {
   });
 
   test('that someone else has written in the meantime is left unchanged', async () => {
-    const told = await play({}, { properties: { 'api-key': 'theirs' } });
+    const told = await play({}, { keys: { 'api-key': 'theirs' } });
     expect(told.error).toMatchObject({
       code: 'vault-conflict',
       state: expect.stringContaining('was not overwritten'),

@@ -83,8 +83,8 @@ describe('a form', () => {
     const before = slack.modal(robin.user);
     await slack.press({ user: robin.user, actionId: 'field:target', value: 'media/jellyfin' });
     await slack.until(() => slack.modal(robin.user)?.hash !== before?.hash, 'the updated form');
-    const properties = await slack.suggest({ user: robin.user, actionId: 'field:properties', value: '' });
-    expect(properties.options.map(({ value }) => value)).toEqual(['api-key', 'password']);
+    const keys = await slack.suggest({ user: robin.user, actionId: 'field:properties', value: '' });
+    expect(keys.options.map(({ value }) => value)).toEqual(['api-key', 'password']);
     await slack.press({
       user: robin.user,
       actionId: 'field:target',

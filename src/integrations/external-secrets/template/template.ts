@@ -61,7 +61,7 @@ export function definesKeys(template: SecretTemplate | undefined): boolean {
 }
 
 /**
- * Returns the properties that a template uses. String literals are included, because they may be property names, as
+ * Returns the keys that a template uses. String literals are included, because they may be key names, as
  * in `index . "api-key"`. Returns undefined if there is no template or it may use everything; any value that is read
  * may then end up in the Secret.
  */
@@ -81,13 +81,13 @@ export function vaultKeysInTemplate(template: SecretTemplate | undefined): reado
 /** The maximum length of a key in a Secret. */
 const maxNameLength = 253;
 
-/** `index . "api-key"` takes one property from the root. */
+/** `index . "api-key"` takes one key from the root. */
 const byIndex = /\b(?:index|get)\s+\.\s+(?="|`)/g;
 
 /** A string literal of a Go template. */
 const literal = /"[^"]*"|`[^`]*`/g;
 
-/** Whether an action uses a bare dot or `$`. Both refer to the root, which has every property. */
+/** Whether an action uses a bare dot or `$`. Both refer to the root, which has every key. */
 function mayUseEverything(action: string): boolean {
   const bare = action.replace(byIndex, '').replace(literal, '');
   return /\$|(?<![\w)\]])\.(?![A-Za-z_0-9])/.test(bare);

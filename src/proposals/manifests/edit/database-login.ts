@@ -42,15 +42,15 @@ import {
   requireMap,
 } from './object.ts';
 
-type Login = Pick<AdoptedPassword, 'property' | 'user' | 'label'>;
+type Login = Pick<AdoptedPassword, 'key' | 'user' | 'label'>;
 
 /**
  * Adds the missing login keys and label to an ExternalSecret's target Secret. Throws manifest-exists if a key already
  * has a different value, manifest-missing or manifest-not-editable.
  */
-export function addLogin(text: string, target: EditTarget, { property, user, label }: Login): string {
+export function addLogin(text: string, target: EditTarget, { key, user, label }: Login): string {
   const opened = openObject(text, target);
-  const name = templateNameOf(opened, property);
+  const name = templateNameOf(opened, key);
   const withKeys = hasReplacingTemplate(opened.spec)
     ? addKeys(opened, { name, user })
     : addCopiedKeys(opened, { name, user });
@@ -58,13 +58,13 @@ export function addLogin(text: string, target: EditTarget, { property, user, lab
 }
 
 /** Returns the name by which the template refers to a Vault key. */
-function templateNameOf({ spec, target }: OpenExternalSecret, property: string): string {
-  const entry = mapsIn(spec['data']).find((each) => readsVaultKey(each, target, property));
-  const name = entry === undefined ? extractedNames(spec, target, property)[0] : textOf(entry['secretKey']);
+function templateNameOf({ spec, target }: OpenExternalSecret, key: string): string {
+  const entry = mapsIn(spec['data']).find((each) => readsVaultKey(each, target, key));
+  const name = entry === undefined ? extractedNames(spec, target, key)[0] : textOf(entry['secretKey']);
   if (name !== undefined) return name;
   throw planRefused({
     code: 'manifest-missing',
-    activity: `looking for ${property} in ${target.file}`,
+    activity: `looking for ${key} in ${target.file}`,
     problem: 'the ExternalSecret in Git doesn’t read this key',
     next: 'If the file was just changed, wait until it is deployed, then try again.',
   });

@@ -57,9 +57,9 @@ export interface EditResult {
 export function addKey(text: string, target: EditTarget, requested: RequestedKey): EditResult {
   const opened = openObject(text, target);
   const { spec } = opened;
-  const key = requested.secretKey ?? requested.property;
-  const [name] = extractedNames(spec, target, requested.property);
-  const isRead = mapsIn(spec['data']).some((each) => readsVaultKey(each, target, requested.property));
+  const key = requested.secretKey ?? requested.key;
+  const [name] = extractedNames(spec, target, requested.key);
+  const isRead = mapsIn(spec['data']).some((each) => readsVaultKey(each, target, requested.key));
   // The ExternalSecret already reads this key, and no particular Secret key was requested, so the file doesn't need
   // to change.
   if (isRead && requested.secretKey === undefined) return { text, notes: [] };
@@ -80,7 +80,7 @@ export function addKey(text: string, target: EditTarget, requested: RequestedKey
   return {
     text,
     notes: [
-      `${target.file} doesn’t need to change, because dataFrom.extract already syncs ${requested.property}${name === requested.property ? '' : ` as ${name}`}.`,
+      `${target.file} doesn’t need to change, because dataFrom.extract already syncs ${requested.key}${name === requested.key ? '' : ` as ${name}`}.`,
     ],
   };
 }
@@ -92,21 +92,21 @@ export type OpenExternalSecret = OpenObject<EditTarget>;
  * that way. Throws manifest-not-editable if the names can't be determined, or if another fetched value has the same
  * name, because one would overwrite the other.
  */
-export function extractedNames(spec: PlainMap, target: EditTarget, property: string): readonly string[] {
+export function extractedNames(spec: PlainMap, target: EditTarget, vaultKey: string): readonly string[] {
   const extracts = mapsIn(spec['dataFrom']).flatMap(({ extract, rewrite }) =>
     isRecord(extract) ? [{ key: textOf(extract['key']), rewrite: mapsIn(rewrite) }] : [],
   );
   const names = extracts
     .filter(({ key }) => target.readsPath(key))
-    .map(({ rewrite }) => rewriteName(target, rewrite, property));
+    .map(({ rewrite }) => rewriteName(target, rewrite, vaultKey));
   const taken = [
     ...mapsIn(spec['data'])
-      .filter((each) => !readsVaultKey(each, target, property))
+      .filter((each) => !readsVaultKey(each, target, vaultKey))
       .map(({ secretKey }) => textOf(secretKey)),
     ...extracts.flatMap(({ key, rewrite }) =>
       target
         .keysReadAt(key)
-        .filter((each) => each !== property || !target.readsPath(key))
+        .filter((each) => each !== vaultKey || !target.readsPath(key))
         .map((each) => rewriteName(target, rewrite, each)),
     ),
   ];
@@ -119,7 +119,7 @@ export function extractedNames(spec: PlainMap, target: EditTarget, property: str
 }
 
 /** Applies each `rewrite` step to a key name. */
-function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property: string): string {
+function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], key: string): string {
   return rewrite.reduce((name, step) => {
     const { regexp } = step;
     if (!isRecord(regexp))
@@ -132,8 +132,8 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
     );
     const renamed = replaceAllAsGo(name, source ?? '', replacement ?? '');
     if (renamed !== undefined && isSecretKey(renamed)) return renamed;
-    throw notEditable(target.file, `its rewrite rules would rename ${property} to an invalid Secret key`);
-  }, property);
+    throw notEditable(target.file, `its rewrite rules would rename ${key} to an invalid Secret key`);
+  }, key);
 }
 
 /**
@@ -152,9 +152,9 @@ function afterSubstitution(target: EditTarget, text: string): string {
 export function addDataEntry(opened: OpenExternalSecret, requested: RequestedKey): string {
   const { text, target, spec } = opened;
   const entries = mapsIn(spec['data']);
-  const secretKey = requested.secretKey ?? requested.property;
+  const secretKey = requested.secretKey ?? requested.key;
   const existing = entries.find((each) => each['secretKey'] === secretKey);
-  if (existing !== undefined && readsVaultKey(existing, target, requested.property)) return text;
+  if (existing !== undefined && readsVaultKey(existing, target, requested.key)) return text;
   if (existing !== undefined) throw keyTaken(target, secretKey);
   const sibling = entries.find(
     ({ remoteRef }) => isRecord(remoteRef) && target.readsPath(textOf(remoteRef['key'])),
@@ -166,11 +166,9 @@ export function addDataEntry(opened: OpenExternalSecret, requested: RequestedKey
 }
 
 /** Whether a `data` entry reads this key from the target path. */
-export function readsVaultKey({ remoteRef }: PlainMap, target: EditTarget, property: string): boolean {
+export function readsVaultKey({ remoteRef }: PlainMap, target: EditTarget, key: string): boolean {
   return (
-    isRecord(remoteRef) &&
-    target.readsPath(textOf(remoteRef['key'])) &&
-    textOf(remoteRef['property']) === property
+    isRecord(remoteRef) && target.readsPath(textOf(remoteRef['key'])) && textOf(remoteRef['property']) === key
   );
 }
 
@@ -262,39 +260,34 @@ export function withTemplateData(spec: PlainMap, data: PlainMap): PlainMap {
  * the key with `index`, which renders a missing key as an empty string instead of failing.
  */
 export function emptyValueNotes(
-  { property, isValuePending = false }: RequestedKey,
+  { key, isValuePending = false }: RequestedKey,
   name: string,
 ): readonly string[] {
   return !isValuePending || isGoIdentifier(name)
     ? []
-    : [
-        `After this change is deployed, ${property} will be empty in the Secret until someone enters its value.`,
-      ];
+    : [`After this change is deployed, ${key} will be empty in the Secret until someone enters its value.`];
 }
 
 /**
  * Removes a key from the Secret, if the file mentions it. Throws manifest-not-editable (for example, if a template
  * combines the key with others), or manifest-refused if it is the last key.
  */
-export function removeVaultKey(text: string, target: EditTarget, property: string): EditResult {
+export function removeVaultKey(text: string, target: EditTarget, key: string): EditResult {
   const { spec } = openObject(text, target);
   const keys = mapsIn(spec['data'])
-    .filter((each) => readsVaultKey(each, target, property))
+    .filter((each) => readsVaultKey(each, target, key))
     .map((each) => textOf(each['secretKey']));
-  const extracted = extractedNames(spec, target, property);
+  const extracted = extractedNames(spec, target, key);
   if (extracted.length > 0 && dataTemplate(spec) === undefined) {
     return {
       text,
-      notes: [`${target.file} doesn’t list ${property}, because dataFrom.extract syncs the whole path.`],
+      notes: [`${target.file} doesn’t list ${key}, because dataFrom.extract syncs the whole path.`],
     };
   }
   const names = [...keys, ...extracted];
   const withoutLines = names.reduce((current, each) => removeTemplateLines(current, target, each), text);
-  const result = keys.reduce(
-    (current) => removeDataEntry(openObject(current, target), property),
-    withoutLines,
-  );
-  return { text: result, notes: result === text ? [`${target.file} doesn’t refer to ${property}.`] : [] };
+  const result = keys.reduce((current) => removeDataEntry(openObject(current, target), key), withoutLines);
+  return { text: result, notes: result === text ? [`${target.file} doesn’t refer to ${key}.`] : [] };
 }
 
 /**
@@ -346,10 +339,10 @@ export function usesOnlyName(template: string, name: string): boolean {
   );
 }
 
-export function lastKeyRefused({ file }: EditTarget, property: string): Error {
+export function lastKeyRefused({ file }: EditTarget, key: string): Error {
   return planRefused({
     code: 'manifest-refused',
-    activity: `removing ${property} from ${file}`,
+    activity: `removing ${key} from ${file}`,
     problem: 'the secret would have no keys left',
     next: 'Remove the whole secret instead.',
   });
@@ -368,11 +361,11 @@ function removeTemplateLine(opened: OpenExternalSecret, key: string): string {
 }
 
 /** Removes the `data` entry for a key. Throws manifest-refused if it is the last entry, or manifest-not-editable. */
-export function removeDataEntry(opened: OpenExternalSecret, property: string): string {
+export function removeDataEntry(opened: OpenExternalSecret, key: string): string {
   const { target, spec } = opened;
   const entries = mapsIn(spec['data']);
-  const index = entries.findIndex((each) => readsVaultKey(each, target, property));
-  if (entries.length === 1 && mapsIn(spec['dataFrom']).length === 0) throw lastKeyRefused(target, property);
+  const index = entries.findIndex((each) => readsVaultKey(each, target, key));
+  if (entries.length === 1 && mapsIn(spec['dataFrom']).length === 0) throw lastKeyRefused(target, key);
   return removeEntryAt(opened, index);
 }
 

@@ -38,13 +38,13 @@ export function planAddedKeys(
 function withSnippet(
   { code, activity, problem }: HelmRefusal,
   { key, mount }: ManifestSettings,
-  { path, properties }: KeyChange,
+  { path, keys }: KeyChange,
 ): HelmRefusal {
-  const entries = properties.map(
+  const entries = keys.map(
     (each) => `\`- ${writeFlowYaml(dataEntry(formatKey(key, mount, path), each, false))}\``,
   );
-  const lines = properties
-    .map(({ property, secretKey }) => secretKey ?? property)
+  const lines = keys
+    .map((each) => each.secretKey ?? each.key)
     .map((name) => `\`${name}: '${escapeSnippet(keyTemplate(name))}'\``);
   return new HelmRefusal({
     code: code === 'manifest-missing' ? code : 'manifest-not-editable',
@@ -54,7 +54,7 @@ function withSnippet(
   });
 }
 
-type KeyEdit = (text: string, target: EditTarget, property: KeyChange['properties'][number]) => EditResult;
+type KeyEdit = (text: string, target: EditTarget, requested: KeyChange['keys'][number]) => EditResult;
 
 async function planKeyEdits(
   settings: ManifestSettings,
@@ -62,12 +62,12 @@ async function planKeyEdits(
   change: KeyChange,
   applyKeyEdit: KeyEdit,
 ): Promise<Plan> {
-  checkRequestedKeys(change.properties);
+  checkRequestedKeys(change.keys);
   const { survey, found, target } = await locateToEdit(settings, snapshot, change);
   const { file } = found;
   const notes: string[] = [];
   const text = editFile(found, (before) =>
-    change.properties.reduce((current, each) => {
+    change.keys.reduce((current, each) => {
       const edited = applyKeyEdit(current, target, each);
       notes.push(...edited.notes);
       return edited.text;
@@ -80,7 +80,7 @@ async function planKeyEdits(
       : [
           ...notes,
           ...(await otherClusterNotes(snapshot, file.path, survey)),
-          ...blockedKustomizationNotes(survey, change.properties),
+          ...blockedKustomizationNotes(survey, change.keys),
         ];
   const object = plannedObject(survey, found, 'ExternalSecret', change.target);
   return withChartVersion(survey, file.isInChart, { files, notes: allNotes, object });
@@ -95,7 +95,7 @@ function editFile({ file, object }: LocatedObject, edit: (text: string) => strin
 async function locateToEdit(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  change: Omit<KeyChange, 'properties'> & { readonly file?: string | undefined },
+  change: Omit<KeyChange, 'keys'> & { readonly file?: string | undefined },
 ): Promise<LocatedManifest & { readonly target: EditTarget }> {
   const name = { kind: 'ExternalSecret' as const, target: change.target, path: change.file };
   const located = await locateUnshared(settings, snapshot, name);
@@ -175,8 +175,8 @@ export function planRemovedKeys(
   snapshot: RepositorySnapshot,
   change: KeyChange,
 ): Promise<Plan> {
-  return planKeyEdits(settings, snapshot, change, (text, target, { property }) =>
-    removeVaultKey(text, target, property),
+  return planKeyEdits(settings, snapshot, change, (text, target, { key }) =>
+    removeVaultKey(text, target, key),
   );
 }
 
@@ -186,12 +186,12 @@ export function planRemovedKeys(
  */
 export function blockedKustomizationNotes(
   { covering }: Survey,
-  properties: readonly RequestedKey[],
+  keys: readonly RequestedKey[],
 ): readonly string[] {
-  const pending = properties.filter(({ isValuePending }) => isValuePending === true);
+  const pending = keys.filter(({ isValuePending }) => isValuePending === true);
   const { holdsUp = [] } = covering ?? {};
   if (pending.length === 0 || holdsUp.length === 0) return [];
-  const names = pending.map(({ property }) => property).join(', ');
+  const names = pending.map(({ key }) => key).join(', ');
   return [
     `Be ready to enter ${names} as soon as this is merged. While a value is missing, Flux can’t apply changes to ${holdsUp.join(', ')}.`,
   ];

@@ -52,7 +52,7 @@ export async function planExternalSecret(
   snapshot: RepositorySnapshot,
   request: NewExternalSecret,
 ): Promise<Plan> {
-  checkRequestedKeys(request.properties);
+  checkRequestedKeys(request.keys);
   const placement = await choosePlacement(configured, snapshot, request);
   const settings = withStoreFor(configured, placement.survey, request.target);
   const neighbours = await findNeighbours(snapshot, placement.survey, {
@@ -72,7 +72,7 @@ export async function planExternalSecret(
     secret,
     key: formatKey(conventions.key ?? settings.key, settings.mount, request.path),
     how: request.how ?? conventions.read ?? settings.read,
-    properties: request.properties,
+    keys: request.keys,
   };
   const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
   const manifest =
@@ -89,19 +89,16 @@ export async function planExternalSecret(
       ...plan.notes,
       ...storeNotes(settings, request.target),
       ...missingValueNotes(parts),
-      ...blockedKustomizationNotes(placement.survey, request.properties),
+      ...blockedKustomizationNotes(placement.survey, request.keys),
     ],
   };
 }
 
 /** Warns about empty values: once the Vault path exists, a template renders a missing key as an empty string. */
-function missingValueNotes({
-  how,
-  properties,
-}: Pick<ExternalSecretParts, 'how' | 'properties'>): readonly string[] {
-  const isPathMissing = properties.every(({ isValuePending }) => isValuePending === true);
+function missingValueNotes({ how, keys }: Pick<ExternalSecretParts, 'how' | 'keys'>): readonly string[] {
+  const isPathMissing = keys.every(({ isValuePending }) => isValuePending === true);
   if (how === 'data' || isPathMissing) return [];
-  return properties.flatMap((each) => emptyValueNotes(each, each.property));
+  return keys.flatMap((each) => emptyValueNotes(each, each.key));
 }
 
 function metadataFor(

@@ -115,9 +115,9 @@ async function findBaseProblem(
 }
 
 /** Whether the file's text on the base branch still contains the proposed change. */
-function containsChange(text: string | undefined, { change, properties }: ProposalProgress): boolean {
+function containsChange(text: string | undefined, { change, properties: keys }: ProposalProgress): boolean {
   if (change === 'new') return text !== undefined;
-  return change !== 'add' || properties.every((each) => text?.includes(each) === true);
+  return change !== 'add' || keys.every((each) => text?.includes(each) === true);
 }
 
 interface HeldMerge extends MergedProposal {

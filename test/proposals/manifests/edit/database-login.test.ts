@@ -54,7 +54,7 @@ async function adopt(secret: string, database?: string): Promise<Plan> {
   return manifests().adoptPassword(snapshotOf(files), {
     target,
     path,
-    property: 'db-password' as KeyName,
+    key: 'db-password' as KeyName,
     existing: new Map([[path, ['db-password' as KeyName]]]),
     user: 'paperless',
     label: 'cnpg.io/reload',

@@ -38,11 +38,11 @@ const byExtract = `${head}  target:
       key: media/jellyfin
 `;
 
-const change = (...properties: readonly string[]): KeyChange => requestFor(...properties);
-const added = (text: string, ...properties: readonly string[]) =>
-  manifests().addKeys(snapshotOf({ [file]: text }), change(...properties));
-const removed = (text: string, ...properties: readonly string[]) =>
-  manifests().removeKeys(snapshotOf({ [file]: text }), change(...properties));
+const change = (...keys: readonly string[]): KeyChange => requestFor(...keys);
+const added = (text: string, ...keys: readonly string[]) =>
+  manifests().addKeys(snapshotOf({ [file]: text }), change(...keys));
+const removed = (text: string, ...keys: readonly string[]) =>
+  manifests().removeKeys(snapshotOf({ [file]: text }), change(...keys));
 
 describe('adding a key to an ExternalSecret', () => {
   test('with data, appends an entry, and writes the remote key like the others', async () => {
@@ -75,10 +75,10 @@ describe('adding a key to an ExternalSecret', () => {
   });
 
   test('with extract and a template, notes what the Secret holds while the value is missing', async () => {
-    const notesFor = async (property: string): Promise<readonly string[]> => {
-      const { properties: names, ...rest } = change(property);
-      const properties = names.map((each) => ({ ...each, isValuePending: true }));
-      return (await manifests().addKeys(snapshotOf({ [file]: byExtract }), { ...rest, properties })).notes;
+    const notesFor = async (key: string): Promise<readonly string[]> => {
+      const { keys: names, ...rest } = change(key);
+      const keys = names.map((each) => ({ ...each, isValuePending: true }));
+      return (await manifests().addKeys(snapshotOf({ [file]: byExtract }), { ...rest, keys })).notes;
     };
     expect(await notesFor('db-password')).toEqual([
       'After this change is deployed, db-password will be empty in the Secret until someone enters its value.',
@@ -160,8 +160,8 @@ describe('adding a key to an ExternalSecret', () => {
     ],
     ['a missing ExternalSecret', 'kind: ConfigMap\n', 'b', 'manifest-missing'],
     ['an ExternalSecret that exists twice', `${byData}${byData}`, 'b', 'manifest-not-editable'],
-  ])('refuses %s', async (_, text, property, code) => {
-    await expect(added(text, property)).rejects.toMatchObject({ code });
+  ])('refuses %s', async (_, text, key, code) => {
+    await expect(added(text, key)).rejects.toMatchObject({ code });
   });
 });
 
@@ -175,11 +175,10 @@ test('an added entry names the same store as others of its path', async () => {
 });
 
 test('adds a note if others depend on a value that is entered after the merge', async () => {
-  const [pending] = change('token').properties.map((each) => ({ ...each, isValuePending: true }));
+  const [pending] = change('token').keys.map((each) => ({ ...each, isValuePending: true }));
   const snapshot = snapshotOf({ [file]: byData }, { holdsUp: ['flux-system/apps', 'media/web'] });
-  const plan = (properties: KeyChange['properties']) =>
-    manifests().addKeys(snapshot, { ...change(), properties });
-  expect((await plan(change('token').properties)).notes).toEqual([]);
+  const plan = (keys: KeyChange['keys']) => manifests().addKeys(snapshot, { ...change(), keys });
+  expect((await plan(change('token').keys)).notes).toEqual([]);
   expect((await plan([pending ?? expect.fail()])).notes).toEqual([
     'Be ready to enter token as soon as this is merged. While a value is missing, Flux can’t apply changes to flux-system/apps, media/web.',
   ]);
@@ -276,8 +275,8 @@ describe('removing a key from an ExternalSecret', () => {
       'API_KEY',
       'manifest-refused',
     ],
-  ])('refuses %s', async (_, text, property, code) => {
-    await expect(removed(text, property)).rejects.toMatchObject({ code });
+  ])('refuses %s', async (_, text, key, code) => {
+    await expect(removed(text, key)).rejects.toMatchObject({ code });
   });
 
   test('changes nothing and says so if nothing refers to the key', async () => {
@@ -393,10 +392,10 @@ describe('removing a whole object', () => {
   test('exactly undoes the creation of an ExternalSecret', async () => {
     const { [file]: _, ...others } = whole;
     const before = { ...others, [listing]: 'resources:\n  - ./helmrelease.yaml\n' };
-    for (const properties of [['a'], ['a', 'b', 'c']]) {
+    for (const keys of [['a'], ['a', 'b', 'c']]) {
       const made = apply(
         before,
-        await manifests().newExternalSecret(snapshotOf(before), requestFor(...properties)),
+        await manifests().newExternalSecret(snapshotOf(before), requestFor(...keys)),
       );
       expect(Object.keys(made)).toContain(file);
       expect(apply(made, await manifests().remove(snapshotOf(made), name))).toEqual(before);
@@ -405,7 +404,7 @@ describe('removing a whole object', () => {
 });
 
 describe('with generated files', () => {
-  const property = fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,10}$/).map((each) => each as KeyName);
+  const key = fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,10}$/).map((each) => each as KeyName);
   const layout = fc.record({
     step: fc.constantFrom(2, 4),
     isFlat: fc.boolean(),
@@ -416,17 +415,17 @@ describe('with generated files', () => {
     how: fc.constantFrom('data', 'template'),
   });
   const files = fc
-    .tuple(layout, fc.uniqueArray(property, { minLength: 1, maxLength: 5 }))
-    .map(([how, properties]) => {
+    .tuple(layout, fc.uniqueArray(key, { minLength: 1, maxLength: 5 }))
+    .map(([how, keys]) => {
       const indent = ' '.repeat(how.step);
       const note = how.comments ? ['# about it'] : [];
       const dash = how.isFlat ? '' : indent;
-      const entries = properties.flatMap((each) => [
+      const entries = keys.flatMap((each) => [
         ...note.map((line) => `${indent}${dash}${line}`),
         `${indent}${dash}- secretKey: ${each}`,
         `${indent}${dash}  remoteRef: {key: kv/data/media/jellyfin, property: ${each}}`,
       ]);
-      const lines = properties.map((each) => `${indent.repeat(4)}${each}: '{{ index . "${each}" }}'`);
+      const lines = keys.map((each) => `${indent.repeat(4)}${each}: '{{ index . "${each}" }}'`);
       const spec =
         how.how === 'data'
           ? [`${indent}data:`, ...entries, ...how.tail.map((line) => line.replace(/^ {2}/, indent))]
@@ -443,14 +442,14 @@ describe('with generated files', () => {
         'metadata:',
         `${indent}name: jellyfin`,
       ];
-      return { properties, text: [...top, 'spec:', ...spec].join(how.eol) + (how.ends ? how.eol : '') };
+      return { keys, text: [...top, 'spec:', ...spec].join(how.eol) + (how.ends ? how.eol : '') };
     })
-    .filter(({ properties }) => properties.every((each) => typeof parse(each) === 'string'));
+    .filter(({ keys }) => keys.every((each) => typeof parse(each) === 'string'));
 
   test('adding only adds the key, is idempotent, and is exactly undone by removing', async () => {
     await fc.assert(
-      fc.asyncProperty(files, property, async ({ text, properties }, fresh) => {
-        fc.pre(!properties.includes(fresh) && typeof parse(fresh) === 'string');
+      fc.asyncProperty(files, key, async ({ text, keys }, fresh) => {
+        fc.pre(!keys.includes(fresh) && typeof parse(fresh) === 'string');
         const after = textIn(await added(text, fresh), file);
         const [before, now] = [parse(text).spec, parse(after).spec];
         const without = now.data

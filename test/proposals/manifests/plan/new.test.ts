@@ -65,8 +65,8 @@ describe('a new ExternalSecret', () => {
   });
 
   test('can rename keys in the Secret', async () => {
-    const properties = [{ property: 'api-key' as KeyName, secretKey: 'JELLYFIN_API_KEY' }];
-    const plan = await manifests().newExternalSecret(snapshotOf({}), { ...requestFor(), properties });
+    const keys = [{ key: 'api-key' as KeyName, secretKey: 'JELLYFIN_API_KEY' }];
+    const plan = await manifests().newExternalSecret(snapshotOf({}), { ...requestFor(), keys });
     expect(parse(textIn(plan, file)).spec.data[0]).toMatchObject({
       secretKey: 'JELLYFIN_API_KEY',
       remoteRef: { property: 'api-key' },
@@ -228,30 +228,26 @@ describe('a new ExternalSecret is refused', () => {
     ).rejects.toMatchObject(error);
   });
 
-  test.each<[string, readonly { property: string; secretKey?: string }[], string]>([
-    ['without properties', [], 'no key was given'],
+  test.each<[string, readonly { key: string; secretKey?: string }[], string]>([
+    ['without keys', [], 'no key was given'],
+    ['with a duplicate key', [{ key: 'a' }, { key: 'a', secretKey: 'b' }], 'the key “a” is listed twice'],
     [
-      'with a duplicate property',
-      [{ property: 'a' }, { property: 'a', secretKey: 'b' }],
-      'the key “a” is listed twice',
-    ],
-    [
-      'with two properties for one key',
-      [{ property: 'a' }, { property: 'b', secretKey: 'a' }],
+      'with two Vault keys for one Secret key',
+      [{ key: 'a' }, { key: 'b', secretKey: 'a' }],
       'the key “a” is listed twice',
     ],
     [
       'with a key that climbs out of its directory',
-      [{ property: 'a', secretKey: '..' }],
+      [{ key: 'a', secretKey: '..' }],
       'one of the names isn’t a valid Secret key',
     ],
     [
       'with a key that is no valid name',
-      [{ property: 'a', secretKey: 'a: b' }],
+      [{ key: 'a', secretKey: 'a: b' }],
       'one of the names isn’t a valid Secret key',
     ],
-  ])('%s', async (_, properties, wrong) => {
-    const ask = { ...requestFor(), properties: properties as ReturnType<typeof requestFor>['properties'] };
+  ])('%s', async (_, keys, wrong) => {
+    const ask = { ...requestFor(), keys: keys as ReturnType<typeof requestFor>['keys'] };
     await expect(manifests().newExternalSecret(snapshotOf({}), ask)).rejects.toMatchObject({
       code: 'bad-argument',
       problem: wrong,

@@ -2,7 +2,7 @@
 
 import { Agent, type Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../core/async/backoff.ts';
-import type { Clock } from '../core/clock.ts';
+import { type Clock, finishedReason } from '../core/clock.ts';
 import { describeConnectionError } from '../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { type HttpProxy, openProxyPool } from './proxy.ts';
@@ -118,12 +118,6 @@ export function abortReason({ reason }: AbortSignal, activity: string): Chatelai
     outcomeUnknown: true,
   });
 }
-
-/**
- * The abort reason that `withTimeout` uses. All calls share one exception, because creating one captures a stack
- * trace, which costs more than the rest of `withTimeout`.
- */
-const finishedReason = new DOMException('it is over', 'AbortError');
 
 /** Runs `work` with a signal that is also aborted on timeout, and when the work finishes. */
 export async function withTimeout<T>(

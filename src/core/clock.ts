@@ -9,6 +9,9 @@ export interface Clock {
   sleep(milliseconds: number, signal?: AbortSignal): Promise<void>;
 }
 
+/** The abort reason for a wait that is no longer needed. It is shared, because a new one would capture a stack trace. */
+export const finishedReason: DOMException = new DOMException('it is over', 'AbortError');
+
 /** The machine's clock. */
 export const systemClock: Clock = {
   now: () => Date.now(),

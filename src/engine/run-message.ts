@@ -174,7 +174,8 @@ export class RunMessage {
     };
     if (this.#drawPauseMs > 0)
       this.#options.clock.sleep(this.#drawPauseMs, this.#run.call.signal).then(draw, draw);
-    else setImmediate(draw);
+    // undici sends a request in the next turn. Waiting one more builds the card while that request is on its way.
+    else setImmediate(() => setImmediate(draw));
   }
 
   async #draw(): Promise<void> {

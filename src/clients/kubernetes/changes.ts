@@ -1,6 +1,6 @@
 /** Lets a caller wait for the next change to one cached object. */
 
-import type { Clock } from '../../core/clock.ts';
+import { type Clock, finishedReason } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names/names.ts';
 import type { ResourceKind } from './resources.ts';
@@ -56,7 +56,7 @@ export class ChangeWaiter {
   async next(milliseconds: number, signal: AbortSignal): Promise<void> {
     if (!this.#changed && !signal.aborted) {
       const early = new AbortController();
-      this.#wake = () => early.abort();
+      this.#wake = () => early.abort(finishedReason);
       await this.#clock
         .sleep(Math.max(0, milliseconds), AbortSignal.any([signal, early.signal]))
         .catch(() => undefined);

@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { finishedReason } from '../../core/clock.ts';
 import { type FailureReason, isFailure } from '../../core/reasons/pods.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -74,7 +75,7 @@ export class PodFollower {
         if (reason !== undefined) this.#restart.show(reason);
       }
     } finally {
-      stop.abort();
+      stop.abort(finishedReason);
     }
   }
 

@@ -66,7 +66,7 @@ export type ManualStep = z.infer<typeof ManualStep>;
  * The state of a running rotation, with the kind of its operation. Earlier releases didn't store the kind, so it
  * defaults to the first kind whose schema accepts the state.
  */
-const StoredRotation = z.union(
+export const StoredRotation = z.union(
   batchKinds.map(({ operation: { kind, state } }) =>
     // This kind is always stored, and its schema would also accept the state of a KV rotation.
     state.extend({

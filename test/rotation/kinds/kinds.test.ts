@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
-import { batchKinds } from '../../../src/rotation/kinds/kinds.ts';
+import { StoredRotation } from '../../../src/rotation/batch/state.ts';
 
 test('no two kinds of rotation accept the same state, because an old batch journal has no kind', () => {
-  const shapes = batchKinds.map(({ operation: { kind, state } }) => {
+  const shapes = StoredRotation.options.flatMap((state) => {
+    const kind = state.shape.kind.safeParse(undefined).data;
+    // A schema without a default kind accepts no such journal.
+    if (kind === undefined) return [];
     const keys = Object.keys(state.shape);
     return { kind, keys, required: keys.filter((key) => !state.shape[key].safeParse(undefined).success) };
   });

@@ -1,23 +1,22 @@
 /** Implements the Databases port. */
 
-import { type DatabaseKind, type Databases, databaseKinds } from '../../ports/databases.ts';
+import { type Databases, databaseKinds } from '../../ports/databases.ts';
 import { awaitPassword, readProgress } from './await-password.ts';
 import { type DatabasesContext, isPostgresKind, operators } from './objects.ts';
 import { findStartupPasswords } from './startup-passwords.ts';
 import { findUsers, listDeclaringObjects } from './users.ts';
 
 export function createDatabases(context: DatabasesContext): Databases {
-  const missing = new Map<DatabaseKind, number>();
   return {
     async databasesIn(namespace, call) {
       const kinds = databaseKinds.filter(isPostgresKind);
-      const { objects } = await listDeclaringObjects(context, missing, { kinds, namespace }, call);
+      const { objects } = await listDeclaringObjects(context, { kinds, namespace }, call);
       return objects.map(({ bootstrapSecrets: _secrets, ...each }) => {
         const { operator, server, label } = operators[each.kind];
         return { ...each, operator, server, label };
       });
     },
-    databaseUsers: (change, call) => findUsers(context, missing, change, call),
+    databaseUsers: (change, call) => findUsers(context, change, call),
     passwordsSetAtStart: (change, call) => findStartupPasswords(context, change, call),
     async seenSecret(user, call) {
       const progress = await readProgress(context, user, call);

@@ -87,7 +87,7 @@ async function initializesCluster(
   call: Call,
 ): Promise<'yes' | 'no' | 'unknown'> {
   const list = (kind: 'Cluster' | 'DatabaseRole'): ReturnType<typeof listDeclaringObjects> =>
-    listDeclaringObjects(context, new Map(), { kinds: [kind], namespace }, call);
+    listDeclaringObjects(context, { kinds: [kind], namespace }, call);
   const { objects, unchecked } = await list('Cluster');
   if (unchecked.some(({ reason }) => reason.code === 'kind-unlisted')) return 'unknown';
   if (!objects.some(({ bootstrapSecrets }) => bootstrapSecrets.includes(targetSecret))) return 'no';

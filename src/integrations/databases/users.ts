@@ -30,23 +30,15 @@ interface DeclaringObject extends ObjectName {
   readonly bootstrapSecrets: readonly string[];
 }
 
-/** How long to wait before looking again for a kind that the cluster lacks. */
-const missingKindCacheMs = 60_000;
-
+/** Asks for every kind each time, because an operator may have just been installed. */
 export async function listDeclaringObjects(
-  { api, clock }: DatabasesContext,
-  missing: Map<DatabaseKind, number>,
+  { api }: DatabasesContext,
   { kinds, namespace }: { readonly kinds: readonly DatabaseKind[]; readonly namespace: QualifiedNamespace },
   call: Call,
 ): Promise<Pick<DatabaseUserSearch, 'unchecked'> & { readonly objects: readonly DeclaringObject[] }> {
-  const now = clock.monotonic();
-  const wanted = kinds.filter(
-    (kind) => now - (missing.get(kind) ?? -missingKindCacheMs) >= missingKindCacheMs,
-  );
   const found = await Promise.all(
-    wanted.map(async (kind) => {
+    kinds.map(async (kind) => {
       const listing = await listObjects(api, { kind, namespace }, call);
-      if (listing === undefined) missing.set(kind, now);
       return { kind, objects: [], ...listing };
     }),
   );
@@ -68,15 +60,12 @@ export async function listDeclaringObjects(
 
 export async function findUsers(
   context: DatabasesContext,
-  missing: Map<DatabaseKind, number>,
   change: ValueChange,
   call: Call,
 ): Promise<DatabaseUserSearch> {
   const namespaces = [...new Set(change.readers.map(({ namespace }) => namespace))];
   const declaring = await Promise.all(
-    namespaces.map((namespace) =>
-      listDeclaringObjects(context, missing, { kinds: databaseKinds, namespace }, call),
-    ),
+    namespaces.map((namespace) => listDeclaringObjects(context, { kinds: databaseKinds, namespace }, call)),
   );
   const all = declaring
     .flatMap(({ objects }) => objects)

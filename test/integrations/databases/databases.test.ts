@@ -202,6 +202,14 @@ function startWorld({
 describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }) => {
   const data = { [key]: '{{ index . "db-password" }}', username: '{{ index . "db-user" }}' };
 
+  test('is found as soon as its operator is installed', async () => {
+    const objects = {};
+    const { databases, change } = startWorld({ objects, data });
+    expect((await databases.databaseUsers(change, call())).users).toEqual([]);
+    Object.assign(objects, { [kind]: object });
+    expect((await databases.databaseUsers(change, call())).users).toMatchObject([{ kind }]);
+  });
+
   test('is found by the Secret that it reads the password from', async () => {
     const { databases, change } = startWorld({
       objects: { [kind]: object },

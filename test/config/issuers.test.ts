@@ -66,6 +66,7 @@ test.each<[said: string, ...issuers: object[]]>([
     garageWith({ initialId: 'GK1' }, { initialId: 'GK1', path: 'other' }),
   ],
   ['entries[1].identity is already used', { ...database, entries: [login, { ...login, path: 'other' }] }],
+  ['entries[1].identity is also used in another Vault or mount', garageWith({}, { mount: 'team' })],
   ['mount must be a configured mount of its Vault: apps, team', garageWith({ mount: 'kv' })],
   ['vault must be a configured Vault: vault', garageWith({ vault: 'staging' })],
   ['idKey is required for the type garage', garageWith({ idKey: undefined })],

@@ -1,5 +1,6 @@
 /** Finds mistakes in `worker.issuers` that the schema can't express. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { type IssuerSetting, type IssuerType, issuerTypes } from '../../ports/issuer-types.ts';
 import { allVaults, mountsOf } from '../fleet-layout.ts';
 import { locateIssuerEntry } from '../issuers.ts';
@@ -22,6 +23,7 @@ export function issuerProblems(configuration: Configuration): readonly Problem[]
       ...within(['entries'], issuer.entries, (entry) => [
         ...settingProblems(issuer.type, entry, ['idKey', 'initialId', 'lifetime']),
         ...locationProblems(configuration, entry),
+        ...identityProblems(configuration, issuer, entry),
       ]),
     ]),
     ...[...Map.groupBy(claims, ({ value }) => value).values()].flatMap((same) => same.slice(1)),
@@ -77,6 +79,23 @@ function locationProblems(
   return mounts.includes(mount)
     ? []
     : [{ key: ['mount'], problem: `must be a configured mount of its Vault: ${mounts.join(', ')}` }];
+}
+
+/** Entries with one identity may share a credential. Before a revocation, the bot checks only those in the same mount. */
+function identityProblems(
+  configuration: Configuration,
+  { entries }: IssuerSection,
+  entry: IssuerSection['entries'][number],
+): readonly Problem[] {
+  const first = entries.find(({ identity }) => identity === entry.identity) ?? entry;
+  return isDeepStrictEqual(locateIssuerEntry(configuration, first), locateIssuerEntry(configuration, entry))
+    ? []
+    : [
+        {
+          key: ['identity'],
+          problem: 'is also used in another Vault or mount. Give this entry its own identity',
+        },
+      ];
 }
 
 function claimsOf(configuration: Configuration, { name, type, entries }: IssuerSection): readonly Claim[] {

@@ -10,6 +10,7 @@ import { plannedCredential } from '../../secrets/credentials/state.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
 import { chooseKeys } from '../../secrets/keys/select.ts';
+import { unrevokedCredentials } from '../../secrets/metadata/credentials.ts';
 import { mayHaveLeaked } from '../../secrets/metadata/leaked-versions.ts';
 import { secretKeysAmong } from '../../secrets/metadata/locations.ts';
 import { checkRecipesFitYaml } from '../../secrets/values/substitution.ts';
@@ -42,11 +43,14 @@ export async function planCredentialRotation(
     method === 'apply'
       ? keys.map((key) => ({ ...key, recipe: chooseRecipe(structure, key.name, recipeOptions) }))
       : undefined;
+  const { before } = plan.state;
+  const unrevoked = unrevokedCredentials({ custom, currentVersion: before }, entry.secretKey);
+  const oldest = Math.min(before, ...unrevoked.map(({ version }) => version));
   const state: CredentialRotationState = {
     ...plan.state,
     properties: generated ?? keys,
     rollback,
-    credentials: [plannedCredential(entry, isLeak || mayHaveLeaked(custom, plan.state.before))],
+    credentials: [plannedCredential(entry, isLeak || mayHaveLeaked(custom, oldest))],
     // Only a person can confirm `secret leaked`.
     isConfirmed: isLeak,
     ...(request.revokeFirst && { revokesFirst: true, ignoresRolloutOrder: true }),

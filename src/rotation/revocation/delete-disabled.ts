@@ -107,7 +107,6 @@ async function deleteDue(
 function recordAfter(outcome: IssuerOutcome): Partial<CredentialRecord> | undefined {
   if (outcome.state === 'done') return {};
   if (outcome.state !== 'failed') return undefined;
-  // Someone has enabled the credential again, so a person has to decide.
-  if (outcome.reason === 'still-in-use') return { state: 'unknown' };
-  return outcome.reason === 'version-unavailable' ? {} : undefined;
+  // The credential was enabled again or can't be identified, so a person has to decide.
+  return ['still-in-use', 'version-unavailable'].includes(outcome.reason) ? { state: 'unknown' } : undefined;
 }

@@ -19,9 +19,14 @@ export const pathChecks: readonly ChangeCheck<KvWrite>[] = [
   ({ source }, { vault }) => checkManager(`${vault.mount}/${source.path}`, source.metadata.custom),
   checkIssuerTakesPart,
   ({ target, source: { path, metadata, issuers, isRestore } }, context) =>
-    isRestore || issuers?.some(({ method }) => method === 'apply')
+    isRestore
       ? undefined
-      : checkPasswordsSet(context, { target, path }, metadata),
+      : checkPasswordsSet(
+          context,
+          { target, path },
+          metadata,
+          issuers?.map(({ secretKey }) => secretKey),
+        ),
   checkRateLimits,
   ({ source }, context) => checkPinsSurvive(context, source.path, source.metadata),
   ({ recipients }, context) =>
@@ -135,13 +140,16 @@ function checkIssuerTakesPart(
   return entry && { code: 'managed-by-issuer', target, key: entry.secretKey, issuer: entry.issuer };
 }
 
-/** Refuses to deliver a path whose database may not have the password in it. */
+/** Refuses to deliver a path whose database may not have the password in it, unless that password is being replaced. */
 export function checkPasswordsSet(
   ports: WorkerPort,
   { target, path }: { readonly target: string; readonly path: VaultPath },
   metadata: Versioned,
+  replacedKeys: readonly string[] = [],
 ): Refusal | undefined {
-  const record = unappliedPasswords(metadata).find(({ key }) => managedKeysAt(ports, path).includes(key));
+  const record = unappliedPasswords(metadata).find(
+    ({ key }) => !replacedKeys.includes(key) && managedKeysAt(ports, path).includes(key),
+  );
   return record && { code: 'password-not-set', target, path, key: record.key, version: record.version };
 }
 

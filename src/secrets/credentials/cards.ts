@@ -1,6 +1,7 @@
 /** Adds the work at issuers to an operation's card. */
 
 import { type Action, type Card, type Step, sentence, type Text } from '../../core/cards/card.ts';
+import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeWorkerFailure } from '../../ports/worker.ts';
@@ -73,7 +74,11 @@ function nounOf({ restores }: State): string {
 }
 
 export function revokeAction(state: State, { secretKey, reason }: CredentialProgress): Action {
-  const command = `secret revoke ${state.target} ${secretKey} --path ${state.path}`;
+  // A command that is limited to one cluster can't verify the others that read the same path.
+  const target = state.readers.some(({ isHeldBack }) => isHeldBack)
+    ? withoutCluster(state.target)
+    : state.target;
+  const command = `secret revoke ${target} ${secretKey} --path ${state.path}`;
   return reason === 'confirmation-required'
     ? { label: 'Revoke the hand-made credential', command: `${command} --confirm`, style: 'danger' }
     : { label: 'Verify and revoke', command };
@@ -83,7 +88,7 @@ function resultLines(state: State, credential: CredentialProgress): readonly Tex
   if (credential.state === 'unchanged') return [];
   const result = describeCredential(state, credential);
   if (!isCredentialOpen(credential)) return [result];
-  if (credential.reason === 'version-unavailable')
+  if (credential.reason === 'version-unavailable' || credential.reason === 'delete-by-hand')
     return [
       [
         `${result} Revoke it yourself, then run `,
@@ -108,6 +113,7 @@ export function describeCredential(state: State, credential: CredentialProgress)
     return deleteAt === undefined
       ? `Deleted the ${what}.`
       : `Disabled the ${what}. Until it is deleted on ${deleteAt.slice(0, 10)}, an undo can enable it again.`;
+  if (reason === 'delete-by-hand') return `The ${what} wasn’t deleted: ${describeWorkerFailure(reason)}.`;
   if (reason === 'version-unavailable')
     return `The ${what} may still be valid: the worker can’t identify it, because its version is no longer in Vault.`;
   return `The ${what} may still be valid${reason === undefined ? '' : `: ${describeWorkerFailure(reason)}`}.`;

@@ -317,6 +317,14 @@ describe('a batch', () => {
     expect([seen, issuers.keys, await todo()]).toEqual([[atRestart], { k8: 'active' }, []]);
   });
 
+  test('leaves a leaked key that it couldn’t delete for the next rotation to delete', async () => {
+    const { run, issuers } = open();
+    issuers.fail('delete', 'issuer-unreachable');
+    await run(`secret leaked ${path} --confirm`);
+    issuers.on.delete = undefined;
+    expect([(await run(rotate)).state, issuers.keys]).toEqual(['success', { k9: 'active' }]);
+  });
+
   test('keeps a leaked version until its key is deleted', async () => {
     const opened = open();
     const { run, issuers } = opened;
@@ -462,6 +470,17 @@ describe('a database password', () => {
     issuers.on.apply = undefined;
     expect((await run(`${actions![0]!.command} --confirm`)).state).toBe('success');
     expect([isInStep(opened), await todo(wiki)]).toEqual([true, []]);
+  });
+
+  test('that may not have been set blocks the rotation of another password in its path', async () => {
+    const { run, issuers, harness } = open();
+    harness.vault.put(wiki, { 'db-password': canary, second: canary }, { 'chatelaine-proven': 'v7' });
+    issuers.entries.push({ ...issuers.entries[1]!, secretKey: KeyName.parse('second'), identity: 'second' });
+    issuers.on.apply = () => ({ state: 'unconfirmed', reason: 'killed' });
+    await run(`${line} db-password`);
+    issuers.on.apply = undefined;
+    expect((await run(`${line} second --dry-run`)).text).toContain('may not have been set');
+    expect((await run(`${line} db-password --dry-run`)).text).not.toContain('may not have been set');
   });
 
   test('is set again by an automatic rollback', async () => {

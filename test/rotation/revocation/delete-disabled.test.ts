@@ -58,6 +58,12 @@ test('a key that someone has enabled again becomes open work', async () => {
   expect(await runOnDay(8)).toEqual(['active', 'unknown']);
 });
 
+test('a key whose version has left Vault becomes open work', async () => {
+  const { issuers, runOnDay } = await afterRotation();
+  issuers.fail('prune', 'version-unavailable');
+  expect(await runOnDay(8)).toEqual(['disabled', 'unknown']);
+});
+
 test.each([
   ['disabled|2020-01-01T00:00:00Z', 'overdue for deletion'],
   ['disabled|soon', 'may still be valid'],

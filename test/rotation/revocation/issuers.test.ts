@@ -76,6 +76,21 @@ test('nothing is revoked while a cluster is unreachable', async () => {
   expect(keys()).toEqual(['disabled', 'valid']);
 });
 
+test('a rotation in one cluster revokes nothing that another uses, and suggests the command that does', async () => {
+  const { world, keys, succeeds } = await open(startFleetWorld);
+  const metadata = { namespace: 'storage', name: 'backups' };
+  world.staging.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'storage' } });
+  for (const kind of ['ExternalSecret', 'Deployment']) {
+    const { apiVersion, spec } = world.kubernetes.object(kind, 'storage', 'backups')!;
+    world.staging.kubernetes.put({ apiVersion, kind, metadata, spec });
+  }
+  await untilLoaded(world);
+  const { text } = await world.say(`/secret rotate staging:${path} --confirm`);
+  expect(keys()).toEqual(['valid', 'valid']);
+  await succeeds(/revoke it, run (.*)\./.exec(text)?.[1] ?? '');
+  expect(keys()).toEqual(['disabled', 'valid']);
+});
+
 test('nothing is revoked while a CronJob’s pod runs with the old key', async () => {
   const { world, keys } = await open(startBotWorld);
   const namespace = 'storage';

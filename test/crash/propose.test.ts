@@ -199,7 +199,7 @@ describe('a bot pod that crashes while requesting a value after the merge', asyn
       expect({ ...is, ended: unique(is.ended) }).toEqual({ ...be, ended: unique(be.ended) });
       const { harness } = told;
       expect(harness.vault.secrets.get(askedFor.path)?.versions.at(-1)?.get('smtp')).toBe('theirs');
-      expect(harness.messages.length).toBeLessThanOrEqual(each.at.name === 'surface show' ? 3 : 2);
+      expect(harness.messages.length).toBeLessThanOrEqual(each.at.name === 'surface show' ? 2 : 1);
     },
   );
 });

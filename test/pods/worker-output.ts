@@ -15,9 +15,12 @@ export async function readWorkerOutput(cluster: PodCluster, path: string): Promi
   );
   // The CronJob may remove an old pod in the meantime.
   const logs = own.flatMap((pod) =>
-    containersOf(pod).map(({ name }) =>
-      cluster.adminApi.call('GET', `${core}/pods/${pod.metadata.name}/log?container=${name}`),
-    ),
+    containersOf(pod).map(async ({ name }) => {
+      const url = `${core}/pods/${pod.metadata.name}/log?container=${name}`;
+      const { status, body } = await cluster.adminApi.call('GET', url);
+      if (status !== 200 && status !== 404) throw new Error(`GET ${url}: ${status}`);
+      return body;
+    }),
   );
   return JSON.stringify([pods, await Promise.all([...lists, ...logs])]);
 }

@@ -193,7 +193,7 @@ describe('a user-supplied value for an existing secret', () => {
     let looks = 0;
     await harness.follow(() => {
       looks += 1;
-      if (looks < 10) expect(harness.messages).toHaveLength(1);
+      if (looks < 10) expect([harness.messages.length, questions(harness)]).toEqual([1, []]);
       else harness.vault.fails.clear();
       return questions(harness).length === 1;
     });

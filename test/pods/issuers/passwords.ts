@@ -9,7 +9,7 @@ export function appliedPasswords(): void {
   for (const server of [postgresql, mariadb]) {
     issuerScenario(
       server,
-      'one command replaces a password',
+      'one command replaces a password, and undo sets the old one again',
       async ({ apps, chat }, { password, client, logIn, accepts }) => {
         const image = await imageWith(client);
         const app = await apps.start({
@@ -22,6 +22,9 @@ export function appliedPasswords(): void {
         const replacement = (await app.valueInVault(2)) ?? '';
         expect(await app.runningValues()).toContain(replacement);
         expect([await accepts(password), await accepts(replacement)]).toEqual([false, true]);
+        expect((await chat.ask(`/secret undo ${app.id} --confirm`)).state).toBe('success');
+        expect(await app.runningValues()).toContain(password);
+        expect([await accepts(password), await accepts(replacement)]).toEqual([true, false]);
       },
     );
   }

@@ -62,7 +62,7 @@ const clusterAdvice =
 /** Many errors advise running the doctor. The doctor itself gives this advice instead. */
 const ownAdvice: Partial<Record<Finding['area'], string>> = {
   Git: 'Check that the bot can reach git.address, that git.repository exists, and that the token has the permissions in docs/git-host.md.',
-  'External Secrets': 'Fix the problems with Kubernetes and the secret stores in this report first.',
+  'External Secrets': `Fix the problems with the secret stores in this report first. ${clusterAdvice}`,
 };
 
 function withArrow(fix: Text, { area }: Finding): Text {

@@ -24,7 +24,7 @@ export interface SecretLocation {
   readonly keys: readonly string[] | undefined;
   /** The time since which the Secret is known to have the value, in epoch milliseconds. Absent for a new value. */
   readonly currentSince?: number | undefined;
-  /** Also finds pods that end by themselves: those of CronJobs, and terminating ones that no workload accounts for. */
+  /** Whether to include CronJob pods, and terminating pods that no workload accounts for. */
   readonly includesEndingPods?: boolean;
 }
 

@@ -7,7 +7,7 @@ import { commandNamed } from '../dispatcher/arguments/parse.ts';
 import { parseWords } from '../dispatcher/arguments/parse-words.ts';
 import type { Command } from '../dispatcher/command.ts';
 
-/** What the first argument names, for the commands whose schema describes it as text. */
+/** The type of the first argument, for commands whose schema declares it as plain text. */
 const subjects: Readonly<Record<string, 'secret' | 'scope'>> = {
   'secret new': 'secret',
   'secret remove': 'secret',

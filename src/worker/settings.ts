@@ -34,7 +34,7 @@ export const WorkerSettings = z.object({
 export type WorkerSettings = z.infer<typeof WorkerSettings>;
 
 export interface WorkerResult {
-  /** What was attempted, as the subject of a sentence. */
+  /** The attempted action, worded as the subject of the log line. */
   readonly subject?: string;
   readonly failure?: ReportedFailure;
 }

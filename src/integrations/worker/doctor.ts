@@ -25,7 +25,7 @@ const findings = findingsFor('Kubernetes');
 
 /** How the findings describe one of the worker's tasks. */
 interface TaskWords extends InstallHint {
-  /** What the scheduled run shows. */
+  /** The capability that a successful scheduled run verifies. */
   readonly ability: string;
   readonly consequence: string;
 }

@@ -22,7 +22,7 @@ export interface Conventions {
   readonly syncWave?: string;
   /** The nearest one, for the order of its fields. */
   readonly model?: PlainMap;
-  /** What the names of their Secrets end with: `-secret`, or '' if a Secret is simply named like its ExternalSecret. */
+  /** The suffix of Secret names, such as `-secret`. Empty if a Secret has the same name as its ExternalSecret. */
   readonly secretSuffix?: string;
 }
 

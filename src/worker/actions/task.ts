@@ -8,7 +8,7 @@ import { belongsToEntry } from '../issuers/names.ts';
 import type { LoggedIn } from '../login.ts';
 import { type ReadVersion, readVersion } from '../versions.ts';
 
-/** What the bot asked for. See `IssuerRequest`. */
+/** The parameters of the bot's request. See `IssuerRequest`. */
 export interface TaskParameters {
   readonly action: string;
   /** Absent for the scheduled check. */

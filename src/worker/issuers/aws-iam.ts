@@ -16,7 +16,7 @@ const rejectedKeyCodes = new Set(['InvalidClientTokenId', 'InvalidAccessKeyId', 
 /** A key that appeared this soon after the worker announced one is the worker's. This covers the request's timeout. */
 const createWindowMs = 15_000;
 
-/** A new key may be missing from the list for a while, so a note without a key isn't removed at once. */
+/** How long to keep a note whose key isn't listed. IAM is eventually consistent, so a new key may appear late. */
 const orphanedNoteMs = 600_000;
 
 type Api = (

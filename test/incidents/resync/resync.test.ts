@@ -78,9 +78,12 @@ const replicas = ['vault-0', 'vault-1', 'vault-2'];
 let world: WatchWorld;
 let cluster: AilingCluster;
 
-async function start(calmMs?: number): Promise<void> {
+/** The leader's Lease is long by default. If it expired on a busy machine, running syncs would be requested again. */
+async function start(
+  options: { readonly calmMs?: number; readonly leaseSeconds?: number } = {},
+): Promise<void> {
   cluster = new AilingCluster();
-  world = await startWatchWorld({ cluster, ...(calmMs === undefined ? {} : { calmMs }) });
+  world = await startWatchWorld({ cluster, leaseSeconds: 60, ...options });
 }
 
 afterEach(() => world.close());
@@ -108,7 +111,7 @@ const unsealAll = (): void => {
 
 describe('after an unseal', () => {
   test('the store is revalidated, failed ExternalSecrets are synced, and the last entry reports the result', async () => {
-    await start(200);
+    await start({ calmMs: 200 });
     world.startReplica('first');
     await sealAll();
     expect(cluster.looked).toEqual([]);
@@ -176,7 +179,7 @@ describe('after an unseal', () => {
   });
 
   test('ExternalSecrets that still fail are listed, with the reason and what to do', async () => {
-    await start(200);
+    await start({ calmMs: 200 });
     world.startReplica('first');
     await sealAll();
     const denied = { state: 'failed', reason: { code: 'sync-failed', cause: 'permission-denied' } } as const;
@@ -271,7 +274,7 @@ describe('after an unseal', () => {
   });
 
   test('the message doesn’t mention a resync if Vault was always available', async () => {
-    await start(200);
+    await start({ calmMs: 200 });
     world.startReplica('first');
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
@@ -305,7 +308,7 @@ describe('a resync', () => {
   });
 
   test('continues with the next leader, which repeats no request', async () => {
-    await start();
+    await start({ leaseSeconds: 0.4 });
     const first = world.startReplica('first');
     await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
     world.startReplica('second');

@@ -42,7 +42,8 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
     'PATCH metadata': 2,
     'GET clusters': 2,
     'GET databaseroles': 2,
-    'GET users': 2,
+    // MariaDB's and RabbitMQ's, in each namespace.
+    'GET users': 4,
     'GET pods': 2,
     'GET pushsecrets': 2,
     'PATCH externalsecrets': 2,

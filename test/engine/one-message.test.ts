@@ -46,7 +46,7 @@ describe('an operation has one message, even if its pod', () => {
     const world = new World();
     const hooks = sleeper((call) => call === 'await-sync media/jellyfin');
     const work = startRotation(replica(world, 'a', { resumes: false, hooks }));
-    await until('it sleeps', hooks.sleeps);
+    await until('it sleeps and shows progress', () => hooks.sleeps() && world.drafts.length > 0);
     const draft = world.drafts.at(-1);
     if (draft === undefined) throw new Error('a shows no progress');
     expect(draft.change.isStillWanted?.()).toBe(true);

@@ -1,13 +1,13 @@
 /** The types of issuer. */
 
 import type { IssuerType } from '../../ports/issuer-types.ts';
-import { openAwsIam } from './aws-iam.ts';
-import { openCloudflare } from './cloudflare.ts';
-import { openCustom } from './custom/custom.ts';
-import { openGarage } from './garage.ts';
 import type { OpenIssuer } from './issuer.ts';
-import { openMariadb } from './mariadb.ts';
-import { openPostgresql } from './postgresql.ts';
+import { openAwsIam } from './types/aws-iam.ts';
+import { openCloudflare } from './types/cloudflare.ts';
+import { openCustom } from './types/custom.ts';
+import { openGarage } from './types/garage.ts';
+import { openMariadb } from './types/mariadb.ts';
+import { openPostgresql } from './types/postgresql.ts';
 
 const modules: Readonly<Record<IssuerType, OpenIssuer>> = {
   garage: openGarage,

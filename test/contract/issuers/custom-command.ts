@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/core/clock.ts';
-import { openCustom } from '../../../src/worker/issuers/custom/custom.ts';
 import type { IssuerContext } from '../../../src/worker/issuers/issuer.ts';
+import { openCustom } from '../../../src/worker/issuers/types/custom.ts';
 
 const script = join(import.meta.dirname, '../../../manifests/chart/files/serve-issuer.sh');
 

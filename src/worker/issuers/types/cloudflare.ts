@@ -1,13 +1,13 @@
 /** Manages Cloudflare API tokens of a user or an account. The identity is the name of the first token. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../clients/http.ts';
-import type { SecretValue } from '../../core/secret-value.ts';
-import { WorkerError } from '../error.ts';
-import { CredentialId, CredentialSecret, isSameSecret } from './credentials.ts';
-import { requireShape, sendWithToken, successBody } from './http.ts';
-import type { IssuerContext, KeyIssuer, ListedKey } from './issuer.ts';
-import { expiryAfter, IssuerUrl, readAdminKey, requireSetting } from './settings.ts';
+import type { HttpResponse } from '../../../clients/http.ts';
+import type { SecretValue } from '../../../core/secret-value.ts';
+import { WorkerError } from '../../error.ts';
+import { CredentialId, CredentialSecret, isSameSecret } from '../credentials.ts';
+import { requireShape, sendWithToken, successBody } from '../http.ts';
+import type { IssuerContext, KeyIssuer, ListedKey } from '../issuer.ts';
+import { expiryAfter, IssuerUrl, readAdminKey, requireSetting } from '../settings.ts';
 
 const Options = z.strictObject({
   accountId: z

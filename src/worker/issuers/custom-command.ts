@@ -4,10 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { poll } from '../../../core/async/poll.ts';
-import type { ReportedFailure } from '../../../ports/worker-job.ts';
-import { WorkerError } from '../../error.ts';
-import type { IssuerContext } from '../issuer.ts';
+import { poll } from '../../core/async/poll.ts';
+import type { ReportedFailure } from '../../ports/worker-job.ts';
+import { WorkerError } from '../error.ts';
+import type { IssuerContext } from './issuer.ts';
 
 export interface CommandRequest {
   readonly verb: 'list' | 'test' | 'create' | 'disable' | 'enable' | 'delete';

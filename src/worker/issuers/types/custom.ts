@@ -3,10 +3,10 @@
 import { z } from 'zod';
 import { parseSettings } from '../../settings.ts';
 import { CredentialId, CredentialSecret } from '../credentials.ts';
+import { type CommandRequest, callIssuerCommand } from '../custom-command.ts';
 import { requireShape } from '../http.ts';
 import type { IssuerContext, KeyIssuer } from '../issuer.ts';
 import { expiryAfter, requireSetting } from '../settings.ts';
-import { type CommandRequest, callIssuerCommand } from './command.ts';
 
 const Listed = z.object({
   id: CredentialId,

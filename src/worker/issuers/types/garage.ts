@@ -1,11 +1,11 @@
 /** Manages S3 keys through version 2 of Garage's admin API. The identity is the name of the first key. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../clients/http.ts';
-import { CredentialId, CredentialSecret, isSameSecret } from './credentials.ts';
-import { requireShape, sendSigned, sendWithToken, successBody } from './http.ts';
-import type { IssuerContext, IssuerCredential, KeyIssuer, ListedKey } from './issuer.ts';
-import { expiryAfter, IssuerUrl, readAdminKey, requireSetting } from './settings.ts';
+import type { HttpResponse } from '../../../clients/http.ts';
+import { CredentialId, CredentialSecret, isSameSecret } from '../credentials.ts';
+import { requireShape, sendSigned, sendWithToken, successBody } from '../http.ts';
+import type { IssuerContext, IssuerCredential, KeyIssuer, ListedKey } from '../issuer.ts';
+import { expiryAfter, IssuerUrl, readAdminKey, requireSetting } from '../settings.ts';
 
 const Options = z.strictObject({ s3Url: IssuerUrl.optional(), region: z.string().default('garage') });
 

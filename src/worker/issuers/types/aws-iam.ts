@@ -1,13 +1,13 @@
 /** Manages access keys through the AWS IAM API, which SeaweedFS also serves. The identity is the IAM user. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../clients/http.ts';
-import { WorkerError } from '../error.ts';
-import { CredentialId, CredentialSecret } from './credentials.ts';
-import { requireShape, sendSigned, successBody, xmlText } from './http.ts';
-import type { IssuerContext, IssuerCredential, KeyIssuer, ListedKey, NewCredential } from './issuer.ts';
-import { type KeyNote, type KeyNotes, openKeyNotes } from './notes.ts';
-import { IssuerUrl, readAdminKey, requireSetting } from './settings.ts';
+import type { HttpResponse } from '../../../clients/http.ts';
+import { WorkerError } from '../../error.ts';
+import { CredentialId, CredentialSecret } from '../credentials.ts';
+import { requireShape, sendSigned, successBody, xmlText } from '../http.ts';
+import type { IssuerContext, IssuerCredential, KeyIssuer, ListedKey, NewCredential } from '../issuer.ts';
+import { type KeyNote, type KeyNotes, openKeyNotes } from '../notes.ts';
+import { IssuerUrl, readAdminKey, requireSetting } from '../settings.ts';
 
 const Options = z.strictObject({ region: z.string().default('us-east-1') });
 

@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Connection } from 'mysql2/promise';
-import type { ReportedFailure } from '../../ports/worker-job.ts';
-import { WorkerError } from '../error.ts';
+import type { ReportedFailure } from '../../../ports/worker-job.ts';
+import { WorkerError } from '../../error.ts';
 import {
   type DatabaseAccount,
   type DatabaseServer,
@@ -12,8 +12,8 @@ import {
   databaseTimeoutMs,
   failWithReason,
   falseIfDenied,
-} from './database.ts';
-import type { IssuerContext, PasswordIssuer } from './issuer.ts';
+} from '../database.ts';
+import type { IssuerContext, PasswordIssuer } from '../issuer.ts';
 
 /** After each of these errors, the server has changed nothing. */
 const reasons: Readonly<Record<string, ReportedFailure>> = {

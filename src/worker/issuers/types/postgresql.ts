@@ -2,8 +2,8 @@
 
 import { createHmac, hash, pbkdf2Sync, randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
-import type { SecretValue } from '../../core/secret-value.ts';
-import type { ReportedFailure } from '../../ports/worker-job.ts';
+import type { SecretValue } from '../../../core/secret-value.ts';
+import type { ReportedFailure } from '../../../ports/worker-job.ts';
 import {
   type DatabaseAccount,
   type DatabaseServer,
@@ -11,8 +11,8 @@ import {
   databaseTimeoutMs,
   failWithReason,
   falseIfDenied,
-} from './database.ts';
-import type { IssuerContext, PasswordIssuer } from './issuer.ts';
+} from '../database.ts';
+import type { IssuerContext, PasswordIssuer } from '../issuer.ts';
 
 /** By SQLSTATE. */
 const reasons: Readonly<Record<string, ReportedFailure>> = {

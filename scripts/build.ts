@@ -90,7 +90,7 @@ const inputs = await Promise.all([
   buildMain(),
   buildDeferredLibraries(),
   bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp/protocol.ts' }, outdir }),
-  // The database drivers get their own files, so that other Jobs don't have to parse them.
+  // The issuers and their database drivers get their own files, so that other Jobs don't have to parse them.
   bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir, splitting: true, chunkNames: 'worker-[hash]' }),
   values.playground ? buildPlayground() : [],
 ]);

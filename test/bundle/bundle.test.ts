@@ -50,10 +50,10 @@ afterAll(async () => {
 
 describe('the bundle', () => {
   test('has no playground, and runs without node_modules', async () => {
-    const isDriverChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
+    const isWorkerChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
     expect(
       readdirSync(alone)
-        .filter((name) => !isDriverChunk(name))
+        .filter((name) => !isWorkerChunk(name))
         .toSorted(),
     ).toEqual([
       'THIRD-PARTY-LICENSES.txt',

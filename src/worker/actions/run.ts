@@ -6,8 +6,8 @@ import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerContext, PasswordIssuer } from '../issuers/issuer.ts';
+import { loadIssuer } from '../issuers/load.ts';
 import { type EntrySettings, IssuerSettings } from '../issuers/settings.ts';
-import { issuerModules } from '../issuers/table.ts';
 import { type LoggedIn, withLogin } from '../login.ts';
 import {
   accessTo,
@@ -128,8 +128,7 @@ async function dispatch(
   context: IssuerContext,
   request: TaskParameters & { readonly vault: LoggedIn },
 ): Promise<void> {
-  const issuer = issuerModules.get(context.settings.type)?.(context);
-  if (issuer === undefined) throw new WorkerError('invalid-settings');
+  const issuer = (await loadIssuer(context.settings.type)).openIssuer(context);
   const task = { ...context, ...request };
   const running =
     'setPassword' in issuer

@@ -5,8 +5,10 @@ import type { Clock } from '../../core/clock.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import type { EntrySettings, IssuerSettings } from './settings.ts';
 
-/** Creates the issuer for one entry. Throws invalid-settings. */
-export type OpenIssuer = (context: IssuerContext) => KeyIssuer | PasswordIssuer;
+export interface IssuerModule {
+  /** Creates the issuer for one entry. Throws invalid-settings. */
+  readonly openIssuer: (context: IssuerContext) => KeyIssuer | PasswordIssuer;
+}
 
 export interface IssuerContext {
   readonly settings: IssuerSettings;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/core/clock.ts';
 import type { IssuerContext } from '../../../src/worker/issuers/issuer.ts';
-import { openCustom } from '../../../src/worker/issuers/types/custom.ts';
+import { openIssuer } from '../../../src/worker/issuers/types/custom.ts';
 
 const script = join(import.meta.dirname, '../../../manifests/chart/files/serve-issuer.sh');
 
@@ -32,5 +32,5 @@ export async function serveCommand(command: readonly string[], variables: object
     clock: systemClock,
     signal: deadline.signal,
   };
-  return { issuer: openCustom(context as IssuerContext), directory, deadline, exited: start(), start };
+  return { issuer: openIssuer(context as IssuerContext), directory, deadline, exited: start(), start };
 }

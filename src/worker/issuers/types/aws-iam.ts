@@ -32,7 +32,7 @@ interface AccessKey {
   readonly createdAt: number;
 }
 
-export function openAwsIam(context: IssuerContext): KeyIssuer {
+export function openIssuer(context: IssuerContext): KeyIssuer {
   const { settings, entry, clock } = context;
   requireSetting(z.object({ idKey: z.string(), lifetimeMs: z.undefined() }), entry);
   const admin = {

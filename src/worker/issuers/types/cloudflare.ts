@@ -52,7 +52,7 @@ const maxPages = 40;
 
 type Api = (method: string, path: string, json?: object) => Promise<HttpResponse>;
 
-export function openCloudflare(context: IssuerContext): KeyIssuer {
+export function openIssuer(context: IssuerContext): KeyIssuer {
   const { settings, entry, clock } = context;
   const base = requireSetting(IssuerUrl, settings.url ?? 'https://api.cloudflare.com/client/v4');
   const { accountId } = requireSetting(Options, settings.options);

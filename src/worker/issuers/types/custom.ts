@@ -17,7 +17,7 @@ const Listed = z.object({
 
 const Created = z.object({ id: CredentialId, secret: CredentialSecret });
 
-export function openCustom(context: IssuerContext): KeyIssuer {
+export function openIssuer(context: IssuerContext): KeyIssuer {
   const { settings, entry, clock } = context;
   const directory = requireSetting(z.string(), settings.callDirectory);
   requireSetting(z.string(), entry.idKey);

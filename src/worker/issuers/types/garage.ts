@@ -30,7 +30,7 @@ const disabledDate = '2000-01-01T00:00:00Z';
 
 type Api = (endpoint: string, json?: object) => Promise<HttpResponse>;
 
-export function openGarage(context: IssuerContext): KeyIssuer {
+export function openIssuer(context: IssuerContext): KeyIssuer {
   const { settings, entry, clock } = context;
   const url = requireSetting(IssuerUrl, settings.url);
   const { s3Url, region } = requireSetting(Options, settings.options);

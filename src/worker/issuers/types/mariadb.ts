@@ -28,7 +28,7 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
   HANDSHAKE_SSL_ERROR: 'issuer-tls',
 };
 
-export function openMariadb(context: IssuerContext): PasswordIssuer {
+export function openIssuer(context: IssuerContext): PasswordIssuer {
   const [, user = context.entry.identity, host = '%'] = /^(.+)@([^@]+)$/.exec(context.entry.identity) ?? [];
   const server = databaseServer(context, /^(?:mariadb|mysql)$/, user);
   // The driver would check the certificate of an IP address against "localhost".

@@ -24,7 +24,7 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
   '53300': 'issuer-rate-limited', // too_many_connections
 };
 
-export function openPostgresql(context: IssuerContext): PasswordIssuer {
+export function openIssuer(context: IssuerContext): PasswordIssuer {
   const user = context.entry.identity;
   const server = databaseServer(context, /^postgres(?:ql)?$/, user);
   /** Nothing changes until the commit, so a statement that waits for a lock can't take effect after the worker has left. */

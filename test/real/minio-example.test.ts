@@ -1,13 +1,18 @@
 /** Tests the example issuer's script against a real MinIO. A whole rotation runs in test/pods. */
 
 import { mkdtemp, writeFile } from 'node:fs/promises';
-import { delimiter, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { serveCommand } from '../contract/issuers/custom-command.ts';
-import { programPath, whyNot } from '../servers/locate.ts';
+import { whyNot } from '../servers/locate.ts';
 import { type Minio, startMinio } from '../servers/minio.ts';
-import { addExampleAdmin, minioExample, whyNoMinioExample } from '../servers/minio-example.ts';
+import {
+  addExampleAdmin,
+  exampleVariables,
+  minioExample,
+  whyNoMinioExample,
+} from '../servers/minio-example.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { s3Status } from '../servers/s3.ts';
 import { startService } from '../servers/service.ts';
@@ -30,14 +35,7 @@ beforeEach(({ skip }) => skip(Boolean(missing), String(missing)));
 async function openExample(entry: object, { secret = admin, url = minio.url, disables = true } = {}) {
   const folder = await mkdtemp(join(processes.folder, 'admin-'));
   for (const [key, value] of Object.entries(secret)) await writeFile(join(folder, key), value);
-  const PATH = [dirname(await programPath('mc')), process.env['PATH']].join(delimiter);
-  const variables = {
-    PATH,
-    ISSUER_ADMIN: folder,
-    ISSUER_URL: url,
-    ISSUER_CA: '',
-    ISSUER_DISABLES: String(disables),
-  };
+  const variables = { ...(await exampleVariables(url, disables)), ISSUER_ADMIN: folder };
   return (await serveCommand([minioExample], variables, entry)).issuer;
 }
 

@@ -20,6 +20,13 @@ import { crashContract, type KeyRig, keyContract, openKeyEntry } from '../contra
 import { type Garage, startGarage } from '../servers/garage.ts';
 import { whyNot } from '../servers/locate.ts';
 import { startMariadb, whyNoMariadb } from '../servers/mariadb.ts';
+import { startMinio } from '../servers/minio.ts';
+import {
+  addExampleAdmin,
+  exampleVariables,
+  minioExample,
+  whyNoMinioExample,
+} from '../servers/minio-example.ts';
 import { startPostgres, whyNoPostgres } from '../servers/postgres.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { s3Status } from '../servers/s3.ts';
@@ -130,6 +137,35 @@ describe('SeaweedFS', () => {
         createKey,
         accepts: async (key, bucket) => (await s3Status(server, key, bucket)) === 200,
         count: async (user) => (await iam('ListAccessKeys', { UserName: user })).split('<member>').length - 1,
+      };
+    },
+  );
+
+  keyContract(rig);
+  crashContract(rig);
+});
+
+describe('the MinIO example', () => {
+  const rig = useServer(
+    async () => (await whyNot('minio')) || whyNoMinioExample(),
+    async (): Promise<KeyRig> => {
+      const server = await startMinio(processes);
+      const { url, createKey, mc } = server;
+      const env = { ...(await exampleVariables(url)), HOME: processes.folder };
+      return {
+        vault: await vaultWith(readWrite),
+        issuer: {
+          type: 'custom',
+          url,
+          admin: await addExampleAdmin(server),
+          command: (verb, variables) =>
+            execute(minioExample, [verb], { env: { ...env, ...variables } }).catch((error) => error),
+        },
+        createKey,
+        accepts: async (key, bucket) => (await s3Status(server, key, bucket)) === 200,
+        count: async (user) =>
+          (await mc('admin', 'user', 'svcacct', 'list', 'minio', user, '--json')).split('"accessKey"')
+            .length - 1,
       };
     },
   );

@@ -11,6 +11,7 @@ import { type Clock, systemClock } from '../../../src/core/clock.ts';
 import { describeWorkerFailure } from '../../../src/ports/worker.ts';
 import { failureOfExitCode } from '../../../src/ports/worker-job.ts';
 import { runWorker } from '../../../src/worker/run.ts';
+import { answerCalls, type CommandResult, type IssuerCommand } from './answer-calls.ts';
 
 export interface TestVault {
   readonly address: string;
@@ -26,6 +27,8 @@ export interface TestIssuer {
   readonly caCertificates?: string;
   /** The data of the admin Secret. */
   readonly admin: Readonly<Record<string, string>>;
+  /** Runs a custom issuer's command. */
+  readonly command?: IssuerCommand;
 }
 
 /** Called for each request. `forward` passes the request on. */
@@ -73,7 +76,7 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
 
   /** Returns `ok` or the reason for the failure. */
   async function run(action: string, options: RunOptions = {}): Promise<string> {
-    const { admin, url, ...settings } = { ...issuer, ...options.issuer };
+    const { admin, url, command, ...settings } = { ...issuer, ...options.issuer };
     const credentialDirectory = await mkdtemp(join(folder, 'admin-'));
     for (const [key, value] of Object.entries(admin))
       await writeFile(join(credentialDirectory, key), `${value}\n`);
@@ -105,14 +108,20 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
         name: 'test',
         url: url.startsWith('http') ? toIssuer.url : url,
         credentialDirectory,
+        callDirectory: credentialDirectory,
         entries,
       }),
       ...(action !== 'scheduled' && parameters),
       ...options.env,
     };
     const output: string[] = [];
+    const ended = new AbortController();
+    const answering =
+      command &&
+      answerCalls(credentialDirectory, intercepted(command, intercept, credentialDirectory), ended.signal);
     const code = await worker({ args: ['issuer'], env, clock, print: (line) => void output.push(line) });
-    await Promise.all([toVault.close(), toIssuer.close()]);
+    ended.abort();
+    await Promise.all([toVault.close(), toIssuer.close(), answering]);
     const failure = failureOfExitCode(code);
     // Every run checks that the worker prints neither a value nor a server's text.
     const subject =
@@ -135,6 +144,22 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
   };
 }
 
+/** Shows each call of the command to `intercept` as a request, whose URL is the verb. */
+function intercepted(command: IssuerCommand, intercept: Intercept, adminDirectory: string): IssuerCommand {
+  return async (verb, variables) => {
+    const method = ['list', 'test'].includes(verb) ? 'GET' : 'POST';
+    let result: CommandResult = {};
+    const reply = await intercept(
+      { server: 'issuer', method, url: verb, headers: {}, body: '' },
+      async () => {
+        result = await command(verb, { ...variables, ISSUER_ADMIN: adminDirectory });
+        return { status: 200 };
+      },
+    );
+    return reply === dropped ? { code: 10 } : result;
+  };
+}
+
 /** Keeps the Host header, which a signature covers. */
 async function pass(target: string, { method, url, headers, body }: Received): Promise<Reply> {
   const response = await request(target + url, {
@@ -154,6 +179,8 @@ function skippingClock(): Clock & { skip(ms: number): void } {
     monotonic: () => skipped,
     skip: (ms) => void (skipped += ms),
     async sleep(ms, signal) {
+      // The worker is waiting for a custom issuer's command.
+      if (ms <= 10) return systemClock.sleep(ms, signal);
       if (ms > 3_000) await systemClock.sleep(600_000, signal);
       skipped += ms;
     },

@@ -50,7 +50,7 @@ export function isVaultWrite({ server, method }: Received): boolean {
 }
 
 export function isCreate({ method, url, body }: Received): boolean {
-  return method === 'POST' && (/CreateKey$|tokens$/.test(url) || body.includes('=CreateAccessKey'));
+  return method === 'POST' && (/CreateKey$|tokens$|^create$/.test(url) || body.includes('=CreateAccessKey'));
 }
 
 /** Pauses the worker before the first matching call, while something else happens. */

@@ -23,6 +23,7 @@ export const keyChecks: readonly ChangeCheck<KvWrite>[] = [
   checkUnprotected,
   checkNotParsedByTemplate,
   checkLocationFlag,
+  checkOperatorsFollow,
   checkNotLockedOut,
   checkDatabasesWereSearched,
   checkSetInEveryCluster,
@@ -77,14 +78,18 @@ function checkLocationFlag({
   return undefined;
 }
 
-/** Refuses a value that would lock apps out of their database (see `locksOut`). */
-function checkNotLockedOut({ target, source: { databases, existing } }: KeyRotation): Refusal | undefined {
-  const { users, atStart } = databases;
+/** The restarts wait until each operator has set the new password, so one that never does would block them. */
+function checkOperatorsFollow({ target, source: { databases } }: KeyRotation): Refusal | undefined {
+  const { users } = databases;
   const named = users.find(({ username }) => username.length > 0);
   if (named !== undefined) return { code: 'key-is-username', user: named };
   const user = users.find(({ updateBlocker }) => updateBlocker !== undefined);
-  if (user?.updateBlocker !== undefined)
-    return { code: 'operator-blocked', target, user, blocker: user.updateBlocker };
+  return user?.updateBlocker && { code: 'operator-blocked', target, user, blocker: user.updateBlocker };
+}
+
+/** Refuses a value that would lock apps out of their database (see `locksOut`). */
+function checkNotLockedOut({ target, source: { databases, existing } }: KeyRotation): Refusal | undefined {
+  const { atStart } = databases;
   const [superuser] = atStart.superuser;
   if (superuser !== undefined) return { code: 'superuser-password', target, key: superuser };
   // Some passwords are read only when the database is first initialized. Generating their first value is allowed,
@@ -181,7 +186,8 @@ export function checkIssuerMayReplace(change: KeyRotation, context: PlanContext)
   const marked = keys.filter((key) => ['encryption-key', 'unreadable'].includes(locations.get(key) ?? ''));
   if (marked.length > 0)
     return checkUnprotected({ ...change, source: { ...change.source, keys: marked } }, context);
-  return issuers.some(({ method }) => method === 'apply')
-    ? checkNotParsedByTemplate(change, context)
-    : undefined;
+  const isGenerated = issuers.some(({ method }) => method === 'apply');
+  return (
+    checkOperatorsFollow(change) ?? (isGenerated ? checkNotParsedByTemplate(change, context) : undefined)
+  );
 }

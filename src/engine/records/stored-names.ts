@@ -16,6 +16,8 @@ type Translate = (value: unknown) => unknown;
 export interface StoredNames {
   /** The stored name of the field that has this schema. */
   readonly field?: string;
+  /** If set, `field` applies only in objects that have a value for this other field. */
+  readonly onlyWith?: string;
   /** The stored names of an enum's values. */
   readonly values?: Readonly<Partial<Record<string, string>>>;
   /** The schemas that the content of an untyped field may have. */
@@ -32,8 +34,12 @@ function declare<T extends z.ZodType>(schema: T, names: StoredNames): T {
 }
 
 /** Gives an object's field another name in stored data. Apply it last, after modifiers such as `optional`. */
-export function storedAs<T extends z.ZodType>(field: string, schema: T): T {
-  return declare(schema, { field });
+export function storedAs<T extends z.ZodType>(
+  field: string,
+  schema: T,
+  condition: Pick<StoredNames, 'onlyWith'> = {},
+): T {
+  return declare(schema, { field, ...condition });
 }
 
 export function withStoredValues<T extends z.ZodEnum>(
@@ -108,20 +114,22 @@ function translateFields(
   direction: Direction,
 ): Translate | undefined {
   const fields = Object.entries(shape).flatMap(([name, schema]) => {
-    const [from, to] = inOrder(direction, name, storedNamesOf(schema).field ?? name);
+    const { field = name, onlyWith } = storedNamesOf(schema);
+    const [from, to] = inOrder(direction, name, field);
     const translate = translatorOf(schema, direction);
-    return from === to && translate === undefined ? [] : [{ from, to, translate }];
+    return from === to && translate === undefined ? [] : [{ from, to, translate, onlyWith }];
   });
   if (fields.length === 0) return undefined;
   return (value) => {
     if (typeof value !== 'object' || value === null) return value;
     return fields.reduce(
-      (result, { from, to, translate }) => {
+      (result, { from, to, translate, onlyWith }) => {
         if (!Object.hasOwn(result, from)) return result;
         const { [from]: before, ...others } = result;
         const after = translate === undefined ? before : translate(before);
-        if (from !== to) return { ...others, [to]: after };
-        return after === before ? result : { ...result, [to]: after };
+        const isRenamed = from !== to && (onlyWith === undefined || result[onlyWith] !== undefined);
+        if (isRenamed) return { ...others, [to]: after };
+        return after === before ? result : { ...result, [from]: after };
       },
       value as Readonly<Record<string, unknown>>,
     );

@@ -22,9 +22,9 @@ import {
   failingWorkloads,
   hasFailedDelivery,
   hasWritten,
+  itemWithProgress,
   stoppedRotations,
   visibleBatch,
-  writtenVersion,
 } from './progress.ts';
 import { planContextOf, rotationContext, runRotation } from './rotation.ts';
 import { type IndexedItem, type RunningRotation, runningRotations, withRunning } from './running.ts';
@@ -207,10 +207,7 @@ async function runWave(context: StepContext<BatchState>): Promise<WaveOutcome> {
     else {
       if (hasWritten(rotation)) finished.push(rotation);
       if (end.value !== 'repeat')
-        rotations[rotation.index] = withResult(
-          { ...rotation.item, version: writtenVersion(rotation) },
-          end.value,
-        );
+        rotations[rotation.index] = withResult(itemWithProgress(rotation), end.value);
     }
   }
   // If the batch stops here, this change is saved together with its end.

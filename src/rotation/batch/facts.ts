@@ -1,10 +1,12 @@
 /** Describes a batch of rotations for JSON output. */
 
+import { joinFacts } from '../../core/result/facts.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { workloadFacts } from '../../delivery/facts.ts';
-import { failingWorkloads, hasFailedDelivery, writtenVersion } from './progress.ts';
+import { credentialFacts } from '../../secrets/credentials/state.ts';
+import { failingWorkloads, hasFailedDelivery, itemWithProgress } from './progress.ts';
 import { runningRotations } from './running.ts';
-import { BatchState, isRoleItem, vaultPathOfItem } from './state.ts';
+import { BatchState, type ItemRotation, isRoleItem, vaultPathOfItem } from './state.ts';
 
 const batchStates = {
   waiting: 'not-started',
@@ -17,7 +19,11 @@ export function batchFacts(batch: BatchState): ResultFacts {
   const { scope, isLeak, left, others = [], rotations } = batch;
   const running = new Map(runningRotations(batch).map((each) => [each.index, each]));
   const failing = failingWorkloads(batch);
-  const items = rotations.map((each, index) => {
+  const latest = rotations.map((each, index) => {
+    const rotation = running.get(index);
+    return rotation === undefined ? each : itemWithProgress(rotation);
+  });
+  const items = latest.map((each, index) => {
     const rotation = running.get(index);
     const stoppedState =
       rotation && (hasFailedDelivery(rotation) ? ('unverified' as const) : ('interrupted' as const));
@@ -26,11 +32,18 @@ export function batchFacts(batch: BatchState): ResultFacts {
       path: vaultPathOfItem(each),
       ...(isRoleItem(each) ? {} : { keys: each.properties }),
       state: stoppedState ?? batchStates[failing.has(index) ? 'unverified' : each.state],
-      version: rotation === undefined ? each.version : writtenVersion(rotation),
+      version: each.version,
     };
   });
   return {
     batch: { scopes: scope.split(', '), isLeak, manualCount: left.length + others.length, items },
+    ...joinFacts(latest.map(itemCredentialFacts)),
     ...(failing.size > 0 && { workloads: [...failing.values()].flat().map(workloadFacts) }),
   };
+}
+
+/** Leaves out a credential that this batch didn't start to replace, because another operation may have revoked it. */
+function itemCredentialFacts(item: ItemRotation): ResultFacts {
+  if (isRoleItem(item) || !item.credentials?.some(({ replaced }) => replaced !== undefined)) return {};
+  return credentialFacts(item);
 }

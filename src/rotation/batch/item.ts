@@ -8,7 +8,8 @@ import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../../ports/vault.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
 import { isActiveLoginVerified, readActiveLogin } from '../../secrets/active-login.ts';
-import { issuerEntriesAt } from '../../secrets/credentials/entries.ts';
+import { issuerEntriesAt, type WorkerPort } from '../../secrets/credentials/entries.ts';
+import { plannedCredential } from '../../secrets/credentials/state.ts';
 import { unrevokedCredentials } from '../../secrets/metadata/credentials.ts';
 import { isRotatedSince } from '../../secrets/metadata/rotation-policy.ts';
 import { readVerifiedVersion } from '../../secrets/metadata/versions.ts';
@@ -48,7 +49,15 @@ export function isReplaced(
 }
 
 /** The keys of one KV path, or the password of one static role. */
-export type BatchItem = Pick<PathRotation, 'path' | 'target' | 'properties'> | PlannedRole;
+export type BatchItem = Pick<PathRotation, 'path' | 'target' | 'properties' | 'credentials'> | PlannedRole;
+
+export function waitingItem(
+  ports: WorkerPort,
+  { target, path, properties }: Exclude<BatchItem, PlannedRole>,
+): PathRotation {
+  const credentials = issuerEntriesAt(ports, path, properties).map((entry) => plannedCredential(entry));
+  return { target, path, properties, state: 'waiting', ...(credentials.length > 0 && { credentials }) };
+}
 
 export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location' | 'revokeFirst'>;
 
@@ -83,6 +92,13 @@ async function requestFor(
     // The roles are left out, so that a key with the same name as a role is still rotated as a key.
     const secret = { ...context.secrets.find(target, 'rotate', keys), paths: [path], staticRoles: [] };
     const hasIssuer = issuerEntriesAt(context, path, keys).length > 0;
+    const [planned] = item.credentials ?? [];
+    // A bot pod with another configuration planned the batch.
+    if (planned !== undefined && !hasIssuer)
+      throw new RefusalError(
+        { code: 'managed-by-issuer', target, key: planned.secretKey, issuer: planned.issuer },
+        `rotating ${target}`,
+      );
     return { ...common, secret, keys, ...(hasIssuer ? { isLeak, revokeFirst } : { location }) };
   }
   // Rotating a role requires permission for that role only, regardless of what else the secret reads.

@@ -30,6 +30,7 @@ import {
   isReplaced,
   isWrittenSince,
   planItem,
+  waitingItem,
 } from './item.ts';
 import {
   adviceForLocation,
@@ -386,7 +387,7 @@ async function planKeys(
     isRetry,
     unknownFormats,
     work,
-    rotation: { target, path, properties: keys, state: 'waiting' },
+    rotation: waitingItem(context, item),
   };
 }
 

@@ -163,6 +163,12 @@ export function withRolledBack(batch: BatchState, indexes: readonly number[]): B
   return { ...batch, ...withRunning(rotations, running), watched: batch.watched?.filter(isOther) };
 }
 
+/** Returns a rotation's item, with the version that it wrote and its results at an issuer. */
+export function itemWithProgress(rotation: RunningRotation): ItemRotation {
+  const credentials = versionStateOf(rotation)?.credentials;
+  return { ...rotation.item, version: writtenVersion(rotation), ...(credentials && { credentials }) };
+}
+
 function describeWrite(rotation: PlannedRotation): string {
   const kv = versionStateOf(rotation);
   if (kv !== undefined) {

@@ -5,9 +5,10 @@ import { locateName, noFocus } from '../../core/names/locate.ts';
 import { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { ConsumerProgress, OtherHolder } from '../../delivery/state.ts';
 import type { PlannedPart } from '../../engine/operation.ts';
-import { withStoredValues } from '../../engine/records/stored-names.ts';
+import { storedAs, withStoredValues } from '../../engine/records/stored-names.ts';
 import { ViewName, type Viewpoint } from '../../ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
+import { credentialFields } from '../../secrets/credentials/state.ts';
 import { credentialRotation } from '../kinds/credential.ts';
 import { batchKinds } from '../kinds/kinds.ts';
 import { StaticRoleState } from '../kinds/static-role.ts';
@@ -36,7 +37,13 @@ const progress = {
 export const PathRotation = z.strictObject({
   ...progress,
   path: VaultPath,
-  properties: z.array(KeyName),
+  /**
+   * A release without issuers would ignore `credentials`, and generate values for these keys. It can't parse the item
+   * with the other name, so it leaves the batch to a newer bot pod.
+   */
+  properties: storedAs('issuerKeys', z.array(KeyName), { onlyWith: 'credentials' }),
+  /** Set if an issuer manages the keys. It has the result once the item's rotation has ended. */
+  credentials: credentialFields.credentials,
 });
 
 export type PathRotation = z.infer<typeof PathRotation>;

@@ -11,6 +11,7 @@ import { type StartContext, start } from '../../engine/start.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import { splitByIssuer, type WorkerPort } from '../../secrets/credentials/entries.ts';
 import { batchType } from '../batch/batch.ts';
+import { waitingItem } from '../batch/item.ts';
 import { problemItems } from '../batch/progress.ts';
 import type { PlannedPath, PlannedRole } from '../batch/selection.ts';
 import {
@@ -129,7 +130,7 @@ async function claimDueRotations(
 export function scheduledBatchState(
   due: readonly ((PlannedPath & { readonly key: KeyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,
-  ports: WorkerPort = {},
+  ports: WorkerPort,
 ): BatchState {
   const roles = due.flatMap((each) => (isRoleItem(each) ? [each] : []));
   const byPath = Map.groupBy(
@@ -142,12 +143,7 @@ export function scheduledBatchState(
         ports,
         path,
         all.map(({ key }) => key),
-      ).map((keys) => ({
-        path,
-        target: all[0]?.target ?? path,
-        properties: keys,
-        state: 'waiting' as const,
-      })),
+      ).map((keys) => waitingItem(ports, { path, target: all[0]?.target ?? path, properties: keys })),
     ),
     ...roles.map(({ role, target }) => ({ role, target, state: 'waiting' as const })),
   ];

@@ -91,7 +91,7 @@ export function credentialFacts({
   path,
   credentials,
   expiries,
-}: CredentialState & Pick<VersionState, 'expiries'>): ResultFacts {
+}: Pick<CredentialState, 'path' | 'credentials'> & Pick<VersionState, 'expiries'>): ResultFacts {
   if (credentials === undefined) return {};
   return {
     credentials: credentials.map((each) => {

@@ -69,7 +69,7 @@ describe.each<[string, string, Record<string, string>, string]>([
       settleSeconds: 0,
       watchSeconds: 0,
     };
-    const state = scheduledBatchState([due], { since: new Date().toISOString(), settings });
+    const state = scheduledBatchState([due], { since: new Date().toISOString(), settings }, {});
     const start = { id: 'night', kind: 'rotate-many', state, actor: admin, requestId: 'night', locks: [] };
     const card = await harness.operations.start({ ...start, replyTo: { channel: 'C0ALERTS' } });
     expect(card && wordsOf(card)).toContain(reason);

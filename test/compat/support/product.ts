@@ -179,7 +179,10 @@ function useStoredNames({
   const { values } = storedNamesOf(zodSchema);
   if (values !== undefined) jsonSchema.enum = jsonSchema.enum?.map((each) => values[String(each)] ?? each);
   if (!(zodSchema instanceof z.ZodObject)) return;
-  const nameOf = (key: string): string => storedNamesOf(zodSchema.shape[key]).field ?? key;
+  const nameOf = (key: string): string => {
+    const { field = key, onlyWith } = storedNamesOf(zodSchema.shape[key]);
+    return onlyWith === undefined ? field : key;
+  };
   const fields = Object.entries(jsonSchema.properties ?? {});
   jsonSchema.properties = Object.fromEntries(fields.map(([key, field]) => [nameOf(key), field]));
   jsonSchema.required &&= jsonSchema.required.map(nameOf);

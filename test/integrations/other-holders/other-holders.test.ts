@@ -131,6 +131,19 @@ describe('pods', () => {
     expect(await namesFound(cluster)).toEqual(['ReplicaSet media/web-5f6c']);
   });
 
+  test('count before a revocation if their workload was scaled to zero', async () => {
+    const web = deployment('media/web', uses);
+    const cluster = await clusterWith(
+      { ...web, spec: { ...web.spec, replicas: 0 } },
+      pod('media/web-5f6c-a', uses, {
+        ...ownedBy('apps/v1', 'ReplicaSet', 'web-5f6c'),
+        deletionTimestamp: '2099-01-01T00:00:00Z',
+      }),
+    );
+    expect(await namesFound(cluster)).toEqual([]);
+    expect(await namesFound(cluster, { includesEndingPods: true })).toEqual(['ReplicaSet media/web-5f6c']);
+  });
+
   test('don’t count if they were created after the Secret got the value', async () => {
     const cluster = await clusterWith(pod('media/bare', uses));
     expect(await namesFound(cluster, { currentSince: Date.now() - 600_000 })).toEqual([]);

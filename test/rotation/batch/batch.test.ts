@@ -18,7 +18,7 @@ function runSchedule({ operations }: Harness) {
     settleSeconds: 0,
     watchSeconds: 0,
   };
-  const state = scheduledBatchState(due, { since: new Date().toISOString(), settings });
+  const state = scheduledBatchState(due, { since: new Date().toISOString(), settings }, {});
   const request = { actor: admin, requestId: 'ab12cd34', replyTo: { surface: 'test' }, locks: [] };
   return operations.start({ ...request, id: 'ab12cd34', kind: 'rotate-many', state });
 }

@@ -1,9 +1,14 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Actor, KeyName, Namespace, VaultPath } from '../../../src/core/names/names.ts';
 import { CommandResult } from '../../../src/core/result/schema.ts';
+import { toStored } from '../../../src/engine/records/stored-names.ts';
+import { parseStored } from '../../../src/engine/records/unknown-fields.ts';
 import { describeWorkerFailure, WorkerFailure } from '../../../src/ports/worker.ts';
+import { BatchState } from '../../../src/rotation/batch/state.ts';
 import { scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
-import { externalSecret, workload } from '../../support/fake-cluster.ts';
+import { violations, withUnknownFields } from '../../compat/support/json-schema.ts';
+import { releases } from '../../compat/support/releases.ts';
+import { externalSecret, objectName, workload } from '../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../support/fake-issuers.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { crashedContainer, newestValue, rejectNewValues } from '../../support/fake-worker.ts';
@@ -280,12 +285,58 @@ describe('a batch', () => {
     opened.issuers.isFirstHandMade = true;
     const line = `secret rotate ${path},${wiki}`;
     expect((await opened.run(line)).text).toContain('new connections will fail');
-    expect((await opened.run(`${line} --confirm`)).facts?.batch?.items).toMatchObject([
+    const { facts } = await opened.run(`${line} --confirm`);
+    expect(facts?.credentials).toMatchObject([
+      { path, state: 'not-revoked', reason: 'confirmation-required' },
+      { path: wiki, state: 'applied' },
+    ]);
+    expect(facts?.batch?.items).toMatchObject([
       { keys: ['id', 's3-key'], state: 'unverified' },
       { keys: ['other'], state: 'verified' },
       { keys: ['db-password'], state: 'verified' },
     ]);
     expect([newestValue(opened.harness, path, 'id'), opened.issuers.keys]).toEqual(['k8', bothValid]);
+  });
+
+  test('reports the credentials of its other items after a rollback', async () => {
+    const { run, harness } = open();
+    rejectNewValues(harness, wiki, 'db-password');
+    expect((await run(`secret rotate ${path},${wiki} --confirm`)).facts).toMatchObject({
+      rollbacks: [{ path: wiki, state: 'recovered' }],
+      credentials: [
+        { path, state: 'disabled' },
+        { path: wiki, state: 'applied' },
+      ],
+    });
+  });
+
+  test('generates no value for an entry whose issuer is no longer configured', async () => {
+    const { run, harness, cluster, issuers } = open();
+    cluster.onRollOut = () => void issuers.entries.splice(1);
+    const { facts, text } = await run(`secret rotate ${path},${wiki} --location vault-only --confirm`);
+    expect(newestValue(harness, wiki, 'db-password')).toBe(canary);
+    expect(facts?.batch?.items).toMatchObject([{ state: 'verified' }, { state: 'failed' }]);
+    expect(text).toContain('has to be changed at its issuer');
+  });
+
+  test.each([
+    ['s3-key', false],
+    ['other', true],
+  ])('for %s can be taken over by a release without issuers: %s', (key, isReadable) => {
+    const due = [{ path: VaultPath.parse(path), target: path, key: KeyName.parse(key) }];
+    const settings = BatchState.shape.settings.parse({
+      rotationsPerDay: 1,
+      pauseSeconds: 0,
+      syncSeconds: 1,
+      rolloutSeconds: 1,
+    });
+    const state = scheduledBatchState(due, { since: '2026-01-01T00:00:00Z', settings }, open());
+    const stored = JSON.parse(JSON.stringify(toStored(BatchState, state)));
+    const schema = releases.find(({ name }) => name === 'b2bc3ece')!.read('stored/state-schemas')[
+      'rotate-many'
+    ];
+    expect(violations(withUnknownFields(schema), stored).length === 0).toBe(isReadable);
+    expect(parseStored(BatchState, stored)).toEqual(state);
   });
 
   test('can be scheduled', async () => {
@@ -433,6 +484,29 @@ describe('a database password', () => {
       [{ state: 'applied', gapMs: expect.any(Number) }],
     ]);
     expect(opened.issuers.password).not.toBe(canary);
+  });
+
+  test('isn’t changed if an operator would hold up the restart', async () => {
+    const { run, cluster, issuers } = open();
+    cluster.databases.push({
+      ...objectName('media/postgres'),
+      kind: 'Cluster',
+      operator: 'CloudNativePG',
+      server: 'PostgreSQL',
+      user: 'wiki',
+      reader: objectName(wiki),
+      password: [KeyName.parse('db-password')],
+      username: [],
+      updateBlocker: {
+        code: 'missing-label',
+        operator: 'CloudNativePG',
+        externalSecret: wiki,
+        label: 'cnpg.io/reload',
+      },
+    });
+    const { text } = await run(line);
+    expect([issuers.actions, cluster.restarted]).toEqual([[], []]);
+    expect(text).toContain('cnpg.io/reload');
   });
 
   test('isn’t written if the worker couldn’t set it', async () => {

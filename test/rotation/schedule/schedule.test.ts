@@ -99,7 +99,7 @@ test('due values and database passwords are rotated as the user who scheduled th
   await harness.operations.start({
     id: 'ab12cd34',
     kind: 'rotate-many',
-    state: scheduledBatchState(due, { since: new Date().toISOString(), settings }),
+    state: scheduledBatchState(due, { since: new Date().toISOString(), settings }, {}),
     actor: admin,
     requestId: 'ab12cd34',
     replyTo: { surface: 'slack', channel: 'C0PLATFORM' },

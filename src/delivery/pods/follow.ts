@@ -15,6 +15,9 @@ import { failureReason, isNewPod, oldPodReason, podsWithOldValue } from './evide
 /** How often the pods are listed. The bot has no permission to watch them. */
 const pollMs = 1_000;
 
+/** Most pods stop within a moment. So if there is no settle time to wait for, the first pauses are shorter. */
+const whileStopping = { pollMs: 100, pauses: 10 };
+
 const listTimeoutMs = 10_000;
 
 /** A workload that has had no pod at all for this long can't create one. */
@@ -46,6 +49,7 @@ export class PodFollower {
   #waitingFor: Reason | undefined;
   /** How long the latest problem of a pod has lasted. */
   #problemMs = 0;
+  #shortPausesLeft = whileStopping.pauses;
 
   constructor(context: StepContext<DeliveryState>, restart: FollowedRestart) {
     this.#context = context;
@@ -99,8 +103,15 @@ export class PodFollower {
         if (!('replicas' in outcome)) return outcome;
         wanted = outcome.replicas;
       }
-      await clock.sleep(pollMs, call.signal);
+      await clock.sleep(this.#nextPauseMs(reason), call.signal);
     }
+  }
+
+  #nextPauseMs(reason: Reason | undefined): number {
+    if (reason?.code !== 'old-pod-running' || !reason.isTerminating || this.#shortPausesLeft === 0)
+      return pollMs;
+    this.#shortPausesLeft -= 1;
+    return whileStopping.pollMs;
   }
 
   async #look(judge: (pods: readonly Pod[]) => Reason | undefined): Promise<Reason | undefined> {

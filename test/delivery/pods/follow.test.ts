@@ -61,6 +61,16 @@ test('a workload that can’t create any pod fails before the timeout', async ()
   expect(context.clock.now()).toBeLessThan(40 * second);
 });
 
+test.each([
+  [0.25, 300],
+  [5.25, 6_000],
+])('an old pod that stops after %d s is seen to have stopped after %d ms', async (seconds, seenMs) => {
+  const old = pod({ name: 'old', phase: 'terminating', createdAt: -second });
+  const context = contextWith((at) => (at < seconds ? [pod(), old] : [pod()]), { settleMs: 0 });
+  expect(await follow(context).untilVerified({ replicas: 1 })).toMatchObject({ state: 'ready' });
+  expect(context.clock.now()).toBe(seenMs);
+});
+
 describe('during the settle time', () => {
   test('a pod that is deleted stops the green card, and the crash of its replacement is reported', async () => {
     const context = contextWith((at) => (at < 5 ? [pod()] : at < 10 ? [] : [crashing()]));

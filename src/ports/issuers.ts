@@ -20,7 +20,7 @@ export interface Issuers {
   /** Creates the Job. Counts as a write, is safe to repeat, and throws like `Worker.startRestore`. */
   start(request: IssuerRequest, call: Call): Promise<void>;
 
-  /** Waits until the request's Job has ended, like `Worker.awaitRestore`. */
+  /** Waits until the request's Job has ended, like `Worker.awaitRestore`. An `issue` is done once it has written. */
   awaitOutcome(request: IssuerRequest, call: Call): Promise<IssuerOutcome>;
 }
 

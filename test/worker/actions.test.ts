@@ -10,6 +10,7 @@ import {
   crashAfter,
   crashContract,
   isCreate,
+  isReceipt,
   isVaultWrite,
   keyContract,
   openKeyEntry,
@@ -70,6 +71,17 @@ test('takes no settings from Vault, and sends no malformed ID', async () => {
   expect([await run('delete', { version: 2 }), await works(first)]).toEqual(['confirmation-required', true]);
   await write({ ...first, id: `${first.id}&search=admin` });
   expect(await run('issue', { intercept: crashAfter(calls('GetKeyInfo')) })).toBe('stored-invalid');
+});
+
+test('leaves a receipt only for a version that it wrote, and succeeds even if it can’t', async () => {
+  const { run, ok, kv, write, read, works } = await openKeyEntry(rig());
+  await ok('issue');
+  expect(await run('issue', { intercept: before(isVaultWrite, async () => write(await read())) })).toBe(
+    'conflict',
+  );
+  await ok('issue', { intercept: (call, forward) => (isReceipt(call) ? { status: 403 } : forward()) });
+  expect((await kv('GET', 'metadata')).custom_metadata).toEqual({ 'chatelaine-issuer-receipt': 'secret=v2' });
+  expect(await works()).toBe(true);
 });
 
 test('lets one of two racing rotations win, and removes the other’s key', async () => {

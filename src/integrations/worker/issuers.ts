@@ -1,7 +1,8 @@
 /** Implements the Issuers port. */
 
 import type { Call } from '../../core/async/call.ts';
-import { issuerCronJob, issuerLabel } from '../../ports/issuer-job.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { issueReceipt, issuerCronJob, issuerLabel, receiptKey } from '../../ports/issuer-job.ts';
 import type { IssuerOutcome, IssuerRequest, Issuers } from '../../ports/issuers.ts';
 import type { JobRequest } from '../jobs/copy.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
@@ -36,7 +37,9 @@ export function createIssuers(worker: JobContext, target: WorkerTarget): Issuers
       return taskOf(request.entry).start(jobOf(target, request), activity, call);
     },
     async awaitOutcome(request, call) {
-      const end = await taskOf(request.entry).awaitEnd(jobOf(target, request), call);
+      const end = await taskOf(request.entry).awaitEnd(jobOf(target, request), call, () =>
+        hasReceipt(target, request, call),
+      );
       if (end === undefined) return { state: 'running' };
       return end === 'succeeded' ? { state: 'done' } : failedOutcome(target, request, end, call);
     },
@@ -54,6 +57,22 @@ function jobOf({ name, vault }: WorkerTarget, request: IssuerRequest): JobReques
     version: ('version' in request ? request.version : undefined) ?? 0,
     confirmed: 'isConfirmed' in request && request.isConfirmed,
   });
+}
+
+async function hasReceipt(
+  { vault }: WorkerTarget,
+  { action, entry, current }: IssuerRequest,
+  call: Call,
+): Promise<boolean> {
+  if (action !== 'issue') return false;
+  const metadata = await vault.metadata(entry.path, call).catch((error: unknown) => {
+    if (!isKnownError(error)) throw error;
+  });
+  const version = current + 1;
+  return (
+    metadata?.currentVersion === version &&
+    metadata.custom[receiptKey] === issueReceipt(entry.secretKey, version)
+  );
 }
 
 async function failedOutcome(

@@ -68,9 +68,13 @@ export class WorkerTask {
     await createJob(context, cronJob, job, call);
   }
 
-  /** Returns undefined if the call times out first. */
-  awaitEnd({ mark }: JobRequest, call: Call): Promise<'succeeded' | TaskFailure | undefined> {
-    return awaitEnd(this.#context, jobName(this.#context.cronJob.name, mark), call);
+  /** Returns undefined if the call times out first. `isDone` may report success while a pod still seems to run. */
+  awaitEnd(
+    { mark }: JobRequest,
+    call: Call,
+    isDone = (): Promise<boolean> => Promise.resolve(false),
+  ): Promise<'succeeded' | TaskFailure | undefined> {
+    return awaitEnd(this.#context, jobName(this.#context.cronJob.name, mark), call, isDone);
   }
 }
 
@@ -100,6 +104,7 @@ function awaitEnd(
   context: JobContext,
   name: string,
   call: Call,
+  isDone: () => Promise<boolean>,
 ): Promise<'succeeded' | TaskFailure | undefined> {
   // Kubernetes deletes a pod that hasn't started by the deadline, and the reason goes with it.
   let obstacle: WorkerFailure | undefined;
@@ -108,7 +113,7 @@ function awaitEnd(
   return pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, async () => {
     // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
     const job = await fetchJob(context, name, call);
-    if (job !== undefined && job !== 'gone' && findCondition(job, 'Complete')) return 'succeeded';
+    if (typeof job === 'object' && findCondition(job, 'Complete')) return 'succeeded';
     const attempts = await readAttempts(context, name, call).catch((error: unknown) => {
       if (!call.signal.aborted && !isTransient(error)) throw error;
     });
@@ -116,7 +121,8 @@ function awaitEnd(
     // The pod's status is about a second ahead of the Job's.
     if (attempts.hasSucceeded) return 'succeeded';
     obstacle = attempts.obstacle ?? obstacle;
-    return attempts.isActive ? undefined : failureOf(job, attempts, obstacle);
+    if (!attempts.isActive) return failureOf(job, attempts, obstacle);
+    return (await isDone()) ? 'succeeded' : undefined;
   });
 }
 

@@ -1,6 +1,7 @@
 /** Gets the issuers and the records ready for a new version, so that no old credential can be forgotten after it. */
 
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { receiptKey } from '../../ports/issuer-job.ts';
 import {
   credentialRecordsPatch,
   isDueForDeletion,
@@ -72,6 +73,8 @@ async function prepare(context: CredentialWriteContext, credential: CredentialPr
   if (currentVersion !== before) throw issuerError(credential, 'conflict', 'Nothing was written.');
   await annotatePath(context, {
     ...managedKeysPatch(custom, credential),
+    // Metadata that was copied from another path could have a receipt for the next version.
+    ...(receiptKey in custom && { [receiptKey]: null }),
     ...credentialRecordsPatch(secretKey, [before], { state: method === 'apply' ? 'unapplied' : 'valid' }),
   });
   const earlier = readCredentialRecords(custom, secretKey).filter(

@@ -1,5 +1,6 @@
 /** Creates a credential like the stored one, and stores it once it works. */
 
+import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
 import { WorkerError } from '../error.ts';
 import { credentialIn, isSameSecret, withCredential } from '../issuers/credentials.ts';
 import type { ListedKey, NewCredential } from '../issuers/issuer.ts';
@@ -40,6 +41,10 @@ export async function issueKey(task: IssuerTask): Promise<void> {
     if (!hasReason(error, 'write-unanswered')) await issuer.delete(created.id).catch(() => undefined);
     throw error;
   }
+  // Without the receipt, the bot waits for the exit code.
+  await task.metadata
+    .patch({ [receiptKey]: issueReceipt(entry.secretKey, origin.version) })
+    .catch(() => undefined);
 }
 
 /** Returns the key whose permissions are copied. It may have expired. */

@@ -3,6 +3,7 @@
 import { type App, newNamespace, openApps } from '../../pods/apps.ts';
 import { installBot } from '../../pods/install-bot.ts';
 import { garageIssuer, keyInVault, keyValues } from '../../pods/issuers/servers.ts';
+import { vaultCall } from '../../real/support.ts';
 import { serviceAddress } from '../../servers/control-plane.ts';
 import { type Garage, startGarage } from '../../servers/garage.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
@@ -25,8 +26,11 @@ export async function measureIssuer(): Promise<readonly Row[]> {
   const apps = await openApps(bot.cluster, namespace);
   const forBot = await apps.start({ name: 'bot', probe: true, values: keyValues(botKey) });
   const forScript = await apps.start({ name: 'script', probe: true, values: keyValues(scriptKey) });
+  const { address, rootToken } = bot.cluster.vault;
+  // The daily limit of rotations depends on the number of versions that Vault keeps.
+  await vaultCall(address, rootToken)('PATCH', `kv/metadata/${forBot.id}`, { max_versions: 100 });
   const times = { bot: [] as number[], script: [] as number[] };
-  for (let round = 0; round < sampleSize(5, 1); round += 1) {
+  for (let round = 0; round < sampleSize(20, 1); round += 1) {
     const old = await keyInVault(forBot);
     times.bot.push(await timeCommand(bot.newChat(), `/secret rotate ${forBot.id} TOKEN`));
     await requireStatus(garage, old, 403);

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
+import { receiptKey } from '../../../src/ports/issuer-job.ts';
 import type { S3Key } from '../../servers/s3.ts';
 import {
   dropped,
@@ -47,6 +48,11 @@ export const confirmedFirst = { version: 1, confirmed: true };
 
 export function isVaultWrite({ server, method }: Received): boolean {
   return server === 'vault' && method === 'POST';
+}
+
+/** The receipt follows the last step of `issue`, which has succeeded by then. */
+export function isReceipt({ body }: Received): boolean {
+  return body.includes(receiptKey);
 }
 
 export function isCreate({ method, url, body }: Received): boolean {
@@ -175,7 +181,7 @@ export function crashContract(rig: () => KeyRig, isStep = isWrite): void {
       const steps: Received[] = [];
       const result = await run(action, {
         ...request,
-        intercept: crashAfter((call) => isStep(call) && steps.push(call) === step),
+        intercept: crashAfter((call) => isStep(call) && !isReceipt(call) && steps.push(call) === step),
       });
       const last = steps[step - 1];
       if (last === undefined) {

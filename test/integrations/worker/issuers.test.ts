@@ -14,13 +14,13 @@ import { connect } from './connect.ts';
 
 const namespace = 'chatelaine-worker';
 
-async function open(configuration: object = {}) {
+async function open(configuration: object = {}, timing: object = {}) {
   const [garage, database] = [await startGarageStandIn(), await startSimulatedPostgresql()];
   onTestFinished(() => garage.close());
   const world = await startWorld({
     issuers: [backupsIssuer(garage, { initialId: undefined }), database.issuer],
     configuration,
-    timing: { reconcileMs: 10, rolloutMs: 10 },
+    timing: { reconcileMs: 10, rolloutMs: 10, ...timing },
   });
   const { loaded, connections, views } = await connect(world);
   const [view] = views;
@@ -68,11 +68,37 @@ test('each parameter reaches the worker, and a repeated request starts no second
 });
 
 test('a killed `issue` has failed only if Vault is unchanged', async () => {
-  const { run, key, kubernetes } = await open();
+  const { run, key, kubernetes, vault } = await open();
+  // A simulated pod is killed only at its end, so this policy keeps it from leaving a receipt.
+  await fetch(`${vault.url}/v1/sys/policies/acl/chatelaine-restore-garage`, {
+    method: 'POST',
+    headers: { 'x-vault-token': vault.rootToken },
+    body: JSON.stringify({ policy: 'path "kv/data/*" { capabilities = ["read", "update"] }' }),
+  });
   kubernetes.faults.workerKills.push('before-write', 'before-write', 'after-write', 'before-write');
   expect(await run(key, { action: 'issue' }, 1)).toEqual({ state: 'failed', reason: 'killed' });
   expect(await run(key, { action: 'issue' }, 1, 'op-2')).toEqual({ state: 'unconfirmed', reason: 'killed' });
 });
+
+test.each([
+  ['issue', 'secret-access-key=v2', 2, 'done'],
+  ['issue', 'secret-access-key=v2', 1, 'failed'],
+  ['issue', 'secret-access-key=v1', 2, 'unconfirmed'],
+  ['issue', 'another-key=v2', 2, 'unconfirmed'],
+  ['delete', 'secret-access-key=v2', 2, 'unconfirmed'],
+] as const)(
+  'without an exit code, `%s` with the receipt %s at version %i ends as %s',
+  async (action, receipt, version, end) => {
+    const { run, key, kubernetes, vault, view } = await open(
+      {},
+      { progressDeadlineMs: end === 'done' ? 600_000 : 1_000 },
+    );
+    kubernetes.faults.workerStuck = 'image-pull';
+    if (version === 2) vault.write(key.path, { [key.secretKey]: 'second' }, 'test');
+    await view.vault.annotate(key.path, { 'chatelaine-issuer-receipt': receipt }, call());
+    expect((await run(key, { action, isConfirmed: true }, 1))?.state).toBe(end);
+  },
+);
 
 test('`apply` has failed only if the only pod reports that the password is unchanged', async () => {
   const { run, login, database, vault, kubernetes } = await open();

@@ -22,7 +22,8 @@ test('makes room by pruning the key that it disabled, and removes its notes', as
   await ok('disable', confirmedFirst);
   expect(await run('issue')).toBe('key-limit');
   await ok('prune');
-  expect(Object.keys((await kv('GET', 'metadata')).custom_metadata)).toHaveLength(1);
+  const { 'chatelaine-issuer-receipt': _receipt, ...notes } = (await kv('GET', 'metadata')).custom_metadata;
+  expect(Object.keys(notes)).toHaveLength(1);
   await ok('issue');
 });
 

@@ -44,6 +44,18 @@ export function issuedKeys(): void {
     });
   }
 
+  issuerScenario(
+    garage,
+    'a leaked key is deleted before the restart on request',
+    async ({ apps, chat }, account) => {
+      const app = await startReader(apps, account);
+      expect((await chat.ask(`/secret leaked ${app.id} --revoke-first --confirm`)).state).toBe('success');
+      const [leaked, issued] = [account.key.id, (await keyInVault(app)).id];
+      expect(await app.results()).toEqual([`${leaked} 200`, `${leaked} 403`, `${issued} 200`]);
+      expect(await app.valueInVault(1)).toBeUndefined();
+    },
+  );
+
   issuerScenario(garage, 'a rollback revokes the new key', async ({ apps, chat }, account) => {
     const app = await startReader(apps, account, `[ $KEY_ID = ${account.key.id} ] || crash`);
     const { text, states } = await chat.ask(`/secret rotate ${app.id} TOKEN`);

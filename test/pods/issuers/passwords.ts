@@ -28,4 +28,25 @@ export function appliedPasswords(): void {
       },
     );
   }
+
+  issuerScenario(
+    postgresql,
+    'a rollback sets the old password again',
+    async ({ apps, chat }, { password, client, logIn, accepts }) => {
+      const app = await apps.start({
+        image: await imageWith(client),
+        script: `[ "$TOKEN" = '${password}' ] && ${logIn} || crash; serve; idle`,
+        probe: true,
+        values: { TOKEN: password },
+      });
+      const { text, states } = await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`);
+      expect(text).toContain('Rolled back');
+      expect(states).not.toContain('success');
+      expect([await accepts(password), await accepts((await app.valueInVault(2)) ?? '')]).toEqual([
+        true,
+        false,
+      ]);
+      expect(await app.runningValues()).toContain(password);
+    },
+  );
 }

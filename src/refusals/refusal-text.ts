@@ -178,6 +178,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     state: 'Nothing was changed.',
     next: 'Create the first credential there, and add `--kind typed` to enter it.',
   }),
+  'issuer-removed': ({ key, issuer }) => ({
+    problem: `\`${key}\` was to be rotated at ${issuer}, which is no longer configured for it`,
+    state: 'Nothing was changed.',
+    next: 'Add its entry to worker.issuers in the chart values, then try again.',
+  }),
   'no-first-credential': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has no value yet, and the worker can only replace an existing credential`,
     state: 'Nothing was changed.',

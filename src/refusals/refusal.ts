@@ -79,6 +79,7 @@ export interface RefusalParameters {
   'managed-by-issuer': OfKey & { readonly issuer: string };
   'password-not-set': OfKey & { readonly path: string; readonly version: number };
   'issued-key-generated': { readonly key: KeyName; readonly issuer: string };
+  'issuer-removed': { readonly key: KeyName; readonly issuer: string };
   'no-first-credential': OfKey & { readonly issuer: string };
   'half-of-key-pair': OfKey & { readonly pair: readonly KeyName[] };
 

@@ -187,7 +187,7 @@ const credentials = listOf('Credentials that an issuer manages', {
   gapMs: integer(
     'Upper bound for the time from the password change until the workloads were ready',
   ).optional(),
-  expires: text('Date on which the credential in Vault expires').optional(),
+  expires: text('Date on which the credential in Vault expires. Absent for bulk rotations').optional(),
 });
 
 const todo = listOf('Items of the to-do list that you have permission to view, most urgent first', {

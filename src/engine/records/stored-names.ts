@@ -16,7 +16,7 @@ type Translate = (value: unknown) => unknown;
 export interface StoredNames {
   /** The stored name of the field that has this schema. */
   readonly field?: string;
-  /** If set, `field` applies only in objects that have a value for this other field. */
+  /** If set, `field` applies only in objects that have a value for this other field, which must not be renamed. */
   readonly onlyWith?: string;
   /** The stored names of an enum's values. */
   readonly values?: Readonly<Partial<Record<string, string>>>;

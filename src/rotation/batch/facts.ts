@@ -42,7 +42,7 @@ export function batchFacts(batch: BatchState): ResultFacts {
   };
 }
 
-/** Leaves out a credential that this batch didn't start to replace, because another operation may have revoked it. */
+/** Leaves out a credential that this batch didn't start to replace, for which `not-revoked` could be false. */
 function itemCredentialFacts(item: ItemRotation): ResultFacts {
   if (isRoleItem(item) || !item.credentials?.some(({ replaced }) => replaced !== undefined)) return {};
   return credentialFacts(item);

@@ -96,7 +96,7 @@ async function requestFor(
     // A bot pod with another configuration planned the batch.
     if (planned !== undefined && !hasIssuer)
       throw new RefusalError(
-        { code: 'managed-by-issuer', target, key: planned.secretKey, issuer: planned.issuer },
+        { code: 'issuer-removed', key: planned.secretKey, issuer: planned.issuer },
         `rotating ${target}`,
       );
     return { ...common, secret, keys, ...(hasIssuer ? { isLeak, revokeFirst } : { location }) };

@@ -157,7 +157,9 @@ export function withRolledBack(batch: BatchState, indexes: readonly number[]): B
   const isOther = ({ index }: { readonly index: number }): boolean => !indexes.includes(index);
   const why = 'Not rotated, because the new value broke an app.';
   const rotations = batch.rotations.map((item, index) =>
-    isOther({ index }) ? item : { ...item, state: 'failed' as const, why },
+    isOther({ index })
+      ? item
+      : { ...item, state: 'failed' as const, why, ...('credentials' in item && { credentials: [] }) },
   );
   const running = runningRotations(batch).filter(isOther);
   return { ...batch, ...withRunning(rotations, running), watched: batch.watched?.filter(isOther) };

@@ -13,6 +13,7 @@ const obstacles = {
   flag: 'you specified --no-rollback',
   setting: 'rollback.automatic is switched off in its configuration',
   'no-worker': 'the worker isn’t enabled for this Vault',
+  'no-issuer': 'the credential’s issuer is no longer configured, and may not accept the old value',
   entered: 'it didn’t generate this value, so another system may already depend on it',
   'writer-unknown': 'it can’t confirm that it wrote the new version',
   'password-replaced': 'Vault has replaced the password in the database, and doesn’t keep the old one',

@@ -1,5 +1,6 @@
 /** Describes an automatic rollback for JSON output. */
 
+import { joinFacts } from '../../core/result/facts.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import { credentialFacts } from '../../secrets/credentials/state.ts';
@@ -26,12 +27,10 @@ export function rollbackFacts(rollback: RollbackState): ResultFacts {
     const entries = [facts, ...later].flatMap(
       (each): readonly { name: string; kind?: string; user?: string }[] => each[list] ?? [],
     );
-    return { [list]: lastOfEach(entries, ({ kind, name, user }) => `${kind} ${name} ${user}`) };
+    return {
+      [list]: [...new Map(entries.map((each) => [`${each.kind} ${each.name} ${each.user}`, each])).values()],
+    };
   };
-  const credentials = [
-    facts,
-    ...restored.flatMap(({ restore }) => (restore === undefined ? [] : credentialFacts(restore))),
-  ].flatMap((each) => each.credentials ?? []);
   return {
     operation: origin.kind,
     ...facts,
@@ -40,15 +39,13 @@ export function rollbackFacts(rollback: RollbackState): ResultFacts {
       ...merged('workloads'),
       ...merged('databaseUsers'),
     }),
-    ...(credentials.length > 0 && {
-      credentials: lastOfEach(credentials, ({ issuer, path, key }) => `${issuer} ${path} ${key}`),
-    }),
+    ...joinFacts([
+      // A batch lists the credentials of only the items that weren't rolled back.
+      { credentials: facts.batch && facts.credentials },
+      ...restored.flatMap(({ restore }) => (restore === undefined ? [] : credentialFacts(restore))),
+    ]),
     rollbacks: rollback.items.map(itemFacts),
   };
-}
-
-function lastOfEach<T>(entries: readonly T[], identify: (entry: T) => string): T[] {
-  return [...new Map(entries.map((each) => [identify(each), each])).values()];
 }
 
 function itemFacts(item: RollbackItem): ResultEntry<'rollbacks'> {

@@ -8,6 +8,7 @@ import { isFailingConsumer } from '../../delivery/cards/failures.ts';
 import type { ConsumerProgress, TargetedDelivery } from '../../delivery/state.ts';
 import type { Operation, OperationStatus } from '../../engine/operation.ts';
 import type { ViewName } from '../../ports/fleet.ts';
+import type { CredentialProgress } from '../../secrets/credentials/state.ts';
 import { setByHand } from '../../secrets/set/by-hand.ts';
 import { setCard } from '../../secrets/set/cards.ts';
 import { setType } from '../../secrets/set/state.ts';
@@ -28,6 +29,9 @@ export interface GeneratedVersion {
   readonly path: VaultPath;
   readonly keys: KeyName[];
   readonly version: number;
+  /** See `RollbackItem`. */
+  readonly hasIssuer?: true;
+  readonly lockedOutAt?: number | undefined;
 }
 
 /** A delivery in which a workload is failing. */
@@ -74,7 +78,20 @@ function ofRotation(kind: string, state: unknown): Omit<FailedDelivery, 'index' 
   const { path, properties, write, rollback } = kv;
   const version = write.state === 'written' ? write.version : undefined;
   const keys = properties.map(({ name }) => name);
-  return { consumers, rollback, written: version === undefined ? 'writer-unknown' : { path, keys, version } };
+  return {
+    consumers,
+    rollback,
+    written:
+      version === undefined ? 'writer-unknown' : { path, keys, version, ...issuerFields(kv.credentials) },
+  };
+}
+
+function issuerFields([credential]: readonly CredentialProgress[] = []): Pick<
+  GeneratedVersion,
+  'hasIssuer' | 'lockedOutAt'
+> {
+  if (credential === undefined) return {};
+  return { hasIssuer: true, lockedOutAt: credential.gapMs === undefined ? credential.appliedAt : undefined };
 }
 
 function ofEnteredValue({ target, consumers }: TargetedDelivery): readonly FailedDelivery[] {
@@ -89,7 +106,9 @@ function ofBatch(batch: BatchState): readonly FailedDelivery[] {
     const common = { index, target, view, consumers };
     if (isRoleItem(item)) return { ...common, written: 'password-replaced' };
     const written =
-      version === undefined ? 'writer-unknown' : { path: item.path, keys: item.properties, version };
+      version === undefined
+        ? 'writer-unknown'
+        : { path: item.path, keys: item.properties, version, ...issuerFields(item.credentials) };
     return { ...common, written };
   });
   const stopped = runningRotations(batch).map(({ index, item: { target, view }, kind, state }) => ({

@@ -27,6 +27,7 @@ export async function planRollback(
 ): Promise<RestoreState | Obstacle> {
   const { vault, call } = context;
   const { path, keys, version } = item;
+  if (item.hasIssuer && issuerEntriesAt(context, path, keys).length === 0) return 'no-issuer';
   const restores = version - 1;
   const metadata = await vault.metadata(path, call);
   const obstacle =
@@ -58,9 +59,12 @@ export async function planRollback(
 
 function credentialsOf(
   context: PlanContext,
-  { path, keys }: RollbackItem,
+  { path, keys, lockedOutAt }: RollbackItem,
 ): Pick<RestoreState, 'credentials'> {
-  const credentials = issuerEntriesAt(context, path, keys).map((each) => plannedCredential(each));
+  const credentials = issuerEntriesAt(context, path, keys).map((each) => ({
+    ...plannedCredential(each),
+    appliedAt: lockedOutAt,
+  }));
   return credentials.length === 0 ? {} : { credentials };
 }
 

@@ -34,6 +34,8 @@ export const RollbackItem = z.strictObject({
   step: z.int().min(0),
   /** Set if restoring the version in Vault isn't enough. */
   hasIssuer: z.literal(true).optional(),
+  /** When a database got the new password, unless all apps were seen to work with it. */
+  lockedOutAt: z.number().optional(),
   obstacle: Obstacle.optional(),
   fault: StoredError.optional(),
   hasEnded: z.literal(true).optional(),

@@ -78,7 +78,7 @@ function checkLocationFlag({
   return undefined;
 }
 
-/** The restarts wait until each operator has set the new password, so one that never does would block them. */
+/** Refuses an operator's username, and a password that it would never set, which would block the restarts. */
 function checkOperatorsFollow({ target, source: { databases } }: KeyRotation): Refusal | undefined {
   const { users } = databases;
   const named = users.find(({ username }) => username.length > 0);
@@ -179,7 +179,7 @@ function checkNotInKeyPair({ target, source: { keys, metadata } }: KeyRotation):
   return undefined;
 }
 
-/** An issuer settles where else a value is stored, but not whether data depends on it. */
+/** An issuer settles where else a value is stored, but not whether data or an operator depends on it. */
 export function checkIssuerMayReplace(change: KeyRotation, context: PlanContext): Refusal | undefined {
   const { metadata, keys, issuers = [] } = change.source;
   const locations = readLocations(metadata.custom, keys);

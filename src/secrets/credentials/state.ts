@@ -23,7 +23,7 @@ const CredentialProgress = z.strictObject({
   /** A reason from a later release is left out. */
   reason: WorkerFailure.optional().catch(undefined),
   deleteAt: z.iso.datetime().optional(),
-  /** The earliest time at which the database had the password, in milliseconds since 1970. */
+  /** The earliest time at which the database rejected the apps' password, in milliseconds since 1970. */
   appliedAt: z.number().optional(),
   gapMs: z.number().optional(),
 });

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Actor, KeyName, Namespace, VaultPath } from '../../../src/core/names/names.ts';
 import { CommandResult } from '../../../src/core/result/schema.ts';
 import { toStored } from '../../../src/engine/records/stored-names.ts';
@@ -194,6 +194,15 @@ describe('an issued key', () => {
     expect([(await run(rotate)).state, await todo()]).toEqual(['failure', ['old-credential']]);
   });
 
+  test('can’t be confirmed by a receipt from before its rotation', async () => {
+    const { run, custom } = open();
+    custom()['chatelaine-issuer-receipt'] = 's3-key=v8';
+    expect([(await run(rotate)).state, custom()['chatelaine-issuer-receipt']]).toEqual([
+      'success',
+      undefined,
+    ]);
+  });
+
   test('makes room at the issuer’s limit', async () => {
     const { run, issuers } = open();
     issuers.on.issue = (work) =>
@@ -316,7 +325,7 @@ describe('a batch', () => {
     const { facts, text } = await run(`secret rotate ${path},${wiki} --location vault-only --confirm`);
     expect(newestValue(harness, wiki, 'db-password')).toBe(canary);
     expect(facts?.batch?.items).toMatchObject([{ state: 'verified' }, { state: 'failed' }]);
-    expect(text).toContain('has to be changed at its issuer');
+    expect(text).toContain('no longer configured');
   });
 
   test.each([
@@ -555,6 +564,28 @@ describe('a database password', () => {
     issuers.on.apply = undefined;
     expect((await run(`${line} second --dry-run`)).text).toContain('may not have been set');
     expect((await run(`${line} db-password --dry-run`)).text).not.toContain('may not have been set');
+  });
+
+  test.each([line, `${line}* --confirm`])(
+    'isn’t rolled back once its issuer is no longer configured: %s',
+    async (command) => {
+      const opened = open();
+      rejectNewValues(opened.harness, wiki, 'db-password');
+      opened.issuers.on.apply = (work) => opened.issuers.entries.splice(1) && work();
+      expect((await opened.run(command)).facts?.rollbacks).toMatchObject([
+        { state: 'not-restored', reason: 'no-issuer' },
+      ]);
+      expect(isInStep(opened)).toBe(true);
+    },
+  );
+
+  test('that is rolled back has a gap from its first change on', async () => {
+    const { run, harness, issuers } = open();
+    rejectNewValues(harness, wiki, 'db-password');
+    const now = Date.now.bind(Date);
+    onTestFinished(() => void vi.restoreAllMocks());
+    issuers.on.apply = (work) => vi.spyOn(Date, 'now').mockImplementation(() => now() + 5_000) && work();
+    expect((await run(line)).facts?.credentials?.[0]?.gapMs).toBeGreaterThanOrEqual(5_000);
   });
 
   test('is set again by an automatic rollback', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { listAt, objectsAt } from '../../../playground/kubernetes/api/kube-object.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { RoleName, VaultMount, VaultPath } from '../../../src/core/names/names.ts';
+import { podSource } from '../../../src/integrations/other-holders/unwatched-pods.ts';
 import { reasonSaying } from '../../support/reasons.ts';
 import { call, manifest, name, startCluster, type TestCluster, until } from '../cluster.ts';
 import { deployment, namesFound, ownedBy, podUsing, search } from './objects.ts';
@@ -135,14 +136,21 @@ describe('pods', () => {
     const web = deployment('media/web', uses);
     const cluster = await clusterWith(
       { ...web, spec: { ...web.spec, replicas: 0 } },
-      pod('media/web-5f6c-a', uses, {
-        ...ownedBy('apps/v1', 'ReplicaSet', 'web-5f6c'),
-        deletionTimestamp: '2099-01-01T00:00:00Z',
-      }),
+      pod('media/web-5f6c-a', uses, ownedBy('apps/v1', 'ReplicaSet', 'web-5f6c')),
     );
     expect(await namesFound(cluster)).toEqual([]);
     expect(await namesFound(cluster, { includesEndingPods: true })).toEqual(['ReplicaSet media/web-5f6c']);
   });
+
+  test.each([true, false])(
+    'count while they terminate, but only before a revocation: %s',
+    (includesEndingPods) => {
+      const secret = { ...name('media/jellyfin'), keys: ['api-key'], includesEndingPods };
+      const { inspect } = podSource({}, secret.namespace, { secrets: [secret] });
+      const ending = pod('media/bare', uses, { deletionTimestamp: '2026-01-01T00:00:00Z' });
+      expect(inspect(ending) !== undefined).toBe(includesEndingPods);
+    },
+  );
 
   test('don’t count if they were created after the Secret got the value', async () => {
     const cluster = await clusterWith(pod('media/bare', uses));

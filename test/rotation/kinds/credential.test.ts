@@ -281,6 +281,16 @@ describe('an open revocation', () => {
 });
 
 describe('a batch', () => {
+  function scheduled(key: string, ports: Pick<Opened, 'worker'>) {
+    const due = [{ path: VaultPath.parse(path), target: path, key: KeyName.parse(key) }];
+    const times = { pauseSeconds: 0, syncSeconds: 60, rolloutSeconds: 60, settleSeconds: 0, watchSeconds: 0 };
+    return scheduledBatchState(
+      due,
+      { since: new Date().toISOString(), settings: { ...times, rotationsPerDay: 5 } },
+      ports,
+    );
+  }
+
   const withOtherKey = ({ harness }: Opened) =>
     harness.vault.put(
       path,
@@ -332,20 +342,28 @@ describe('a batch', () => {
     ['s3-key', false],
     ['other', true],
   ])('for %s can be taken over by a release without issuers: %s', (key, isReadable) => {
-    const due = [{ path: VaultPath.parse(path), target: path, key: KeyName.parse(key) }];
-    const settings = BatchState.shape.settings.parse({
-      rotationsPerDay: 1,
-      pauseSeconds: 0,
-      syncSeconds: 1,
-      rolloutSeconds: 1,
-    });
-    const state = scheduledBatchState(due, { since: '2026-01-01T00:00:00Z', settings }, open());
+    const state = scheduled(key, open());
     const stored = JSON.parse(JSON.stringify(toStored(BatchState, state)));
     const schema = releases.find(({ name }) => name === 'b2bc3ece')!.read('stored/state-schemas')[
       'rotate-many'
     ];
     expect(violations(withUnknownFields(schema), stored).length === 0).toBe(isReadable);
     expect(parseStored(BatchState, stored)).toEqual(state);
+  });
+
+  test('that the schedule started issues and revokes the key', async () => {
+    const { harness, worker, issuers } = open();
+    await harness.operations.start({
+      id: 'ab12cd34',
+      kind: 'rotate-many',
+      state: scheduled('s3-key', { worker }),
+      actor: admin,
+      requestId: 'ab12cd34',
+      replyTo: { surface: 'slack', channel: 'C0PLATFORM' },
+      locks: [],
+    });
+    await until('its end', () => harness.messages.at(-1)?.at(-1)?.state === 'success');
+    expect(issuers.keys).toEqual(switched);
   });
 
   test('can be scheduled', async () => {

@@ -1,5 +1,6 @@
 /** Compares the rotation of a Garage key, without a settle time, with a script that has admin access and starts no Job. */
 
+import { setTimeout } from 'node:timers/promises';
 import { type App, newNamespace, openApps } from '../../pods/apps.ts';
 import { installBot } from '../../pods/install-bot.ts';
 import { garageIssuer, keyInVault, keyValues } from '../../pods/issuers/servers.ts';
@@ -30,10 +31,15 @@ export async function measureIssuer(): Promise<readonly Row[]> {
   // The daily limit of rotations depends on the number of versions that Vault keeps.
   await vaultCall(address, rootToken)('PATCH', `kv/metadata/${forBot.id}`, { max_versions: 100 });
   const times = { bot: [] as number[], script: [] as number[] };
-  for (let round = 0; round < sampleSize(20, 1); round += 1) {
+  const rounds = sampleSize(20, 1);
+  for (let round = 0; round < rounds; round += 1) {
+    // A sample ends when the kubelet reports, once a second. Without a pause, all would start at the same point of its cycle.
+    const pauseMs = (1_000 * round) / rounds;
     const old = await keyInVault(forBot);
+    await setTimeout(pauseMs);
     times.bot.push(await timeCommand(bot.newChat(), `/secret rotate ${forBot.id} TOKEN`));
     await requireStatus(garage, old, 403);
+    await setTimeout(pauseMs);
     const began = performance.now();
     await rotateBare(bot.cluster, garage, forScript);
     times.script.push(performance.now() - began);

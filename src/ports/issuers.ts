@@ -3,11 +3,14 @@
 import type { Call } from '../core/async/call.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import type { PolicyStatus } from './admission.ts';
+import type { LoginChecks } from './login-checks.ts';
 import type { Worker, WorkerFailure } from './worker.ts';
 
 export interface WorkerWithIssuers extends Worker {
   /** Absent if no issuer has an entry in the mount. */
   readonly issuers?: Issuers | undefined;
+  /** Absent if no key in the mount has a login check. */
+  readonly logins?: LoginChecks | undefined;
 }
 
 /** The issuers' entries in one KV mount. */
